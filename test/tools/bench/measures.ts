@@ -5,6 +5,7 @@ import { followingMeasure } from './durable/following.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
 import { entityMeasures } from './fleet/measures.js'
+import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leaseMeasures } from './leases.js'
 import type { Measure } from './measure.js'
@@ -25,6 +26,7 @@ export const measures: readonly Measure[] = [
   ...updateMeasures,
   ...recoveryMeasures,
   followingMeasure,
+  ...idleMeasures,
   ...leaseMeasures,
   readBacklog,
   shardThroughput,

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -13,7 +14,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Fills a state topic for stored.ts: one record for each account, and then a second one for those with an even number. */
+/** Fills a state topic for stored.ts: the first value for each account, and the second, if any, for those with an even number. */
 public final class StateWriter {
   public static void main(String[] arguments) throws Exception {
     JsonNode setup = new ObjectMapper().readTree(arguments[0]);
@@ -31,13 +32,14 @@ public final class StateWriter {
         "linger.ms", 10_000, "batch.size", 65_536, "max.request.size", 4_000_000, "retry.backoff.ms", 1);
     try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
       producer.initTransactions();
-      for (int balance = 1; balance <= 2; balance++) {
+      var random = ThreadLocalRandom.current();
+      for (int balance = 1; balance <= setup.get("values").size(); balance++) {
         String value = setup.get("values").get(balance - 1).asText();
         for (int index = 0; index < accounts; ) {
           producer.beginTransaction();
           for (int left = perTransaction; left > 0 && index < accounts; left--, index += balance) {
             String name = "account-" + index;
-            String id = UUID.randomUUID().toString();
+            String id = new UUID(random.nextLong(), random.nextLong()).toString();
             var record = new ProducerRecord<>(topic, name, value);
             for (JsonNode header : setup.get("headers")) {
               String text = header.get(1).asText().replace("$NAME", name).replace("$ID", id);

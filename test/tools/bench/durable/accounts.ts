@@ -5,7 +5,10 @@ import { parseFleetName } from '../../../../src/format/fleet/names.js'
 import { stateTopic } from '../../../../src/format/fleet/state.js'
 import { keyPartition } from '../../../../src/format/partition.js'
 import type { CoordinationClient } from '../../../../src/index.js'
-import { clientOf, type Stage } from '../fleet/stage.js'
+import { settingsOf } from '../../../../src/options/settings.js'
+import { stateTopicSpec } from '../../../../src/topics/topic-specs.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
+import { clientOf, type Stage, stageOn } from '../fleet/stage.js'
 import type { Bench } from '../measure.js'
 import { nameCoordinatedBy } from '../place.js'
 
@@ -16,13 +19,24 @@ export interface Account {
 
 export type Accounts = Fleet<undefined, Account>
 
+/** An option that is left out has the library's default. */
 export interface DurableStage extends Stage {
-  readonly idMs: number
+  readonly placement?: 'here' | 'partition' | undefined
+  readonly idleMs?: number
+  readonly idMs?: number
+  readonly cacheBytes?: number
   /** Of the state topic. */
   readonly partitions: number
 }
 
-export const statePartitions = 16
+/** No entity is released during a run, so none is released in the turn of another subject. */
+export const longIdleMs = 900_000
+
+/** The partitions of a state topic that the library makes. */
+export function defaultPartitions(placement: DurableStage['placement']): number {
+  const settings = settingsOf({ kafka: kafkaAt([]) })
+  return stateTopicSpec(settings, parseFleetName('any'), false, undefined, placement === 'partition').partitions
+}
 
 /** Its JSON has 200 bytes while the balance has one digit. */
 export const newAccount = (): Account => ({ balance: 0, details: 'x'.repeat(174) })
@@ -35,10 +49,20 @@ export const accountName = (index: number): string => `account-${index}`
 /** A count or a time, divided by `--shrink`. */
 export const shrunk = ({ shrink = 1 }: Bench, size: number): number => Math.ceil(size / shrink)
 
+/** A number of accounts, divided by `--shrink`. With fewer than 10,000, a partition might have no probe. */
+export const shrunkAccounts = (bench: Bench, count: number): number =>
+  Math.min(count, Math.max(10_000, shrunk(bench, count)))
+
 export const idMsOf = (bench: Bench): number => shrunk(bench, 10_000)
 
-export function durableOn(stage: Stage, bench: Bench, partitions: number = statePartitions): DurableStage {
-  return { ...stage, idMs: idMsOf(bench), partitions }
+/** Its ids expire soon, and a member takes every vacant entity that it is asked for. */
+export function durableOn(stage: Stage, bench: Bench, partitions = 16): DurableStage {
+  return { ...stage, placement: 'here', idleMs: longIdleMs, idMs: idMsOf(bench), partitions }
+}
+
+/** A new stage with the library's default options, the lease included. */
+export async function defaultStage({ brokers }: Bench, placement?: DurableStage['placement']): Promise<DurableStage> {
+  return { ...(await stageOn(brokers, 30_000)), placement, partitions: defaultPartitions(placement) }
 }
 
 export const stateTopicOf = (stage: Stage): string => stateTopic(stage.coordinationTopic, parseFleetName(stage.fleet))
@@ -53,19 +77,26 @@ export function oneOfEachPartition(partitions: number, nameOf: (index: number) =
   return [...names].sort(([a], [b]) => a - b).map(([, name]) => name)
 }
 
-/** A member that has not joined yet. It takes every vacant entity that it is asked for. */
+/** A member that has not joined yet. */
 export async function accountsOn(
   stage: DurableStage,
   isDurable = true,
+  address?: string,
 ): Promise<{ readonly client: CoordinationClient; readonly fleet: Accounts }> {
   const client = clientOf(stage, await nameCoordinatedBy(stage.brokers, stage.nodeId, `${stage.fleet}/`))
-  const durable = { initial: newAccount, idMs: stage.idMs, partitions: stage.partitions }
-  const options = { client, name: stage.fleet, placement: 'here', idleMs: 900_000 } as const
+  const { placement, idleMs, idMs, partitions, cacheBytes } = stage
+  const durable = { initial: newAccount, idMs, partitions, cacheBytes }
+  const options = { client, name: stage.fleet, address, placement, idleMs }
   return { client, fleet: new Fleet<undefined, Account>(isDurable ? { ...options, durable } : options) }
 }
 
 /** One request of a user. Resolves with the new balance. */
-export async function deposit(fleet: Accounts, { topic }: Stage, name: string): Promise<number> {
+export async function deposit(
+  fleet: Accounts,
+  { topic }: Stage,
+  name: string,
+  id: string = randomUUID(),
+): Promise<number> {
   await using account = await fleet.open(name)
   return await account.update(
     (state, turn) => {
@@ -73,13 +104,19 @@ export async function deposit(fleet: Accounts, { topic }: Stage, name: string): 
       turn.send({ topic, messages: [{ key: name, value: notice }] })
       return state.balance
     },
-    { id: randomUUID() },
+    { id },
   )
 }
 
 export async function balanceOf(fleet: Accounts, name: string): Promise<number> {
   await using account = await fleet.open(name)
   return await account.update(({ balance }) => balance)
+}
+
+export async function countNotices(client: CoordinationClient, { topic }: Stage): Promise<number> {
+  let count = 0
+  for await (const { messages } of client.read(topic, { until: 'end' })) count += messages.length
+  return count
 }
 
 /** Fails the subject if a result is wrong. */

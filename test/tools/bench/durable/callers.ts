@@ -1,12 +1,14 @@
 /** Callers that make deposits without a pause, and the samples that they give. */
 import type { Bench, OpenSubject } from '../measure.js'
-import { check, idMsOf, shrunk } from './accounts.js'
+import { check, idMsOf, shrunk, shrunkAccounts } from './accounts.js'
 
 export interface Load {
   readonly entities: number
   readonly callers: number
-  /** `ms`: the time of each call. `rate`: calls a second. */
-  readonly sample: 'ms' | 'rate'
+  /** `ms`: the time of each call. `rate`: calls a second. `cpu`: µs of this process's CPU time for each call. */
+  readonly sample: 'ms' | 'rate' | 'cpu'
+  /** Whether all options have their defaults. No id expires during a run then. Default false. */
+  readonly hasDefaults?: boolean
 }
 
 /** What keeps the accounts. */
@@ -22,35 +24,44 @@ export interface Bank {
 }
 
 const slices = 2
+const warmUpMs = 3_000
 
-/** Timing begins when ids have expired for a while, and the callers do not stop before it. */
+export function cpuUs(): number {
+  const { user, system } = process.cpuUsage()
+  return user + system
+}
+
+/** Timing begins when the code is warm and ids, if they expire, have done so for a while. The callers do not stop before it. */
 export async function withCallers(bench: Bench, load: Load, bank: Bank): Promise<OpenSubject> {
-  const fillMs = idMsOf(bench) * 1.05
+  const fillMs = load.hasDefaults ? shrunk(bench, warmUpMs) : idMsOf(bench) * 1.05
+  const entities = shrunkAccounts(bench, load.entities)
   const sliceMs = shrunk(bench, 1_000)
   let deposits = 0
 
   async function run(leadInMs: number, sliceCount: number): Promise<readonly number[]> {
-    const times: number[] = []
-    const rates: number[] = []
-    let slice: { readonly at: number; readonly deposits: number } | undefined
+    const samples: Record<Load['sample'], number[]> = { ms: [], rate: [], cpu: [] }
+    let slice: { readonly at: number; readonly cpuUs: number; readonly deposits: number } | undefined
     const timedFrom = performance.now() + leadInMs
-    const isOver = (): boolean => slice !== undefined && rates.length >= sliceCount
+    const isOver = (): boolean => slice !== undefined && samples.rate.length >= sliceCount
     const call = async (): Promise<void> => {
       while (!isOver()) {
         const calledAt = performance.now()
-        await bank.deposit(Math.floor(Math.random() * load.entities))
+        await bank.deposit(Math.floor(Math.random() * entities))
         const at = performance.now()
         deposits += 1
         if (at < timedFrom || isOver()) continue
-        if (slice !== undefined && load.sample === 'ms') times.push(at - calledAt)
+        if (slice !== undefined && load.sample === 'ms') samples.ms.push(at - calledAt)
         if (slice !== undefined && at - slice.at < sliceMs) continue
-        if (slice !== undefined) rates.push(((deposits - slice.deposits) / (at - slice.at)) * 1_000)
-        slice = { at, deposits }
+        if (slice !== undefined) {
+          samples.rate.push(((deposits - slice.deposits) / (at - slice.at)) * 1_000)
+          samples.cpu.push((cpuUs() - slice.cpuUs) / (deposits - slice.deposits))
+        }
+        slice = { at, cpuUs: cpuUs(), deposits }
       }
     }
     const work = async (): Promise<void> => void (await Promise.all(Array.from({ length: load.callers }, call)))
     await (bank.during?.(work) ?? work())
-    return load.sample === 'ms' ? times : rates
+    return samples[load.sample]
   }
 
   if (!bank.forgetsBetweenRounds) await run(fillMs, 0)

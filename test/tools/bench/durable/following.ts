@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { stageOn } from '../fleet/stage.js'
 import type { Measure, Subject } from '../measure.js'
-import { check, durableOn, oneOfEachPartition, shrunk, sumOf } from './accounts.js'
+import { check, durableOn, idMsOf, oneOfEachPartition, shrunk, sumOf } from './accounts.js'
 import { Pod } from './pod.js'
 
 const updatesPerMs = 1
@@ -38,7 +38,7 @@ function following(members: number): Subject {
         async round() {
           const [idleMs] = await cpuMsOf(() => delay(timedMs / 3))
           // Fills the windows of the ids, so that the timed writes delete id records too.
-          await write(stage.idMs)
+          await write(idMsOf(bench))
           const [busyMs, count] = await cpuMsOf(() => write(timedMs))
           return [((busyMs - 3 * idleMs) / count) * 1_000]
         },

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import { setTimeout as delay } from 'node:timers/promises'
 import { missingServer, postgresql, startServer } from '../../../support/servers.js'
 import type { Bench, Subject } from '../measure.js'
-import { type Account, accountName, idMsOf, newAccount, notice } from './accounts.js'
+import { type Account, accountName, idMsOf, newAccount, notice, shrunkAccounts } from './accounts.js'
 import { type Bank, type Load, withCallers } from './callers.js'
 
 /** The part of `pg` that is used here. It comes without types. */
@@ -66,10 +66,10 @@ async function openBank(bench: Bench, load: Load, synchronousCommit: 'on' | 'off
     })
   const [pool, chores] = [poolOf(poolSizeOf(load)), poolOf(1)]
   await chores.query(schema)
-  const names = Array.from({ length: load.entities }, (_, index) => accountName(index))
+  const names = Array.from({ length: shrunkAccounts(bench, load.entities) }, (_, index) => accountName(index))
   await chores.query('insert into accounts select unnest($1::text[]), $2', [names, newAccount()])
   // The clock of the ids stands still between rounds, so the table stays full.
-  const idMs = idMsOf(bench)
+  const idMs = load.hasDefaults ? 600_000 : idMsOf(bench)
   let [ranMs, resumedAt] = [0, 0]
   const now = (): number => ranMs + performance.now() - resumedAt
   const count = async (query: string): Promise<number> =>
@@ -83,7 +83,7 @@ async function openBank(bench: Bench, load: Load, synchronousCommit: 'on' | 'off
       const sweepAll = async (): Promise<void> => {
         while (isWorking) {
           await chores.query(sweep, [now() - idMs])
-          await delay(idMs / 40)
+          await delay(idMsOf(bench) / 40)
         }
       }
       const stop = (): void => {

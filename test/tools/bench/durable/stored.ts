@@ -6,11 +6,10 @@
  * Then each second account is written again. That tail of 500,000 records is half of what the cleaner lets pass by
  * default.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { runJava } from '../../../support/java.js'
 import { stageOn } from '../fleet/stage.js'
 import type { Bench } from '../measure.js'
+import { oncePerRun } from '../once-per-run.js'
 import type { DurableStage } from './accounts.js'
 import {
   accountName,
@@ -19,7 +18,7 @@ import {
   durableOn,
   newAccount,
   oneOfEachPartition,
-  shrunk,
+  shrunkAccounts,
   stateTopicOf,
 } from './accounts.js'
 
@@ -40,23 +39,27 @@ export function probesOf({ stage }: Stored): readonly string[] {
   return oneOfEachPartition(stage.partitions, (index) => accountName(index * stride))
 }
 
+/** The fleet of the `durable-*` measures, while its topic is empty. */
+export async function unstoredAccounts(bench: Bench): Promise<Stored> {
+  return { stage: durableOn(await stageOn(bench.brokers, 30_000), bench), accounts: shrunkAccounts(bench, 1_000_000) }
+}
+
 /** The first subject of a run that asks fills the topic. */
-export async function storedAccounts(bench: Bench): Promise<Stored> {
-  const file = join(bench.shared, 'stored-accounts.json')
-  if (existsSync(file)) return JSON.parse(readFileSync(file, 'utf8'))
-  const stage = durableOn(await stageOn(bench.brokers, 30_000), bench)
-  // With fewer, a partition might have no probe.
-  const accounts = Math.max(100 * stride, shrunk(bench, 1_000_000))
+export function storedAccounts(bench: Bench): Promise<Stored> {
+  return oncePerRun(bench, 'stored accounts', async () => await fill(await unstoredAccounts(bench)))
+}
+
+export async function fill(stored: Stored, hasTail = true): Promise<Stored> {
+  const { stage, accounts } = stored
   await runJava('tools/bench/durable/StateWriter', {
     bootstrap: stage.brokers.join(),
     topic: stateTopicOf(stage),
     accounts,
     perTransaction: 512,
-    values: [1, 2].map((balance) => JSON.stringify({ ...newAccount(), balance })),
+    values: (hasTail ? [1, 2] : [1]).map((balance) => JSON.stringify({ ...newAccount(), balance })),
     headers: await headersOfMember(stage),
   })
-  writeFileSync(file, JSON.stringify({ stage, accounts } satisfies Stored))
-  return { stage, accounts }
+  return stored
 }
 
 /** Makes the state topic. Resolves with the headers of a first deposit, with `$NAME` and `$ID` for what varies. */

@@ -1,5 +1,4 @@
 /** The time and the rate of updates, beside a plain `send` and PostgreSQL. */
-import type { CoordinationClient } from '../../../../src/index.js'
 import { leadersOf } from '../../../support/placement.js'
 import { deleteTopics, makeTopics } from '../../../support/topics.js'
 import { stageOn } from '../fleet/stage.js'
@@ -10,8 +9,11 @@ import {
   accountName,
   accountsOn,
   balanceOf,
+  countNotices,
+  defaultStage,
   deposit,
   durableOn,
+  longIdleMs,
   newAccount,
   notice,
   oneOfEachPartition,
@@ -21,23 +23,20 @@ import {
 import { type Load, withCallers } from './callers.js'
 import { inPostgresql } from './postgresql.js'
 
-async function countRecords(client: CoordinationClient, topic: string): Promise<number> {
-  let count = 0
-  for await (const { messages } of client.read(topic, { until: 'end' })) count += messages.length
-  return count
-}
-
 /** An account whose partition of `topic` is led by the stage's broker: see `place.ts`. */
 async function nearAccount({ brokers, nodeId, partitions }: DurableStage, topic: string): Promise<string> {
   const partition = (await leadersOf(brokers, topic)).indexOf(nodeId ?? -1)
   return oneOfEachPartition(partitions, accountName)[partition] ?? accountName(0)
 }
 
-function updating(name: string, load: Load): Subject {
+/** Its entities are always served. */
+export function updating(name: string, load: Load): Subject {
   return {
     name,
     async open(bench) {
-      const stage = durableOn(await stageOn(bench.brokers), bench)
+      const stage = load.hasDefaults
+        ? { ...(await defaultStage(bench)), idleMs: longIdleMs }
+        : durableOn(await stageOn(bench.brokers), bench)
       const { client, fleet } = await accountsOn(stage)
       await fleet.join()
       const names =
@@ -49,10 +48,10 @@ function updating(name: string, load: Load): Subject {
       await total()
       return await withCallers(bench, load, {
         deposit: (account) => deposit(fleet, stage, names[account] ?? ''),
-        forgetsBetweenRounds: true,
+        forgetsBetweenRounds: !load.hasDefaults,
         totals: async () => ({
           'The sum of the balances': await total(),
-          'The number of committed notices': await countRecords(client, stage.topic),
+          'The number of committed notices': await countNotices(client, stage),
         }),
         async close() {
           await client.close()
@@ -86,14 +85,14 @@ const sending: Subject = {
         ])
       },
       forgetsBetweenRounds: false,
-      totals: async () => ({ 'The number of committed notices': await countRecords(client, stage.topic) }),
+      totals: async () => ({ 'The number of committed notices': await countNotices(client, stage) }),
       close: () => client.close(),
     })
   },
 }
 
 const hot: Load = { entities: 1, callers: 64, sample: 'rate' }
-const many: Load = { entities: 1_000, callers: 512, sample: 'rate' }
+export const many: Load = { entities: 1_000, callers: 512, sample: 'rate' }
 const bothWays = (load: Load): readonly Subject[] => [inPostgresql(load, 'on'), inPostgresql(load, 'off')]
 const asRate = { unit: 'updates/s', better: 'higher', rounds: 3 } as const
 
