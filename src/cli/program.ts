@@ -31,6 +31,7 @@ import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DrainFlags, MoveFlags, RequestFlags } from './subcommands/fleet-requests.js'
+import type { StateFlags } from './subcommands/fleet-state.js'
 import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
@@ -264,14 +265,17 @@ export function programOf(
     example: 'mandate fleet show tenants acme',
     act: async ([name = '', entity], flags) => (await import('./subcommands/fleet.js')).showFleet(name, entity, flags),
   })
-  add<FleetShowFlags>(fleet, 'state', {
-    summary: 'print the state of a durable entity',
-    description: 'Prints the newest committed state of an entity of a durable fleet. Ends with 3 if it has none.',
-    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
-    flags: fleetFlags,
+  add<StateFlags>(fleet, 'state', {
+    summary: 'print the state of a durable entity, or of all',
+    description:
+      'Prints the newest committed state of an entity of a durable fleet, and ends with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
+    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for all' },
+    flags: { prefix: text('<text>', 'only entities whose names begin with this text'), ...fleetFlags },
     example: 'mandate fleet state accounts acme -o json',
-    act: async ([name = '', entity = ''], flags) =>
-      (await import('./subcommands/fleet-state.js')).showState(name, entity, flags),
+    act: async ([name = '', entity], flags) => {
+      const { listStates, showState } = await import('./subcommands/fleet-state.js')
+      return await (entity === undefined ? listStates(name, flags) : showState(name, entity, flags))
+    },
   })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',

@@ -6,8 +6,11 @@
 
 export { batchesOf } from '../consumer/batches.js'
 export { Commits } from '../consumer/commits.js'
+export { isOtherTopic } from '../consumer/fetch/log-change.js'
+export { messageOf } from '../consumer/messages.js'
 export { readPlanOf } from '../consumer/options.js'
 export { type ReadOwner, warnOnce } from '../consumer/owner.js'
+export { type PassOptions, passOver } from '../consumer/partition-pass.js'
 export { Stalls } from '../consumer/stalls.js'
 export { tableOf } from '../consumer/table.js'
 export { parseCron, previewOf } from '../jobs/cron.js'

@@ -1,4 +1,5 @@
 /** `read`: the batches of a loop, as users get them. */
+import { leavable } from '../base/leavable.js'
 import { offsetsOf } from './cursor.js'
 import { Loop, type Taken } from './loop.js'
 import { type GroupBatch, messageOf, type ReadBatch } from './messages.js'
@@ -11,14 +12,7 @@ const left = new Error('The loop was left')
 /** With a group in the plan, each batch is a `GroupBatch`. */
 export function batchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<ReadBatch> {
   const loop = new Loop(owner, plan)
-  const batches = iterate(loop, plan)
-  const leave = batches.return.bind(batches)
-  // A generator's own `return` skips `finally` before the first `next`, and queues behind a `next` that waits.
-  batches.return = (value) => {
-    loop.end(left)
-    return leave(value)
-  }
-  return batches
+  return leavable(iterate(loop, plan), () => loop.end(left))
 }
 
 async function* iterate(loop: Loop, plan: ReadPlan): AsyncGenerator<ReadBatch> {

@@ -33,6 +33,7 @@ import { Tunnels } from './routing/tunnels.js'
 import { forwardUpgrade } from './routing/upgrade.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
+import { type StoredEntity, type StoredOptions, storedEntities } from './stored-entities.js'
 
 /**
  * Spreads entities over the processes of a service. An entity is a named unit of work, such as a tenant or an account.
@@ -226,6 +227,23 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     return await this.#client.ask(options, 'entities()', (deadline) =>
       listEntities(this.#client, this.#source, options, deadline),
     )
+  }
+
+  /**
+   * Yields each entity that was stored before the call, once and in no order, with a committed state that is at least as
+   * new as the call. It is no snapshot of one instant: an entity that is created or forgotten meanwhile may come or not.
+   * It needs no membership. Without the option `durable`, state is read as JSON.
+   *
+   * Like `CoordinationClient.read`, it waits for open transactions and outlasts outages, until `signal` aborts.
+   *
+   * @throws `SCHEMA` at an entity that cannot be decoded; `TOPIC` if the fleet has no state topic; `TRANSPORT` if Kafka
+   * is away at the start; as `CoordinationClient.read`.
+   */
+  stored(
+    options: StoredOptions = {},
+  ): AsyncIterableIterator<StoredEntity<[Stored] extends [never] ? unknown : Stored>> {
+    checkOptionsOf.stored(options, this.#client.services.diagnostics)
+    return storedEntities(this.#client, this.#settings, options) as AsyncIterableIterator<StoredEntity<never>>
   }
 
   /** The members, in the order of their ids. @throws as `describe` */

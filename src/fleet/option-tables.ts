@@ -7,6 +7,7 @@ import type { OpenOptions } from './entities/entities.js'
 import type { EntityFilter } from './observe/list.js'
 import type { DrainOptions } from './operate/admission.js'
 import type { PruneOptions } from './operate/prune.js'
+import type { StoredOptions } from './stored-entities.js'
 
 type SignalAlone = Pick<AskOptions, 'signal'>
 
@@ -21,6 +22,7 @@ interface FleetCalls {
   readonly describe: AskOptions
   readonly history: AskOptions
   readonly entities: AskOptions & EntityFilter
+  readonly stored: StoredOptions
   readonly members: AskOptions
   readonly plan: AskOptions
   readonly watch: SignalAlone
@@ -72,6 +74,7 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
   describe: optionChecker('fleet.describe', askTable),
   history: optionChecker('fleet.history', askTable),
   entities: optionChecker('fleet.entities', { ...askTable, owner: text, contains: text, after: text }),
+  stored: optionChecker('fleet.stored', { prefix: aString, signal: aSignal }),
   members: optionChecker('fleet.members', askTable),
   plan: optionChecker('fleet.plan', askTable),
   watch: optionChecker('fleet.watch', { signal }),

@@ -5,7 +5,7 @@ import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { endRunningAfterEach, mandate } from './mandate.js'
+import { endRunningAfterEach, mandate, startMandate } from './mandate.js'
 
 const topic = '__coordination_fleet-accounts'
 let broker: DevBroker
@@ -97,11 +97,45 @@ test('waits for an open transaction until its time is over, and never prints an 
   const transaction = await producer.transaction()
   await transaction.send({ topic: carts, messages: [{ key: 'acme', value: 'aborted' }] })
   expect(await run('fleet state carts acme --timeout-ms 500')).toMatchObject({ code: 6, stdout: '' })
+  expect(await run('fleet state carts --timeout-ms 500')).toMatchObject({ code: 6, stdout: '' })
   await transaction.abort()
   expect(await stateOf('carts acme')).toMatchObject({ state: 'committed' })
 })
 
+test('lists the entities with a prefix as it prints one, and lets no name control a terminal', async () => {
+  const odd = 'eu-\u009b2J\t'
+  await produce(topic, [
+    { key: odd, value: 'old' },
+    { key: odd, value: 'no\nJSON' },
+    { key: 'eu-gone', value: '{}' },
+    { key: 'eu-gone', value: null },
+    { key: 'us-1', value: '{}' },
+  ])
+  const [json, text] = await Promise.all([
+    run('fleet state accounts --prefix eu-'),
+    run('fleet state accounts --prefix eu- -o table'),
+  ])
+  expect(json.stdout).toMatch(/^[ -~]+\n$/)
+  expect(JSON.parse(json.stdout)).toEqual(await stateOf(`accounts ${odd}`))
+  expect(text).toMatchObject({ code: 0, stdout: 'eu-\\u{9b}2J\\u{9}\tno\\u{a}JSON\n' })
+})
+
+test('a list ends with 0 when its reader goes away', async () => {
+  const many = '__coordination_fleet-many'
+  broker.cluster.createTopic(many)
+  const messages = Array.from({ length: 600 }, (_, index) => ({ key: `e${index}`, value: 'x'.repeat(1_000) }))
+  await produce(many, [{ key: '/partitions', value: '{"version":0,"partitions":1}' }, ...messages])
+  const listing = startMandate(['fleet', 'state', 'many', '-b', broker.bootstrap.join()])
+  await listing.line((line) => line.includes('"entity":"e0"'))
+  listing.process.stdout?.destroy()
+  const { code, stdout, stderr } = await listing.finished
+  expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+  expect(stdout).not.toContain('"e599"')
+})
+
 test.each([
+  ['fleet state tenants', 8, '"tenants" is not durable'],
+  ['fleet state accounts acme --prefix a', 2, '--prefix'],
   ['fleet state accounts nobody', 3, '"nobody" has no state'],
   ['fleet state tenants acme', 8, '"tenants" is not durable'],
   ['fleet state accounts /partitions', 2, 'slash'],

@@ -58,6 +58,7 @@ const layers = {
   'fleet/log/': sendsRequests,
   'fleet/placement/': `${pure} fleet/log/fleet-view.ts`,
   'fleet/observe/': `${sendsRequests} fleet/log/`,
+  'fleet/observe/stored-state.ts': `${sendsRequests} fleet/durable/key-offsets.ts`,
   'fleet/member/': `${sendsRequests} fleet/log/`,
   'fleet/cleanup/': `${sendsRequests} fleet/log/ fleet/placement/rendezvous.ts fleet/member/{membership,row-commit,rows}.ts`,
   'fleet/member/member.ts': `${sendsRequests} fleet/{log,member,cleanup}/`,

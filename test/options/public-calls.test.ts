@@ -141,6 +141,7 @@ const calls: readonly Call[] = [
   ofFleet('history', 'timeoutMs', (o) => fleet.history('a', o)),
   ofFleet('entities', 'owner', (o) => fleet.entities(o), { wrong: 5 }),
   ofFleet('members', 'timeoutMs', (o) => fleet.members(o)),
+  ofFleet('stored', 'prefix', (o) => fleet.stored(o), { wrong: 5 }),
   ofFleet('plan', 'timeoutMs', (o) => fleet.plan(o)),
   ofFleet('watch', 'signal', (o) => fleet.watch('a', o)),
   ofFleet('drain', 'forGood', (o) => fleet.drain('m', o)),

@@ -1,47 +1,88 @@
-/** `mandate fleet state`: prints the newest committed state of a durable entity, without joining. */
-import { isCoordinationError } from '../../base/errors.js'
-import { idCountsOf, storedState } from '../../fleet/observe/stored-state.js'
-import { CommandError, exitCodes } from '../exit-codes.js'
+/** `mandate fleet state`: prints the committed state of one durable entity or of all, without joining. */
+import { internalsOf } from '../../client/internals.js'
+import { idCountsOf, type StoredRecord, storedRecords, storedState } from '../../fleet/observe/stored-state.js'
+import type { CoordinationClient } from '../../index.js'
+import { exitCodes, usageError } from '../exit-codes.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
+import { printable } from '../output/printable.js'
 import { bytesJson, bytesText, stampOf } from '../output/record-text.js'
-import { openOutput, tableText } from '../output/results.js'
+import { openOutput, streamUntilUnread, tableText } from '../output/results.js'
+import { outputWritten } from '../output/standard-output.js'
 import { localTime } from '../output/status-text.js'
 import { withSession } from '../session.js'
 import type { FleetShowFlags } from './fleet.js'
 
+export interface StateFlags extends FleetShowFlags {
+  readonly prefix?: string
+}
+
 const columns = ['ENTITY', 'PARTITION', 'OFFSET', 'WRITTEN', 'TERM', 'ID RECORDS', 'HEADER IDS']
+const session = { client: { createTopic: false }, takesAnyTopic: true }
 
 /** Ends with 3 if the entity has no state. */
-export async function showState(fleet: string, entity: string, flags: FleetShowFlags): Promise<number> {
+export async function showState(fleet: string, entity: string, flags: StateFlags): Promise<number> {
+  if (flags.prefix !== undefined)
+    throw usageError('--prefix selects from all entities; leave out the entity or --prefix')
   const output = openOutput(flags.output, 'json')
-  return await withSession(flags, { client: { createTopic: false }, takesAnyTopic: true }, async ({ client }) => {
-    const reading = storedState(client, fleet, entity, { timeoutMs: flags.timeoutMs })
-    const { topic, partition, message } = await reading.catch((error: unknown) => {
-      if (!isCoordinationError(error, 'TOPIC') || error.setting !== 'existence') throw error
-      const text = `The fleet ${JSON.stringify(fleet)} is not durable: there is no topic '${error.topic}'`
-      throw new CommandError(exitCodes.unfit, text, { cause: error })
-    })
-    const place = { fleet, entity, topic, partition }
+  return await withSession(flags, session, async ({ client }) => {
+    const { topic, partition, message } = await storedState(client, fleet, entity, { timeoutMs: flags.timeoutMs })
     if (message === undefined) {
       printMessage(`The entity ${JSON.stringify(entity)} has no state: it was never changed, or it was forgotten`)
       const text = tableText({ columns: columns.slice(0, 2), rows: [cells(entity, partition)] })
-      output.print({ document: { ...place, state: null }, text })
+      output.print({ document: { fleet, entity, topic, partition, state: null }, text })
       return exitCodes.notHeld
     }
-    const { offset, value } = message
-    const timestamp = Number(message.timestamp)
-    const term = stampOf(message)?.term
-    const ids = idCountsOf(message)
-    if (ids === undefined)
+    const document = stateJson(fleet, { entity, topic, partition, message })
+    const { offset, timestamp, term, idRecords, headerIds } = document
+    if (headerIds === null)
       printMessage("The ids in the record's header cannot be decoded, so updates of the entity fail")
-    const counts = { idRecords: ids?.records ?? null, headerIds: ids?.inHeader ?? null }
-    const row = cells(entity, partition, offset, localTime(timestamp), term, ids?.records, ids?.inHeader)
-    output.print({
-      // The state stays text, because JSON readers round 64-bit numbers.
-      document: { ...place, offset, timestamp, term: term ?? null, ...counts, ...bytesJson('state', value) },
-      text: `${tableText({ columns, rows: [row] })}\n\n${bytesText(value)}`,
-    })
+    const ids = [idRecords ?? undefined, headerIds ?? undefined]
+    const row = cells(entity, partition, offset, localTime(timestamp), term ?? undefined, ...ids)
+    output.print({ document, text: `${tableText({ columns, rows: [row] })}\n\n${bytesText(message.value)}` })
     return exitCodes.ok
   })
+}
+
+/** Ends with 0 also if there is no entity, or when nobody reads its output any more. */
+export async function listStates(fleet: string, flags: StateFlags): Promise<number> {
+  const output = openOutput(flags.output, 'ndjson')
+  return await withSession(flags, session, async ({ client }) => {
+    await streamUntilUnread(
+      (signal) => recordsOf(client, fleet, flags, signal),
+      (record) =>
+        output.stream(stateJson(fleet, record), `${printable(record.entity)}\t${bytesText(record.message.value)}`),
+    )
+    return exitCodes.ok
+  })
+}
+
+async function* recordsOf(
+  client: CoordinationClient,
+  fleet: string,
+  { prefix, timeoutMs }: StateFlags,
+  signal: AbortSignal,
+): AsyncIterable<StoredRecord> {
+  for await (const records of storedRecords(internalsOf(client), fleet, { prefix, timeoutMs, signal })) {
+    yield* records
+    // Node.js buffers without a bound what a slow reader of a pipe has not taken.
+    await outputWritten()
+  }
+}
+
+function stateJson(fleet: string, { entity, topic, partition, message }: StoredRecord) {
+  const ids = idCountsOf(message)
+  return {
+    fleet,
+    entity,
+    topic,
+    partition,
+    offset: message.offset,
+    timestamp: Number(message.timestamp),
+    term: stampOf(message)?.term ?? null,
+    idRecords: ids?.records ?? null,
+    headerIds: ids?.inHeader ?? null,
+    // The state stays text, because JSON readers round 64-bit numbers.
+    ...bytesJson('state', message.value),
+  }
 }

@@ -6,16 +6,19 @@
  * every key once it has reached that offset without meeting a later hole.
  */
 
-/** How often the end moves on. A cleaner that keeps overtaking the reader would otherwise hold it for ever. */
-const maxExtensions = 4
-
 export class HoleChase {
+  readonly #maxExtensions: number
   /** The offset below which the newer record of each hole lies. */
   #needed = 0n
   #extensions = 0
   #hasBegun = false
   #hasLateHole = false
   #isOvertaken = false
+
+  /** The end moves on at most `maxExtensions` times. Without a limit, a cleaner that keeps overtaking the reader holds it. */
+  constructor(maxExtensions = 4) {
+    this.#maxExtensions = maxExtensions
+  }
 
   /** The chase was given up, so a key that was rewritten meanwhile may be missing or old. */
   get isOvertaken(): boolean {
@@ -41,7 +44,7 @@ export class HoleChase {
   endAt(offset: bigint, end: bigint): bigint {
     this.#hasBegun = true
     if (offset < end || this.#needed <= end) return end
-    if (offset >= this.#needed || this.#extensions++ < maxExtensions) return this.#needed
+    if (offset >= this.#needed || this.#extensions++ < this.#maxExtensions) return this.#needed
     this.#isOvertaken = true
     // The rest of the last answer is kept, because the cleaner merges segments and so it mostly has the newer records.
     return offset

@@ -41,7 +41,7 @@ export function encodeAnswer(names: EntityNames, answer: unknown): string | unde
 }
 
 /** A record's value in the form that `encodeState` gives, so that the two can be compared. It is a copy. */
-export function encodedOf({ codec }: DurableSettings, value: Uint8Array): Encoded {
+export function encodedOf({ codec }: Pick<DurableSettings, 'codec'>, value: Uint8Array): Encoded {
   return (codec === undefined ? utf8Text(value) : undefined) ?? new Uint8Array(value)
 }
 
@@ -78,7 +78,7 @@ function isSame(a: Encoded, b: Encoded): boolean {
 
 /** Returns a promise only if the codec does. @throws `SCHEMA`; `REGISTRY` or `UNSUPPORTED` of the codec */
 export function decodeState(
-  { codec }: DurableSettings,
+  { codec }: Pick<DurableSettings, 'codec'>,
   names: EntityNames,
   encoded: Encoded,
 ): object | Promise<object> {

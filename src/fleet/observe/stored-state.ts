@@ -1,18 +1,49 @@
-/** Reads the newest committed record of one durable entity, for a process that is no member. It writes nothing. */
-import { isCoordinationError } from '../../base/errors.js'
-import { internalsOf, readLayout, stateTopicSpec } from '../../client/internals.js'
-import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
+/** Reads the committed records of durable entities, for a process that need not be a member. It writes nothing. */
+import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
+import { linkedSignal, withSignal } from '../../base/linked-signal.js'
+import {
+  type ClientInternals,
+  internalsOf,
+  isOtherTopic,
+  messageOf,
+  type PassOptions,
+  passOver,
+  readLayout,
+  type Services,
+  stateTopicSpec,
+} from '../../client/internals.js'
+import { isSameBytes, utf8Text } from '../../format/bytes.js'
+import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
-import type { AskOptions, CoordinationClient, ReadMessage, ReadOptions } from '../../index.js'
+import type { AskOptions, CoordinationClient, ReadMessage } from '../../index.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { untilAborted } from '../../kafka/requests/retry.js'
+import { topicIdOf } from '../../kafka/requests/source.js'
 import { countPartitions } from '../../kafka/requests/topic.js'
+import { KeyOffsets } from '../durable/key-offsets.js'
 
 export interface StoredState {
+  readonly entity: string
   readonly topic: string
   readonly partition: number
   /** Undefined if the entity has no state. */
-  readonly message: ReadMessage | undefined
+  readonly message: StateMessage | undefined
 }
+
+export interface StoredRecord extends StoredState {
+  readonly message: StateMessage
+}
+
+type StateMessage = ReadMessage & { readonly value: Buffer }
+
+interface StateTopic extends Pick<PassOptions, 'topic' | 'subject'> {
+  readonly topicId: string | undefined
+  /** The count by which keys are placed. */
+  readonly partitions: number
+}
+
+const slash = 0x2f
 
 /** @throws `TOPIC`, with the setting `existence` if the topic is missing; `CONFIG`; as `CoordinationClient.read`. */
 export async function storedState(
@@ -21,27 +52,138 @@ export async function storedState(
   entityName: string,
   options: AskOptions = {},
 ): Promise<StoredState> {
-  const { services, ask } = internalsOf(client)
+  const { services, ask, closing } = internalsOf(client)
   const fleet = parseFleetName(fleetName)
-  const key = Buffer.from(parseEntityName(fleet, entityName))
-  const spec = stateTopicSpec(services.settings, fleet, false)
-  const { topic } = spec
-  return await ask(options, `The read of '${topic}', which waits for open transactions,`, async (deadline) => {
-    const partitionCount = await countPartitions(services.cluster, spec, deadline)
-    const layout = await readLayout(services.cluster, { topic, partitionCount }, deadline)
-    const partition = keyPartition(key, layout?.partitions ?? partitionCount)
+  const entity = parseEntityName(fleet, entityName)
+  const key = Buffer.from(entity)
+  const { topic } = stateTopicSpec(services.settings, fleet, false)
+  return await ask(options, readOf(topic), async (deadline) => {
+    const found = await findStateTopic(services, fleet, deadline)
+    const partition = keyPartition(key, found.partitions)
     let newest: ReadMessage | undefined
-    let from: ReadOptions['from'] = 'earliest'
-    // During a long pass, compaction may remove the record for a newer one behind that pass's end. The second finds it.
-    for (let pass = 0; pass < 2; pass++) {
-      const reading: ReadOptions = { partitions: [partition], from, until: 'end', signal: deadline.signal }
-      for await (const { messages, nextOffset } of client.read(topic, reading)) {
-        newest = messages.findLast((message) => message.key?.equals(key)) ?? newest
-        from = [{ partition, offset: nextOffset }]
-      }
+    for await (const records of passOver(services, partition, { ...found, signal: deadline.signal ?? closing })) {
+      const record = records.findLast((one) => one.key !== null && isSameBytes(one.key, key))
+      if (record !== undefined) newest = messageOf(record, true)
     }
-    return { topic, partition, message: newest?.value ? newest : undefined }
+    return { entity, topic, partition, message: newest !== undefined && hasState(newest) ? newest : undefined }
   })
+}
+
+/**
+ * Yields, in batches, one record for each entity that has state throughout the listing. It is at least as new as the first
+ * `next`. `timeoutMs` limits each wait for Kafka, and not the listing. Without it only the search for the topic has a deadline.
+ *
+ * Throws as `storedState`.
+ */
+export async function* storedRecords(
+  { services, ask, closing }: ClientInternals,
+  fleetName: string,
+  { prefix = '', signal: callers, timeoutMs }: AskOptions & { readonly prefix?: string | undefined },
+): AsyncGenerator<readonly StoredRecord[]> {
+  const fleet = parseFleetName(fleetName)
+  const what = readOf(stateTopicSpec(services.settings, fleet, false).topic)
+  const { signal, unlink } = linkedSignal([callers, closing])
+  try {
+    const found = await ask({ signal, timeoutMs }, what, (deadline) => findStateTopic(services, fleet, deadline))
+    const limit = <T>(wait: Promise<T>): Promise<T> => {
+      if (timeoutMs === undefined) return wait
+      // `ask` does not await the wait if the client is closed.
+      wait.catch(() => undefined)
+      return ask({ timeoutMs }, what, () => wait)
+    }
+    const pass = { ...found, signal, limit }
+    for (let partition = 0; partition < found.partitions; partition++) {
+      const pending = await newestOffsets(services, partition, pass, Buffer.from(prefix))
+      if (pending.size > 0) yield* pendingRecords(services, fleet, partition, pass, pending)
+    }
+    // A pass notices a new topic only if that replaces the one that it has begun to read.
+    const { topicId } = await limit(withSignal(findStateTopic(services, fleet, untilAborted(signal)), signal))
+    if (isOtherTopic(found.topicId, topicId))
+      throw retriableError(`Topic '${found.topic}' was made again during the listing`)
+  } finally {
+    unlink()
+  }
+}
+
+/** The first pass. It does not wait for the caller's loop, so it soon gets ahead of the cleaner. */
+async function newestOffsets(
+  services: Services,
+  partition: number,
+  pass: PassOptions,
+  prefix: Uint8Array,
+): Promise<KeyOffsets> {
+  const offsets = new KeyOffsets(Math.floor(services.runtime.random() * 2 ** 31))
+  for await (const records of passOver(services, partition, pass)) {
+    for (const { key, value, offset } of records) {
+      if (key === null || key[0] === slash || !prefix.every((byte, index) => key[index] === byte)) continue
+      if (value === null) offsets.delete(key)
+      else offsets.set(key, Number(offset))
+    }
+  }
+  return offsets
+}
+
+/**
+ * The second pass. A key's first record at or above its offset settles it, so a newer record stands in for one that
+ * compaction has removed. A key stays pending to the end if its tombstone has expired too, and is then rightly left out.
+ */
+async function* pendingRecords(
+  services: Services,
+  fleet: FleetName,
+  partition: number,
+  pass: PassOptions & StateTopic,
+  pending: KeyOffsets,
+): AsyncGenerator<readonly StoredRecord[]> {
+  for await (const records of passOver(services, partition, pass)) {
+    const settled: StoredRecord[] = []
+    for (const record of records) {
+      const { key, offset } = record
+      if (key === null || offset < (pending.get(key) ?? Number.POSITIVE_INFINITY)) continue
+      pending.delete(key)
+      // No member loads a record that another producer has put into the wrong partition.
+      const entity = keyPartition(key, pass.partitions) === partition ? entityOf(fleet, key) : undefined
+      const message = messageOf(record, true)
+      if (entity !== undefined && hasState(message)) settled.push({ entity, topic: pass.topic, partition, message })
+    }
+    if (settled.length > 0) yield settled
+    if (pending.size === 0) return
+  }
+}
+
+async function findStateTopic(
+  { cluster, settings }: Services,
+  fleet: FleetName,
+  deadline: Deadline,
+): Promise<StateTopic> {
+  const spec = stateTopicSpec(settings, fleet, false)
+  const { topic } = spec
+  const partitionCount = await countPartitions(cluster, spec, deadline).catch((cause: unknown) => {
+    if (!isCoordinationError(cause, 'TOPIC') || cause.setting !== 'existence') throw cause
+    const message = `The fleet ${JSON.stringify(fleet)} is not durable: there is no topic '${topic}'; check the name, or let a member with the option durable join first`
+    const { setting, found = '', wanted = '' } = cause
+    throw coordinationError('TOPIC', message, { topic, setting, found, wanted }, { cause })
+  })
+  const layout = await readLayout(cluster, { topic, partitionCount }, deadline)
+  const partitions = layout?.partitions ?? partitionCount
+  return { topic, topicId: topicIdOf(cluster, topic), subject: { fleet }, partitions }
+}
+
+function readOf(topic: string): string {
+  return `The read of '${topic}', which waits for open transactions,`
+}
+
+function hasState(message: ReadMessage): message is StateMessage {
+  return message.value !== null
+}
+
+/** Undefined for a key that no entity can have. */
+function entityOf(fleet: FleetName, key: Uint8Array): EntityName | undefined {
+  try {
+    return parseEntityName(fleet, utf8Text(key) ?? '')
+  } catch (error) {
+    if (!isCoordinationError(error, 'CONFIG')) throw error
+    return undefined
+  }
 }
 
 /** How many id records the entity's record names, and how many ids it holds itself. Undefined if that cannot be decoded. */

@@ -33,6 +33,7 @@ const questions = [
   'fleet show tenants -o ndjson',
   'fleet show tenants tenant-1 -o json',
   'fleet state accounts acme -o json',
+  'fleet state accounts -o ndjson',
   'fleet plan tenants -o json',
   'fleet plan tenants -o ndjson',
 ]

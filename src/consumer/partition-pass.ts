@@ -1,0 +1,46 @@
+/** Reads one partition of a compacted topic from its start, so far that compaction hides no key. */
+import { retriableError } from '../base/errors.js'
+import type { Services } from '../services/services.js'
+import type { FeedRecord } from './fetch/feed.js'
+import { HoleChase } from './fetch/hole-chase.js'
+import { Loop } from './loop.js'
+import { readPlanOf } from './options.js'
+import { plainOwner } from './owner.js'
+import type { Subject } from './stalls.js'
+
+export interface PassOptions {
+  readonly topic: string
+  readonly subject: Subject
+  /** It must abort when the client closes. */
+  readonly signal: AbortSignal
+  /** Gets each wait for Kafka, and may give it a deadline. */
+  readonly limit?: (<T>(wait: Promise<T>) => Promise<T>) | undefined
+}
+
+/**
+ * Yields the committed records in their order. Each key that exists throughout the pass has a record among them that is
+ * at least as new as the first `next`. It waits for transactions that are open then.
+ *
+ * @throws as `CoordinationClient.read`; `TRANSPORT` if the log was replaced.
+ */
+export async function* passOver(
+  services: Services,
+  partition: number,
+  { topic, subject, signal, limit = (wait) => wait }: PassOptions,
+): AsyncGenerator<readonly FeedRecord[]> {
+  const plan = readPlanOf('client.table', topic, { partitions: [partition] })
+  const loop = new Loop(plainOwner(services, subject, signal), plan)
+  loop.onFeed = (feed) => {
+    feed.chase = new HoleChase(Number.POSITIVE_INFINITY)
+  }
+  loop.onJump = (text, { kind }) => {
+    if (kind === 'replaced') loop.end(retriableError(`Topic '${topic}' cannot be read to its end: ${text}`))
+  }
+  try {
+    await limit(loop.open())
+    for (let taken = await limit(loop.next()); taken !== undefined; taken = await limit(loop.next()))
+      yield taken.records
+  } finally {
+    loop.end()
+  }
+}
