@@ -313,6 +313,8 @@ export class Participation<State> {
       throw error
     })
     const takesPartitions = isJoined && placement === 'partition' && store !== undefined
+    // The check of the topic's layout has indexed a partition.
+    if (placement === 'partition' && !isJoined) store?.indexOnly(new Set())
     const shardSets = new Map(takesPartitions ? [[partitionSet, store.partitionCount]] : [])
     const member = new Member(this.#client, log, fleet, { ...facts, isJoined, shardSets }, this.#settings.forgetAfterMs)
     this.#lastMember = member

@@ -7,9 +7,12 @@ const defaultMs = 15_000
 const longestGraceMs = 5_000
 /** The last part of the timeout, kept for the last notes and for deleting the member's row. */
 const longestRemovalMs = 1_000
+/** What the preparation of moves leaves of a long timeout. */
+const afterPreparationMs = 10_000
 
 export class LeaveDeadline {
   readonly #services: Pick<Services, 'runtime' | 'diagnostics'>
+  readonly #preparation = new AbortController()
   readonly #work = new AbortController()
   readonly #finish = new AbortController()
   readonly #membership = new AbortController()
@@ -22,6 +25,11 @@ export class LeaveDeadline {
 
   get graceMs(): number {
     return this.#graceMs
+  }
+
+  /** Aborts when partitions should be handed off even if their moves are not prepared. */
+  get forPreparation(): AbortSignal {
+    return this.#preparation.signal
   }
 
   /** Aborts when `leave` should stop waiting for entities and shards. */
@@ -50,6 +58,7 @@ export class LeaveDeadline {
       this.#graceMs = Math.min(this.#graceMs, timeoutMs / 3)
       const removalMs = Math.min(longestRemovalMs, timeoutMs / 3)
       this.#timers.push(
+        runtime.setTimer(Math.max(timeoutMs / 3, timeoutMs - afterPreparationMs), () => this.#preparation.abort()),
         runtime.setTimer(timeoutMs - removalMs, () => this.#work.abort()),
         runtime.setTimer(timeoutMs - removalMs / 2, () => this.#finish.abort()),
         runtime.setTimer(timeoutMs, () => this.#membership.abort()),

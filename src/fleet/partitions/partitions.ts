@@ -24,7 +24,7 @@ export interface PartitionsOptions<State> {
   warn(entity: EntityName, error: unknown, message: string): void
 }
 
-/** The source of a move waits at most this long for its target. A member that leaves has a shorter time. */
+/** The source of a move waits at most this long for its target. A member that leaves may have less time. */
 const longestWaitMs = 30_000
 
 export class Partitions<State> implements SetDefinition, MoveRules {
@@ -89,11 +89,11 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     const now = runtime.monotonicNow()
     const since = this.#unwantedSince.get(partition) ?? now
     this.#unwantedSince.set(partition, since)
-    if (now - since >= longestWaitMs) return true
     const isTargetReady =
       target === undefined || membership.log.view.members.newest.get(target)?.row?.readyPartitions?.includes(partition)
     // Without its own index this member answers nobody, so waiting would gain nothing.
-    return (isTargetReady === true || !store.isIndexed(partition)) && served.finishIdle()
+    const hasWaited = isTargetReady === true || !store.isIndexed(partition) || now - since >= longestWaitMs
+    return hasWaited && served.finishIdle()
   }
 
   #publishReady(): void {

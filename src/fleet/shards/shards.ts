@@ -14,10 +14,10 @@ import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { withinTime } from '../../kafka/requests/deadline.js'
 import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'
+import type { LeaveDeadline } from '../member/leave-deadline.js'
 import type { Member } from '../member/member.js'
 import { parseShardName } from './plan.js'
 import { ShardReading } from './shard-reading.js'
@@ -124,9 +124,9 @@ export class Shards {
     return this.#terms.values()
   }
 
-  async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
+  async endAll(signal: AbortSignal, graceMs: number, { forPreparation }: LeaveDeadline): Promise<void> {
     if ([...this.#sets.values()].some(({ definition }) => definition.moves !== undefined))
-      await this.#beginMoves(signal, graceMs)
+      await this.#beginMoves(forPreparation)
     for (const set of this.#sets.values()) set.stop()
     const stopWork = (): void => {
       for (const worker of this.#workers.values()) worker.stop()
@@ -145,17 +145,15 @@ export class Shards {
     return this.#terms.isLeaving || this.#closed.signal.aborted
   }
 
-  /** Gives the moves of a leaving member up to `graceMs` to be prepared. Rounds go on meanwhile, and begin each handoff. */
-  async #beginMoves(signal: AbortSignal, graceMs: number): Promise<void> {
-    const { runtime } = this.#services
-    const deadline = { expiresAt: runtime.monotonicNow() + graceMs, signal }
+  /** Gives the moves of a leaving member time to be prepared. Rounds go on meanwhile, and begin each handoff. */
+  async #beginMoves(signal: AbortSignal): Promise<void> {
     const isWaiting = ({ name }: TermControl): boolean =>
       this.#find(name).set?.definition.moves !== undefined && !this.#moving.has(name)
     for (const set of this.#sets.values()) set.stop()
     this.#replan()
     try {
       while (this.#member.session !== undefined && [...this.terms()].some(isWaiting)) {
-        await withinTime(runtime, this.#roundEnded.wait(), deadline)
+        await withSignal(this.#roundEnded.wait(), signal)
       }
     } catch {
       // The remaining targets read their shards after the handoff.
@@ -171,6 +169,8 @@ export class Shards {
   }
 
   async #awaitSession(): Promise<void> {
+    // No round runs without a session, and `leave` may wait for one.
+    this.#roundEnded.notify()
     try {
       await this.#member.joined(this.#closed.signal)
     } catch (error) {

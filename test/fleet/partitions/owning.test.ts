@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { internalsOf } from '../../../src/client/internals.js'
-import { clock, cluster, durationOf, failure, until, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, durationOf, failure, pause, until, useCluster, withOrders } from '../../support/memory.js'
 import { joined, overwrite, type Pod, pod, stateTopic, stored } from '../durable/wallets.js'
 import { add, member, nameIn, namesIn, owners, partitionPod, partitions } from './pods.js'
 
@@ -142,6 +142,16 @@ describe('the end of a partition', () => {
     expect(await clock.settle(add(b, name, 1))).toBe(101)
   })
 
+  test('lets a long leave finish all idle entities', async () => {
+    let finished = 0
+    const finish = (): Promise<void> => pause(2_000).then(() => void finished++)
+    const a = await member('a', { fleet: { finish, idleMs: 600_000 } })
+    await clock.settle(Promise.all(Array.from({ length: 320 }, (_, index) => add(a, `e${index}`, 1))))
+    void a.fleet.leave({ timeoutMs: 120_000 })
+    await until(() => finished === 320, 45_000)
+    expect(a.warnings).toEqual([])
+  })
+
   test('comes with leave, and the successor goes on', async () => {
     const [a, b] = [await member('a'), await member('b')]
     await clock.advance(2_000)
@@ -251,6 +261,7 @@ test('only join takes partitions', async () => {
   )
   await clock.advance(3_000)
   expect(await owners(a)).toEqual([undefined, undefined, undefined, undefined])
+  expect(keysOf(a)).toBe(0)
   await clock.settle(a.fleet.join())
   expect(await clock.settle(add(a, 'acme', 1))).toBe(101)
 })
