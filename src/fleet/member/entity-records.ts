@@ -60,6 +60,11 @@ export class EntityRecords {
 
   stampOf(term: EntityTerm, token: FencingToken): Stamp {
     if (!this.#services.settings.stampRecords) return noStamp
+    // The entities of a partition come and go by the thousand each second, so the cache would outgrow them.
+    if (term.shard !== undefined) {
+      if (term.stamped?.token !== token) term.stamped = { token, stamp: this.#encode(term, token) }
+      return term.stamped.stamp
+    }
     if (token !== this.#stampedToken) {
       this.forgetStamps()
       this.#stampedToken = token
@@ -70,7 +75,7 @@ export class EntityRecords {
       known.isUsed = true
       return known.stamp
     }
-    const stamp = encodeStamp(stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token }))
+    const stamp = this.#encode(term, token)
     this.#stamps.set(term, { stamp, isUsed: true })
     return stamp
   }
@@ -79,6 +84,10 @@ export class EntityRecords {
     this.#sweep?.cancel()
     this.#stampedToken = undefined
     this.#stamps.clear()
+  }
+
+  #encode({ name, term }: EntityTerm, token: FencingToken): Stamp {
+    return encodeStamp(stampHeaders({ role: entityRole(this.#fleet, name), term, token }))
   }
 
   #sweepLater(): void {

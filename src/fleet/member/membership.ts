@@ -1,11 +1,12 @@
 /** The interface through which entities use the member that serves them. `member.ts` implements it. */
 
 import type { CoordinationError } from '../../base/errors.js'
-import type { PreparedSend } from '../../client/internals.js'
+import type { EncodedStamp, PreparedSend } from '../../client/internals.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Observed } from '../../telemetry/tracing.js'
@@ -22,6 +23,8 @@ export interface EntityTerm {
   readonly term: bigint
   /** The shard of the entity's partition, if that has the row and the term. */
   readonly shard?: EntityName | undefined
+  /** With `shard`, the cached headers of its records. */
+  stamped?: { readonly token: FencingToken; readonly stamp: EncodedStamp }
   /** Called with 1 when a send begins and -1 when it settles, so that the entity can await its sends before it ends. */
   countSends?(difference: 1 | -1): void
   /** If false, its next send is taken even if the backlog is full. */
