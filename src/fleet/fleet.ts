@@ -198,7 +198,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
   }
 
   /**
-   * Reports which member owns an entity or a shard, and why it got it.
+   * Reports which member owns an entity or a shard, and why it got it. With `placement: 'partition'`, `describe`,
+   * `history` and `watch` answer for the entity's partition, which is the shard `/@state/NUMBER`.
    * @throws the signal's reason; `TRANSPORT` if Kafka is away; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
    */
   async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
@@ -221,7 +222,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     )
   }
 
-  /** A page of the entities and shards that have an owner. @throws as `describe` */
+  /** A page of the entities and shards that have an owner. Partitions stand for their entities. @throws as `describe` */
   async entities(options: AskOptions & EntityFilter = {}): Promise<EntityPage> {
     checkOptionsOf.entities(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, 'entities()', (deadline) =>
@@ -307,6 +308,9 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * Asks the owner to hand an entity to the member `to`, or by default to one that placement chooses. Resolves when the
    * request is written. With `force`, the entity moves after 5 s even if `start` or `finish` hangs or fails. To move a
    * shard, you must set `force` and omit `to`.
+   *
+   * With `placement: 'partition'` the entity's whole partition moves, and a warning says so. `/@state/NUMBER` names a
+   * partition. The fair share then usually moves another partition away from the target.
    *
    * With `placement: 'partition'` it moves the entity's partition, with all other entities in it.
    *

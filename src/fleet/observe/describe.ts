@@ -8,6 +8,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
+import { rowNameOf } from '../log/partitions.js'
 import { isBarred } from '../log/requests.js'
 import { type EntityStatus, entityStatus, type MemberStatus, memberStatus, vacantStatus } from './status.js'
 
@@ -27,10 +28,11 @@ export async function describeEntity(
   if (log === undefined) return vacantStatus(entity)
   await log.readToEnd(deadline)
   for (;;) {
-    const member = log.ownerOf(entity)?.member
-    if (member === undefined) return entityStatus(log.view, entity, 'unknown')
+    const row = rowNameOf(log.view, entity)
+    const member = log.ownerOf(row)?.member
+    if (member === undefined) return entityStatus(log.view, row, 'unknown', entity)
     const { state } = await describeRole(client.services, memberRole(source.fleet, member), deadline)
-    if (log.ownerOf(entity)?.member === member) return entityStatus(log.view, entity, state)
+    if (log.ownerOf(row)?.member === member) return entityStatus(log.view, row, state, entity)
   }
 }
 

@@ -12,6 +12,7 @@ import type { SettledRecord } from '../../topics/read/markers.js'
 import { scanPartition } from '../../topics/read/scan.js'
 import { decoded } from '../../topics/table/rows.js'
 import type { LogSource } from '../log/log-source.js'
+import { rowNameOf } from '../log/partitions.js'
 
 /**
  * One owner that an entity has had, with its term. `JSON.stringify` works on it: the bigint term becomes a string.
@@ -38,7 +39,8 @@ export async function ownersOverTime(
 ): Promise<readonly PastOwner[]> {
   const log = await source.find(deadline.signal)
   if (log === undefined) return []
-  const key = encodeFleetKey({ kind: 'entity', fleet: source.fleet, entity })
+  await log.readToEnd(deadline)
+  const key = encodeFleetKey({ kind: 'entity', fleet: source.fleet, entity: rowNameOf(log.view, entity) })
   const owners: PastOwner[] = []
   const take = (records: readonly SettledRecord[]): void => {
     for (const record of records) {

@@ -1,4 +1,4 @@
-/** Lists the entities and shards that have an owner, a page at a time. */
+/** Lists the entities, shards and partitions that have an owner in the fleet's log, a page at a time. */
 import type { ClientInternals } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -25,6 +25,8 @@ export interface EntityPage {
   readonly entities: readonly EntityStatus[]
   /** Pass it as `after` to get the next page. Absent on the last page. */
   readonly next?: string
+  /** With `placement: 'partition'`, the number of partitions. They are listed as `/@state/NUMBER`, their entities not. */
+  readonly partitions?: number
 }
 
 const pageSize = 100
@@ -44,7 +46,8 @@ export async function listEntities(
     return entityStatus(log.view, name, (member && roles.get(member)?.state) ?? 'unknown')
   })
   const next = first.length > pageSize ? entities.at(-1)?.entity : undefined
-  return { total, entities, ...(next !== undefined && { next }) }
+  const { partitions } = log.view
+  return { total, entities, ...(next !== undefined && { next }), ...(partitions !== undefined && { partitions }) }
 }
 
 /** Counts all matches and returns the first `count` by name. For speed it sorts at most `2 * count` names at once. */

@@ -94,7 +94,8 @@ export class Peers {
     const count = [...this.#peers.values()]
       .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > patienceMs)
       .reduce((sum, { session }) => sum + (this.#log.view.owned.get(session) ?? 0), 0)
-    return count === 0 ? undefined : `Dead members own ${count} of the entities, and no member has taken over`
+    const owned = this.#log.view.partitions === undefined ? 'entities' : 'partitions and shards'
+    return count === 0 ? undefined : `Dead members own ${count} of the ${owned}, and no member has taken over`
   }
 
   #update(member: MemberId): void {

@@ -7,6 +7,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import { newWithJson, type WithJson } from '../../format/json.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { partitionOfRow, partitionsOwnedBy } from '../log/partitions.js'
 import { isBarred, isGone } from '../log/requests.js'
 
 /**
@@ -16,6 +17,8 @@ import { isBarred, isGone } from '../log/requests.js'
  */
 export type EntityStatus = WithJson<{
   readonly entity: string
+  /** With `placement: 'partition'`, the entity's partition. The fields below are then those of the partition. */
+  readonly partition?: number
   /** `vacant` if it has no owner, else the state of the owner's lease. */
   readonly state: LeadershipState
   readonly owner?: string
@@ -38,8 +41,10 @@ export interface MemberStatus {
   readonly location?: string
   readonly version?: string
   readonly weight: number
-  /** The number of entities and shards that the member owns. */
+  /** The number of entities and shards that the member owns. A partition counts as one shard. */
   readonly owned: number
+  /** With `placement: 'partition'`, the number of partitions that the member owns. */
+  readonly partitions?: number
   /** The utilisation of the member's busiest resource, from 0 to 1; 0 if it is idle or not known to be alive. */
   readonly load: number
   /** True if the member has too much load, and no other member can take any of it. The fleet needs more members. */
@@ -58,14 +63,23 @@ export function vacantStatus(entity: EntityName): EntityStatus {
   return newWithJson<EntityFields>({ entity, state: 'vacant' })
 }
 
-export function entityStatus(view: FleetView, entity: EntityName, lease: LeadershipState): EntityStatus {
-  const owner = ownerOf(view, entity)
-  if (owner === undefined) return vacantStatus(entity)
-  const row = view.entities.newest.get(entity)?.row
-  if (owner.member === undefined || row === undefined) return newWithJson<EntityFields>({ entity, state: 'unreadable' })
+/** The status of the row `rowName`, under the name `entity`. The two differ if the entity belongs to a partition. */
+export function entityStatus(
+  view: FleetView,
+  rowName: EntityName,
+  lease: LeadershipState,
+  entity: EntityName = rowName,
+): EntityStatus {
+  const partition = partitionOfRow(rowName)
+  const names = { entity, ...(partition !== undefined && { partition }) }
+  const owner = ownerOf(view, rowName)
+  if (owner === undefined) return newWithJson<EntityFields>({ ...names, state: 'vacant' })
+  const row = view.entities.newest.get(rowName)?.row
+  if (owner.member === undefined || row === undefined)
+    return newWithJson<EntityFields>({ ...names, state: 'unreadable' })
   const address = view.members.newest.get(owner.member)?.row?.address
   return newWithJson<EntityFields>({
-    entity,
+    ...names,
     // The owner holds no lease while it gets a new token. It still owns the entity, so do not report `vacant`.
     state: lease === 'vacant' ? 'unknown' : lease,
     owner: owner.member,
@@ -82,6 +96,7 @@ export function memberStatus(view: FleetView, memberId: MemberId, role: Leadersh
   const state = isGone(view, memberId) ? 'gone' : memberState(row, role)
   const isAlive = state === 'live' || state === 'draining'
   const load = isAlive ? loadOf(view, memberId) : undefined
+  const partitions = partitionsOwnedBy(view, memberId)
   return {
     memberId,
     state,
@@ -90,6 +105,7 @@ export function memberStatus(view: FleetView, memberId: MemberId, role: Leadersh
     ...(row?.programVersion !== undefined && { version: row.programVersion }),
     weight: row?.weight ?? 1,
     owned: session === undefined ? 0 : (view.owned.get(session) ?? 0),
+    ...(partitions !== undefined && { partitions }),
     load: utilisationOf(load),
     isStranded: load?.stranded !== undefined,
     ...(load?.stranded !== undefined && { hottest: load.stranded }),

@@ -11,6 +11,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type LogSource, pollIntervalMs } from '../log/log-source.js'
+import { rowNameOf } from '../log/partitions.js'
 import { peersOf } from './peers.js'
 import { type EntityStatus, entityStatus, vacantStatus } from './status.js'
 
@@ -23,6 +24,8 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
   readonly #changed = new Set<EntityName>()
   readonly #reported = new Map<EntityName, EntityStatus>()
   readonly #news = new Notifier()
+  /** For the partition count `count`: the named entities that belong to partitions, by the partition's row. */
+  #partitioned: { readonly count: number | undefined; readonly names: Map<EntityName, EntityName[]> } | undefined
 
   constructor(
     client: ClientInternals,
@@ -74,7 +77,11 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     const all = (): EntityName[] => [...(this.#named ?? log.view.entities.newest.keys()), ...this.#reported.keys()]
     const members = new Set<MemberId | undefined>()
     const unlistenLog = log.listen({
-      changed: (keys) => this.#mark(log, keys?.flatMap((key) => (key.kind === 'entity' ? key.entity : [])) ?? all()),
+      changed: (keys) => {
+        const rows = this.#regroup(log) ? undefined : keys?.flatMap((key) => (key.kind === 'entity' ? key.entity : []))
+        const within = rows?.flatMap((row) => this.#partitioned?.names.get(row) ?? []) ?? []
+        this.#mark(log, rows?.concat(within) ?? all())
+      },
       ended: () => this.#news.notify(),
     })
     const unlistenPeers = peers.listen((member) => {
@@ -82,6 +89,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
       this.#news.notify()
     })
     for (const unlisten of [unlistenLog, unlistenPeers]) whenAborted(signal, unlisten)
+    this.#regroup(log)
     this.#mark(log, all())
     for (;;) {
       // Taken before the yields, so that a change during them is not missed.
@@ -89,18 +97,39 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
       log.throwIfEnded()
       // `members` holds those whose lease or session has changed. That changes the status of their entities without
       // changing the entities' rows, so the log's listener does not report them. Mark them as changed here.
-      const isConcerned = (entity: EntityName) => members.has(log.view.entities.newest.get(entity)?.row?.owner?.member)
+      const isConcerned = (entity: EntityName) =>
+        members.has(log.view.entities.newest.get(this.#rowOf(log, entity))?.row?.owner?.member)
       if (members.size > 0) this.#mark(log, all().filter(isConcerned))
       members.clear()
       for (const entity of [...this.#changed]) {
         signal.throwIfAborted()
         this.#changed.delete(entity)
-        const member = log.ownerOf(entity)?.member
+        const row = this.#rowOf(log, entity)
+        const member = log.ownerOf(row)?.member
         const lease = member === undefined ? 'unknown' : peers.stateOf(member)
-        if (lease !== undefined) yield* this.#report(entity, entityStatus(log.view, entity, lease))
+        if (lease !== undefined) yield* this.#report(entity, entityStatus(log.view, row, lease, entity))
       }
       await withSignal(news, signal)
     }
+  }
+
+  /** A watch of all reports each row as it is, also that of an entity which a member of 0.3.0 claimed in a partition. */
+  #rowOf(log: FleetLog, entity: EntityName): EntityName {
+    return this.#named === undefined ? entity : rowNameOf(log.view, entity)
+  }
+
+  /** Returns whether the partition count has changed. That happens when the first member joins or the last leaves. */
+  #regroup({ view }: FleetLog): boolean {
+    if (this.#partitioned !== undefined && this.#partitioned.count === view.partitions) return false
+    const names = new Map<EntityName, EntityName[]>()
+    for (const entity of this.#named ?? []) {
+      const row = rowNameOf(view, entity)
+      if (row === entity) continue
+      if (!names.has(row)) names.set(row, [])
+      names.get(row)?.push(entity)
+    }
+    this.#partitioned = { count: view.partitions, names }
+    return true
   }
 
   #mark(log: FleetLog, entities: readonly EntityName[]): void {

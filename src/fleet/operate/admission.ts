@@ -1,10 +1,11 @@
 /** Checks an operator's call against the fleet's state. Builds the requests to write, or throws if it is invalid. */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
-import { type EntityName, isShard } from '../../format/fleet/names.js'
+import { type EntityName, isShard, partitionSet } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { partitionOfRow, partitionsOwnedBy } from '../log/partitions.js'
 import { isBarLiftable, isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
 
@@ -37,27 +38,41 @@ export function admitWeight(view: FleetView, member: MemberId, weight: number): 
   return [{ kind: 'weight', member, row: { subject: runningSession(view, member), weight } }]
 }
 
-export function admitMove(view: FleetView, entity: EntityName, { to, isForced }: MoveOptions): readonly Request[] {
-  if (isShard(entity) && (to !== undefined || !isForced)) {
+/** `entity` is the name of a row. `isLive` is asked only to choose the target of a partition. */
+export function admitMove(
+  view: FleetView,
+  entity: EntityName,
+  { to, isForced }: MoveOptions,
+  isLive: (member: MemberId) => boolean,
+): readonly Request[] {
+  const isPartition = partitionOfRow(entity) !== undefined
+  if (isShard(entity) && !isPartition && (to !== undefined || !isForced)) {
     const remedy = 'change a weight or drain its owner. A shard that hangs can be forced, without a target'
     throw refusal('entity', `The fair share would take the shard '${entity}' back; ${remedy}`)
   }
   const owner = ownerOf(view, entity)
   if (owner === undefined) {
-    throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; it is placed at its next open`)
+    const next = isPartition ? 'members take vacant partitions by themselves' : 'it is placed at its next open'
+    throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; ${next}`)
   }
-  const targets = targetsIn(view)
+  const targets = targetsIn(view).filter((member) => !isPartition || takesPartitions(view, member))
+  let target = to
   if (to === undefined) {
-    const hasTarget = targets.some((member) => member !== owner.member)
-    if (!hasTarget && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
+    const others = targets.filter((member) => member !== owner.member && (!isPartition || isLive(member)))
+    if (others.length === 0 && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
+    // The owner of an entity chooses by itself. The plan of partitions follows only a request that names its target.
+    if (isPartition) target = withMostRoom(view, others)
   } else if (!targets.includes(to)) {
     const remedy = 'name a member that has joined and is not draining'
-    throw refusal('to', `'${to}' takes no entities of the fleet '${view.fleet}'; ${remedy}`)
+    throw refusal(
+      'to',
+      `'${to}' takes no ${isPartition ? 'partitions' : 'entities'} of the fleet '${view.fleet}'; ${remedy}`,
+    )
   } else if (to === owner.member) {
     if (requestedMove(view, entity) === undefined) return []
     throw refusal('to', `'${entity}' is on its way from '${to}'; move it back when it has arrived`)
   }
-  return [{ kind: 'move', entity, row: { subject: owner.term, to, isForced } }]
+  return [{ kind: 'move', entity, row: { subject: owner.term, to: target, isForced } }]
 }
 
 export function throwIfGone(view: FleetView, member: MemberId): void {
@@ -76,6 +91,19 @@ function targetsIn(view: FleetView): readonly MemberId[] {
   return [...view.members.newest]
     .filter(([member, { row }]) => row?.isJoined === true && !row.isDraining && !isToDrain(view, member))
     .map(([member]) => member)
+}
+
+function takesPartitions({ members }: FleetView, member: MemberId): boolean {
+  return members.newest.get(member)?.row?.shardSets.has(partitionSet) === true
+}
+
+/** The member that would have the fewest partitions for its weight if it got one more. Saturated members come last. */
+function withMostRoom(view: FleetView, members: readonly MemberId[]): MemberId | undefined {
+  const ranked = members.map((member) => {
+    const { weight = 1, isSaturated = false } = view.members.newest.get(member)?.row ?? {}
+    return { member, isSaturated, fill: ((partitionsOwnedBy(view, member) ?? 0) + 1) / weight }
+  })
+  return ranked.sort((a, b) => Number(a.isSaturated) - Number(b.isSaturated) || a.fill - b.fill)[0]?.member
 }
 
 function refusal(option: string, message: string): CoordinationError {

@@ -11,7 +11,9 @@ import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { FleetView } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
+import { partitionOfRow, rowNameOf } from '../log/partitions.js'
 import { rowWriter } from '../member/rows.js'
+import { describeMembers } from '../observe/describe.js'
 import {
   admitCancel,
   admitDrain,
@@ -69,13 +71,28 @@ export class Operator {
   }
 
   async move(entity: EntityName, move: MoveOptions, options: AskOptions): Promise<void> {
-    await this.#client.ask(options, `move('${entity}')`, (deadline) =>
-      this.#submit((view) => admitMove(view, entity, move), deadline),
-    )
+    await this.#client.ask(options, `move('${entity}')`, async (deadline) => {
+      const log = await this.#readLog(deadline)
+      const row = rowNameOf(log.view, entity)
+      const partition = partitionOfRow(row)
+      const isToChoose = partition !== undefined && move.to === undefined
+      const members = isToChoose ? await describeMembers(this.#client, this.#source, deadline) : []
+      const live = new Set(members.filter(({ state }) => state === 'live').map(({ memberId }) => memberId))
+      const requests = admitMove(log.view, row, move, (member) => live.has(member))
+      await this.#append(log, requests, deadline)
+      if (row === entity || requests.length === 0) return
+      const message = `'${entity}' belongs to the partition ${partition}, so all entities of that partition move with it. move('${row}') does the same without this warning`
+      this.#client.services.diagnostics.warn({ fleet: log.view.fleet, entity, partition }, message)
+    })
   }
 
   async #submit(admit: (view: FleetView) => readonly Request[], deadline: Deadline): Promise<FleetLog> {
-    const { runtime, cluster } = this.#client.services
+    const log = await this.#readLog(deadline)
+    await this.#append(log, admit(log.view), deadline)
+    return log
+  }
+
+  async #readLog(deadline: Deadline): Promise<FleetLog> {
     const { fleet } = this.#source
     const log = await this.#source.find(deadline.signal)
     if (log === undefined) {
@@ -83,10 +100,13 @@ export class Operator {
       throw coordinationError('CONFIG', message, { option: 'name' })
     }
     await log.readToEnd(deadline)
-    const { topic, partition, view } = log
-    const rows = rowWriter(fleet, runtime)
-    const records = admit(view).map((request) => rows.request(request, request.row))
-    if (records.length > 0) await appendPlain(cluster, 'a request', [{ topic, partition, records }], deadline)
     return log
+  }
+
+  async #append({ topic, partition }: FleetLog, requests: readonly Request[], deadline: Deadline): Promise<void> {
+    const { runtime, cluster } = this.#client.services
+    const rows = rowWriter(this.#source.fleet, runtime)
+    const records = requests.map((request) => rows.request(request, request.row))
+    if (records.length > 0) await appendPlain(cluster, 'a request', [{ topic, partition, records }], deadline)
   }
 }

@@ -11,6 +11,7 @@ import type { MemberId } from '../../format/names.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { HandoffOptions, Move } from '../entities/served-entities.js'
 import type { TermControl, TermStall } from '../entities/served-entity.js'
+import { partitionOfRow } from '../log/partitions.js'
 import { isBarred, isToDrain, mayKeepServing, requestedMove, requestedWeight } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import type { Membership } from '../member/membership.js'
@@ -22,7 +23,8 @@ export interface ReconcilerOptions {
   /** The configured weight, which applies unless an operator has requested another. */
   readonly weight: number
   /**
-   * The entities that this member serves. Shards are left out, because they follow drains and weights by themselves.
+   * The entities that this member serves. Shards and partitions are left out, because their plan follows drains, weights
+   * and moves.
    */
   readonly entities: {
     terms(): Iterable<TermControl>
@@ -46,6 +48,8 @@ export class Reconciler {
   readonly #begunMoves = new WeakMap<TermControl, RequestRow>()
   readonly #forced: IdleList<TermControl>
   #nextRound: Timer | undefined
+  /** In monotonic ms. */
+  #drainingSince: number | undefined
   #isLeaving = false
   #isRetiring = false
 
@@ -83,6 +87,7 @@ export class Reconciler {
     const { view } = member.log
     const kept = this.#keptWork()
     const isDraining = this.#isLeaving || (isToDrain(view, member.member) && kept === undefined)
+    this.#drainingSince = isDraining ? (this.#drainingSince ?? this.#options.runtime.monotonicNow()) : undefined
     const weight = requestedWeight(view, member.member) ?? this.#options.weight
     const blocked = isDraining ? this.#blocked() : kept && `no other member can take ${kept}; start one`
     const { facts } = member
@@ -120,7 +125,22 @@ export class Reconciler {
     }
     // An entity with `isLost` was stopped when the lease was lost. Ignore it unless this member still owns it.
     const isOwned = ({ name, isLost }: TermControl): boolean => !isLost || member.termOf(name) !== undefined
-    return longestStall(this.#options.terms(), isOwned, runtime.monotonicNow())
+    return longestStall(this.#options.terms(), isOwned, runtime.monotonicNow()) ?? this.#unreadPartition()
+  }
+
+  /** Names a partition that this member still serves because no other member has read it ahead. */
+  #unreadPartition(): string | undefined {
+    const { member, runtime } = this.#options
+    const { view } = member.log
+    const now = runtime.monotonicNow()
+    if (view.partitions === undefined || now - (this.#drainingSince ?? now) < blockedAfterMs) return undefined
+    if (workWithoutSuccessor(view, member.member, (other) => member.isExpired(other)) !== undefined) return undefined
+    const ready = new Set([...view.members.newest.values()].flatMap(({ row }) => row?.readyPartitions ?? []))
+    const unread = [...this.#options.terms()].find(({ name, isEnding }) => {
+      const partition = partitionOfRow(name)
+      return partition !== undefined && !isEnding && !ready.has(partition)
+    })
+    return unread && `'${unread.name}': its next owner is still reading its state`
   }
 
   #mayDrain(): boolean {
@@ -216,6 +236,8 @@ function longestStall(
   }
   if (longest === undefined) return undefined
   const { name, stall } = longest
+  // A partition gives up its entities' handles, `start` and `finish` much sooner. It then waits only for their writes.
+  if (partitionOfRow(name) !== undefined) return `'${name}': ${words.kafka}`
   return `'${name}': ${isShard(name) && stall !== 'kafka' ? 'its work has not returned' : words[stall]}`
 }
 

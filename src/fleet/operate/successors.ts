@@ -1,12 +1,13 @@
 /** Tells from the fleet's log whether a member's work can go to others, and whether anybody takes work at all. */
 import type { MemberRow } from '../../format/fleet/member.js'
+import { partitionSet } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, sessionOf } from '../log/fleet-view.js'
 import { isToDrain } from '../log/requests.js'
 
 /**
- * Names the work of `member` that no other member could take: its entities, or one of its sets of shards. `isOut`
- * excludes members for reasons that the log does not show.
+ * Names the work of `member` that no other member could take: its partitions, its entities, or one of its sets of
+ * shards. `isOut` excludes members for reasons that the log does not show.
  */
 export function workWithoutSuccessor(
   view: FleetView,
@@ -37,10 +38,11 @@ function uncovered(
   taking: readonly MemberRow[],
   takes: (row: MemberRow, set: string, shards: number) => boolean,
 ): string | undefined {
-  if (giving.some(({ isJoined }) => isJoined) && !taking.some(({ isJoined }) => isJoined)) return 'the entities'
   const sets = new Map(giving.flatMap(({ shardSets }) => [...shardSets]))
-  const [set] = [...sets].find(([name, shards]) => !taking.some((row) => takes(row, name, shards))) ?? []
-  return set === undefined ? undefined : `the shards of '${set}'`
+  const left = [...sets].flatMap(([set, shards]) => (taking.some((row) => takes(row, set, shards)) ? [] : set))
+  if (left.includes(partitionSet)) return 'the partitions'
+  if (giving.some(({ isJoined }) => isJoined) && !taking.some(({ isJoined }) => isJoined)) return 'the entities'
+  return left[0] === undefined ? undefined : `the shards of '${left[0]}'`
 }
 
 function runningIn(view: FleetView): readonly (readonly [MemberId, MemberRow])[] {
