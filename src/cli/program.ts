@@ -303,10 +303,11 @@ export function programOf(
   })
   add<MoveFlags>(fleet, 'move', {
     summary: 'move an entity to another member',
-    description: 'Asks the owner of an entity to hand it off.',
+    description:
+      'Asks the owner of an entity to hand it off. In a fleet that is owned by partition, its whole partition moves.',
     operands: {
       '<fleet>': 'the name of the fleet',
-      '<entity>': 'the entity',
+      '<entity>': 'the entity, or a partition as /@state/NUMBER',
       '[member]': 'the next owner; none for the choice of placement',
     },
     flags: {

@@ -3,8 +3,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
+import { nameIn, partitions } from '../fleet/partitions/pods.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
-import { endRunningAfterEach, mandate } from './mandate.js'
+import { endRunningAfterEach, mandate, startMandate } from './mandate.js'
 
 endRunningAfterEach()
 
@@ -97,4 +98,30 @@ test('move stops waiting when the entity has gone elsewhere', async () => {
   const two = await join('two')
   const { code, stdout } = await fleet('move', 'acme', 'two', '--wait-ms', '3600000')
   expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it')])
+})
+
+test('in a fleet that is owned by partition, show, watch and move name the partition of an entity', async () => {
+  const { fleet, kafka, brokers } = await stage()
+  const join = async (memberId: string) => {
+    const client = new CoordinationClient({ kafka, memberId, runtime: unmeasuredRuntime })
+    onTestFinished(() => client.close({ timeoutMs: 0 }))
+    const durable = { initial: () => ({}), partitions }
+    const member = new Fleet({ client, name: 'tenants', placement: 'partition', durable })
+    await member.join()
+    return member
+  }
+  const name = nameIn(3)
+  await (await (await join('one')).open(name)).close()
+  const watch = startMandate(['fleet', 'watch', 'tenants', name, '-b', brokers, '-o', 'table'])
+  await watch.line((line) => line.includes('partition 3, owner one'))
+  await join('two')
+  await watch.line((line) => line.includes('partition 3, owner two'))
+  expect(await fleet('move', name, '--wait-ms', '60000')).toMatchObject({
+    code: 0,
+    stdout: `two was asked to hand the partition 3, with ${name} and all its other entities, to another member. Done.\n`,
+    stderr: '',
+  })
+  const [entity, members] = await Promise.all([fleet('show', name), fleet('show')])
+  expect(entity).toMatchObject({ code: 0, stdout: expect.stringMatching(`PARTITION.*\\n${name} +3 +\\w+ +one `) })
+  expect(members.stdout).toMatch(/^one +live +\d partitions /m)
 })

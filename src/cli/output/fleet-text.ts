@@ -10,13 +10,21 @@ export function membersTable(members: readonly MemberStatus[]): string {
   const now = systemRuntime.wallNow()
   const table = tableText({
     columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'HEARD'],
-    rows: members.map(({ memberId, state, owned, load, weight, address, version, location, heardAt }) => {
+    rows: members.map((member) => {
+      const { memberId, state, load, weight, address, version, location, heardAt } = member
       const heard = heardAt && `${Math.max(0, Math.round((now - heardAt) / 1_000))} s ago`
       const percent = state === 'live' || state === 'draining' ? `${Math.round(load * 100)} %` : undefined
-      return cells(memberId, state, owned, percent, weight, address, version, location, heard)
+      return cells(memberId, state, ownedText(member), percent, weight, address, version, location, heard)
     }),
   })
   return [table, ...members.flatMap(troublesOf).map((line) => printable(line))].join('\n')
+}
+
+/** Such as `12`, `8 partitions` or `8 partitions, 1 shard`. */
+export function ownedText({ owned, partitions }: MemberStatus): string {
+  if (partitions === undefined) return String(owned)
+  const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+  return counted(partitions, 'partition') + (owned > partitions ? `, ${counted(owned - partitions, 'shard')}` : '')
 }
 
 function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatus): readonly string[] {
@@ -35,16 +43,18 @@ export function planTable(moves: readonly PlannedMove[]): string {
   })
 }
 
-export function entityTable({ entity, state, owner, address, term, since, reason }: EntityStatus): string {
+export function entityTable({ entity, partition, state, owner, address, term, since, reason }: EntityStatus): string {
+  const [column, cell] = partition === undefined ? [[], []] : [['PARTITION'], [partition]]
   return tableText({
-    columns: ['ENTITY', 'STATE', 'OWNER', 'ADDRESS', 'TERM', 'SINCE', 'REASON'],
-    rows: [cells(entity, state, owner, address, term, since && localTime(since), reason)],
+    columns: ['ENTITY', ...column, 'STATE', 'OWNER', 'ADDRESS', 'TERM', 'SINCE', 'REASON'],
+    rows: [cells(entity, ...cell, state, owner, address, term, since && localTime(since), reason)],
   })
 }
 
-export function entityChangeLine({ entity, state, owner, term, reason }: EntityStatus): string {
+export function entityChangeLine({ entity, partition, state, owner, term, reason }: EntityStatus): string {
+  const within = partition === undefined || entity.startsWith('/') ? '' : `, partition ${partition}`
   const owned = owner === undefined ? '' : `, owner ${printable(owner)}, term ${term}, reason ${reason ?? nothing}`
-  return `${localTime(systemRuntime.wallNow())}  ${printable(entity)}  ${state}${owned}`
+  return `${localTime(systemRuntime.wallNow())}  ${printable(entity)}  ${state}${within}${owned}`
 }
 
 export function cells(...values: readonly (string | number | bigint | undefined)[]): readonly string[] {

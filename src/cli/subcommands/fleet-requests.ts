@@ -1,7 +1,9 @@
 /** `mandate fleet drain`, `move` and `weight`: write a request, and with `--wait-ms` wait until the member has carried it out. */
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { Fleet, MemberStatus } from '../../fleet/index.js'
+import { partitionShard } from '../../format/fleet/names.js'
 import { exitCodes, usageError } from '../exit-codes.js'
+import { ownedText } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
@@ -72,18 +74,23 @@ export async function moveEntity(
   const { force = false, timeoutMs } = flags
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.describe(entity, { timeoutMs })
-    await fleet.move(entity, { to, force, timeoutMs })
+    const { partition } = before
+    // Under the entity's name, `move` would log a warning that repeats the text below.
+    const moved = partition === undefined ? entity : partitionShard(partition)
+    await fleet.move(moved, { to, force, timeoutMs })
     const pending = async (): Promise<PendingRequest | undefined> => {
-      const { owner, term } = await fleet.describe(entity, { timeoutMs })
+      const { owner, term } = await fleet.describe(moved, { timeoutMs })
       const isFinal = term !== before.term
       const isDone = to === undefined ? isFinal : owner === to
       return isDone ? undefined : { reason: `${owner ?? 'nobody'} owns it`, isFinal }
     }
+    const among = entity.startsWith('/') ? 'all its entities' : `${entity} and all its other entities`
+    const what = partition === undefined ? entity : `the partition ${partition}, with ${among},`
     const text =
       before.owner === to
         ? `${to} owns ${entity} already.`
-        : `${before.owner} was asked to hand ${entity} to ${to ?? 'another member'}.`
-    return { fields: { request: 'move', entity, from: before.owner, to, force }, text, pending }
+        : `${before.owner} was asked to hand ${what} to ${to ?? 'another member'}.`
+    return { fields: { request: 'move', entity, partition, from: before.owner, to, force }, text, pending }
   })
 }
 
@@ -131,7 +138,7 @@ function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: Dra
   const isDone = cancel
     ? state === 'live' && blocked === undefined
     : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
-  const reason = `it is ${state} and owns ${owned}${blocked === undefined ? '' : `; ${blocked}`}`
+  const reason = `it is ${state} and owns ${ownedText(status)}${blocked === undefined ? '' : `; ${blocked}`}`
   return isDone ? undefined : { reason, isFinal: state === 'gone' }
 }
 

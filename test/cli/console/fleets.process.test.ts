@@ -5,6 +5,7 @@ import { startConsole } from '../../../src/cli/console/server.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster } from '../../../src/testing/index.js'
+import { nameIn, partitions } from '../../fleet/partitions/pods.js'
 import { Chromium, describeWithChromium } from './chromium.js'
 
 const texts = (selector: string): string =>
@@ -45,6 +46,31 @@ describeWithChromium('the console', () => {
     await leaves.leave()
     await page.until(`${texts('.fleet th a')}.length === 2 && ${texts('#rows a')}.length === 2`)
     expect(await page.evaluate(texts('#rows a'))).toEqual(['jobs/worker', 'tenants/nightly'])
+    expect(page.complaints).toEqual([])
+  })
+
+  test("lists the partitions of a fleet, and finds an entity's partition and owner by its name", async () => {
+    const client = new CoordinationClient({ kafka: new MemoryCluster(), memberId: 'pod-a' })
+    onTestFinished(() => client.close({ timeoutMs: 0 }))
+    const durable = { initial: () => ({}), partitions }
+    await new Fleet({ client, name: 'accounts', placement: 'partition', durable }).join()
+    const stop = new AbortController()
+    onTestFinished(() => stop.abort())
+    const fleetOf = (name: string) => new Fleet({ client, name })
+    const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const chromium = await Chromium.start()
+    onTestFinished(() => chromium.close())
+    const page = await chromium.open(`${url}?fleet=accounts`)
+    const [names, summary] = [texts('#fleet-table tbody th'), `${texts('#fleet-summary')}[0]`]
+    await page.until(`${summary} === 'Members: 1 live. Partitions: 4.'`)
+    await page.evaluate("document.querySelector('#fleet-links a:last-child').click()")
+    await page.until(`${names}.join() === '/@state/0,/@state/1,/@state/2,/@state/3'`)
+    await page.evaluate("document.getElementById('fleet-filter').focus()")
+    await page.type(nameIn(2))
+    await page.until(`${names}.join() === '${nameIn(2)}' && ${summary}.endsWith('belongs to the partition 2.')`)
+    expect(await page.evaluate(texts('#fleet-table tbody a'))).toEqual([nameIn(2), 'pod-a'])
+    await page.evaluate("document.querySelector('#fleet-table a').click()")
+    await page.until(`${summary} === 'pod-a owns its partition 2: the fair share.' && ${names}.join() === 'pod-a'`)
     expect(page.complaints).toEqual([])
   })
 

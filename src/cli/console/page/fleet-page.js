@@ -69,13 +69,19 @@ export class FleetPage {
   /** @param {Query} query @param {AbortSignal} signal @returns {Promise<Content>} */
   async #read(query, signal) {
     /** @param {string} part */
-    const ask = async (part) => {
-      const answer = await fetch(`/api/fleet/${part}?${new URLSearchParams(query)}`, { signal })
+    const ask = async (part, parameters = query) => {
+      const answer = await fetch(`/api/fleet/${part}?${new URLSearchParams(parameters)}`, { signal })
       const body = await answer.json()
       if (!answer.ok) throw new Error(body.error)
       return body
     }
-    if (isList(query)) return entitiesContent(query, await ask('entities'))
+    if (isList(query)) {
+      const page = await ask('entities')
+      const { fleet, contains: entity = '' } = query
+      // The entities of partitions are in no list, so the filter's text is also looked up as a name.
+      const isName = page.partitions !== undefined && entity !== '' && !entity.startsWith('/')
+      return entitiesContent(query, page, isName ? await ask('entity', { fleet, entity }) : undefined)
+    }
     if (query.entity === undefined) return membersContent(query, (await ask('members')).members)
     const status = await ask('entity')
     const key = `${query.fleet}/${query.entity}/${status.term}`

@@ -7,7 +7,7 @@ import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
  * @typedef {import('./model.js').Member} Member
  * @typedef {{ fleet: string } & Record<string, string>} Query
  * @typedef {{ readonly owner?: string, readonly term?: string, readonly since?: number, readonly reason?: string }} Term
- * @typedef {Term & { readonly entity: string, readonly state: string }} Entity
+ * @typedef {Term & { readonly entity: string, readonly partition?: number, readonly state: string }} Entity
  * @typedef {{
  *   readonly troubles?: Node[], readonly summary: string, readonly columns: string[], readonly rows: (Node | string | undefined)[][],
  *   readonly more?: Node[],
@@ -20,7 +20,7 @@ const reasons = {
   load: 'moved to spread the load',
   drain: 'its last owner drained or left',
   operator: 'moved by an operator',
-  share: 'the fair share of shards',
+  share: 'the fair share',
 }
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
@@ -51,14 +51,26 @@ export function membersContent({ fleet, order }, members) {
   }
 }
 
-/** @param {Query} query @param {{ total: number, entities: readonly Entity[], next?: string }} page @returns {Content} */
-export function entitiesContent(query, { total, entities, next }) {
+/**
+ * @param {Query} query @param {{ total: number, entities: readonly Entity[], next?: string, partitions?: number }} page
+ * @param {Entity} [named] In a fleet that is owned by partition, the entity whose name is the filter's text.
+ * @returns {Content}
+ */
+export function entitiesContent(query, { total, entities, next, partitions }, named) {
   const { fleet } = query
+  const shown = `${entities.length} of ${total.toLocaleString()}`
+  const hint =
+    named === undefined
+      ? `Each entity belongs to one of ${partitions} partitions. Type its whole name to find it.`
+      : `An entity named ${shownName(named.entity)} belongs to the partition ${named.partition}.`
+  // The server sorts by name, which puts the partition 10 before 2.
+  const listed = [...entities].sort((a, b) => (a.partition ?? Number.MAX_VALUE) - (b.partition ?? Number.MAX_VALUE))
   return {
-    summary: `Entities and shards: ${entities.length} of ${total.toLocaleString()}.`,
-    columns: ['Entity', 'State', ...termColumns],
-    rows: entities.map(({ entity, state, ...term }) => [
+    summary: partitions === undefined ? `Entities and shards: ${shown}.` : `Partitions and shards: ${shown}. ${hint}`,
+    columns: ['Entity', ...(partitions === undefined ? [] : ['Partition']), 'State', ...termColumns],
+    rows: [...(named === undefined ? [] : [named]), ...listed].map(({ entity, partition, state, ...term }) => [
       link(entity, { fleet, entity }),
+      ...(partitions === undefined ? [] : [partition?.toString()]),
       badge(state),
       ...termCells(fleet, term),
     ]),
@@ -67,14 +79,15 @@ export function entitiesContent(query, { total, entities, next }) {
 }
 
 /** @param {Query} query @param {Entity} status @param {readonly Term[]} owners @returns {Content} */
-export function entityContent({ fleet }, { owner, state, reason = '' }, owners) {
+export function entityContent({ fleet }, { entity, partition, owner, state, reason = '' }, owners) {
+  const it = partition === undefined || entity.startsWith('/') ? 'it' : `its partition ${partition}`
   const isInDoubt = state !== 'held' && state !== 'vacant'
   return {
     troubles: isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : [],
     summary:
       state === 'vacant'
-        ? 'Nobody owns it now.'
-        : `${shownName(owner ?? 'An unknown member')} owns it: ${reasons[reason] ?? 'no reason is known'}.`,
+        ? `Nobody owns ${it} now.`
+        : `${shownName(owner ?? 'An unknown member')} owns ${it}: ${reasons[reason] ?? 'no reason is known'}.`,
     columns: termColumns,
     rows: owners.map((term) => termCells(fleet, term)).reverse(),
     more: [make('span', 'The newest owner comes first. Compaction of the log removes earlier ones.')],

@@ -31,5 +31,13 @@ export function sumsOf(members) {
   const states = members.map(stateOf)
   const counts = [...new Set(states)].sort().map((state) => `${states.filter((one) => one === state).length} ${state}`)
   const owned = members.reduce((sum, member) => sum + member.owned, 0)
-  return `Members: ${counts.join(', ')}. Entities and shards: ${owned.toLocaleString()}.`
+  const partitions = members.reduce((sum, member) => sum + (member.partitions ?? 0), 0)
+  const isByPartition = members.some((member) => member.partitions !== undefined)
+  return [
+    `Members: ${counts.join(', ')}.`,
+    ...(isByPartition ? [`Partitions: ${partitions.toLocaleString()}.`] : []),
+    ...(isByPartition && owned === partitions
+      ? []
+      : [`Entities and shards: ${(owned - partitions).toLocaleString()}.`]),
+  ].join(' ')
 }

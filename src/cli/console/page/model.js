@@ -12,7 +12,7 @@
  *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
  *   readonly version?: string, readonly location?: string, readonly heardAt?: number,
  *   readonly load: number, readonly isStranded: boolean, readonly hottest?: string, readonly blocked?: string,
- *   readonly isBarred?: true, readonly silentMs?: number, readonly isLate: boolean,
+ *   readonly partitions?: number, readonly isBarred?: true, readonly silentMs?: number, readonly isLate: boolean,
  * }} Member
  * @typedef {{
  *   readonly role: string, readonly state: string, readonly holder?: string, readonly token?: string, readonly term?: string,
