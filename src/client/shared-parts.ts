@@ -10,6 +10,8 @@ export interface FleetStats {
   readonly fleet: string
   readonly isHealthy: boolean
   readonly entities: number
+  /** The owned partitions. Absent unless this process takes partitions. */
+  readonly partitions?: number | undefined
   /** Entities and shards of members whose lease has expired. */
   readonly orphans: number
   readonly unservedMs: number

@@ -25,6 +25,7 @@ import type { TermControl } from './entities/served-entity.js'
 import { type FleetLog, staleView } from './log/fleet-log.js'
 import { atSameAddress, loadOf } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
+import { partitionsOwnedBy } from './log/partitions.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import type { Connection } from './member/traffic.js'
@@ -110,6 +111,7 @@ export class Participation<State> {
       fleet: this.#settings.fleet,
       isHealthy,
       entities,
+      partitions: member && partitionsOwnedBy(member.log.view, member.member),
       orphans: member?.orphans ?? 0,
       unservedMs,
       ...this.#parts?.entities.stats,

@@ -55,9 +55,15 @@ const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
   },
   {
     name: 'mandate_fleet_entities',
-    help: 'Entities and shards that this process owns.',
+    help: 'Entities and shards that this process owns. A partition counts as one shard, and its entities do not count.',
     aggregator: 'sum',
     read: ({ entities }) => entities,
+  },
+  {
+    name: 'mandate_fleet_partitions',
+    help: 'Partitions of the state topic that this process owns, in a fleet that is owned by partition.',
+    aggregator: 'sum',
+    read: ({ partitions }) => partitions,
   },
   {
     name: 'mandate_fleet_orphaned_entities',
@@ -94,6 +100,12 @@ const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
     help: 'Keys of the state topic that this process has in its index.',
     aggregator: 'sum',
     read: ({ indexedKeys }) => indexedKeys,
+  },
+  {
+    name: 'mandate_fleet_cached_bytes',
+    help: 'Bytes that this process uses to keep stored values in memory.',
+    aggregator: 'sum',
+    read: ({ cachedBytes }) => cachedBytes,
   },
 ]
 

@@ -6,6 +6,7 @@ import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/wallets.js'
 import { join, open } from '../fleet/members.js'
+import { add, nameIn, partitionPod } from '../fleet/partitions/pods.js'
 import { copy, lead } from '../fleet/shards/leaders.js'
 import { createTopics, openTransaction } from '../support/input-topic.js'
 import { warningsTo } from '../support/logger.js'
@@ -229,7 +230,34 @@ test('a durable fleet counts its loads, its updates and its indexed keys, and an
   expect(after).toMatchObject(counted)
   expect(after['mandate_entity_step_duration_seconds_count{fleet="wallets",step="load"}']).toBe(2)
   expect(after['mandate_entity_step_duration_seconds_sum{fleet="wallets",step="update"}']).toBeGreaterThanOrEqual(0.2)
-  expect(Object.keys(after).filter((series) => /tenants.*"(load|update)"|indexed.*tenants/.test(series))).toEqual([])
+  expect(
+    Object.keys(after).filter((series) =>
+      /tenants.*"(load|update)"|(indexed|cached).*tenants|fleet_partitions/.test(series),
+    ),
+  ).toEqual([])
+})
+
+test('a fleet that is owned by partition shows the partitions, keys and cached values of this member alone', async () => {
+  const [a, b] = [partitionPod('a'), partitionPod('b')]
+  await clock.settle(a.fleet.join())
+  await clock.settle(Promise.all([0, 1, 2, 3].map((partition) => add(a, nameIn(partition), 1))))
+  collectMetrics({ client: a.client, registry })
+  const gauges = async (): Promise<number[]> => {
+    await clock.advance(2_000)
+    const page = await scrape(registry)
+    const names = ['partitions', 'entities', 'indexed_keys', 'cached_bytes']
+    return names.map((name) => page[`mandate_fleet_${name}{fleet="wallets"}`] ?? Number.NaN)
+  }
+  const alone = await gauges()
+  await clock.settle(b.fleet.join())
+  const shared = await gauges()
+  // The topic's layout has two keys in the partition 0.
+  expect([alone.slice(0, 3), shared.slice(0, 3)]).toEqual([
+    [4, 4, 6],
+    [2, 2, 4],
+  ])
+  expect(shared[3]).toBeGreaterThan(0)
+  expect(shared[3]).toBeLessThan(alone[3] ?? 0)
 })
 
 describe('the label of roles', () => {

@@ -6,8 +6,8 @@ import { join as joinPath } from 'node:path'
 import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { joined } from '../fleet/durable/wallets.js'
 import { join, open } from '../fleet/members.js'
+import { member } from '../fleet/partitions/pods.js'
 import { copy, lead } from '../fleet/shards/leaders.js'
 import { tableOf, unquoted } from '../project/docs/pages.js'
 import { describeUnless } from '../support/describe-unless.js'
@@ -60,7 +60,7 @@ async function busyRegistry(): Promise<Registry> {
   await clock.settle((await open(pod)).send(record('1')))
   for (const role of ['r', 'a "quoted" \\ rôle'])
     await clock.settle((await clock.settle(pod.client.acquire(role))).renew())
-  collectMetrics({ client: (await joined('durable')).client, registry })
+  collectMetrics({ client: (await member('durable')).client, registry })
   createTopics(1)
   await openTransaction('other', { partition: 0, values: ['1'] })
   collectMetrics({ client: lead('reader', 1, copy).client, registry })
