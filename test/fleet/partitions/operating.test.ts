@@ -229,13 +229,14 @@ describe('a drain', () => {
 
   test('is blocked by an erasure that waits for Kafka', async () => {
     const { a, operator } = await pair({ cacheBytes: 0 })
-    const slow = delayLoads(9_000)
-    const forgotten = a.fleet.forget(alice)
+    delayLoads(60_000)
+    const forgotten = a.fleet.forget(alice).catch((error: unknown) => error)
     await clock.advance(100)
     await carryOut(operator.drain('a'), 7_000)
     expect((await membersOf(operator))[0]?.blocked).toBe("'/@state/0': a write to Kafka is not committed")
-    slow.remove()
-    await clock.settle(forgotten)
+    expect(await clock.settle(forgotten)).toMatchObject({ code: 'TRANSPORT' })
+    await clock.advance(2_000)
+    expect(await owners(a)).toEqual(['b', 'b', 'b', 'b'])
   })
 })
 

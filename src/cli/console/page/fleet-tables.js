@@ -59,6 +59,7 @@ export function membersContent({ fleet, order }, members) {
 export function entitiesContent(query, { total, entities, next, partitions }, named) {
   const { fleet } = query
   const shown = `${entities.length} of ${total.toLocaleString()}`
+  const count = named !== undefined && total === 0 ? '' : `Partitions and shards: ${shown}. `
   const hint =
     named === undefined
       ? `Each entity belongs to one of ${partitions} partitions. Type its whole name to find it.`
@@ -66,7 +67,7 @@ export function entitiesContent(query, { total, entities, next, partitions }, na
   // The server sorts by name, which puts the partition 10 before 2.
   const listed = [...entities].sort((a, b) => (a.partition ?? Number.MAX_VALUE) - (b.partition ?? Number.MAX_VALUE))
   return {
-    summary: partitions === undefined ? `Entities and shards: ${shown}.` : `Partitions and shards: ${shown}. ${hint}`,
+    summary: partitions === undefined ? `Entities and shards: ${shown}.` : `${count}${hint}`,
     columns: ['Entity', ...(partitions === undefined ? [] : ['Partition']), 'State', ...termColumns],
     rows: [...(named === undefined ? [] : [named]), ...listed].map(({ entity, partition, state, ...term }) => [
       link(entity, { fleet, entity }),
