@@ -39,7 +39,7 @@ export interface Output {
 export function openOutput(asked: string | undefined, forPrograms: 'json' | 'ndjson'): Output {
   const format = formatOf(asked, forPrograms)
   if (forPrograms === 'ndjson' && format === 'json') {
-    throw usageError('-o json is one document, and this output has no end; use -o ndjson, one document a line')
+    throw usageError('-o json is one document, and this output is a stream; use -o ndjson, one document a line')
   }
   const write = (text: string): void => writeOutput(`${text}\n`)
   return {
