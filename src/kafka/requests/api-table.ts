@@ -227,6 +227,8 @@ export interface ApiTable {
         /** Epoch of the last batch read, or -1: lets the leader detect a log that was cut back (KIP-595). */
         readonly lastFetchedEpoch: number
         readonly needs?: RecordSelection | undefined
+        /** Replaces `partitionMaxBytes` for this partition. */
+        readonly maxBytes?: number
       }[]
     }
     response: {

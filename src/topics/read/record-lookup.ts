@@ -33,15 +33,17 @@ interface Lookups extends TopicPartition {
   pass: PendingLookup[]
   /** Later ones wait for the next pass, so that new low offsets cannot starve high ones. */
   later: PendingLookup[]
-  bytes: number
-  /** Enough for the batches so far. */
-  leastBytes: number
 }
 
-interface AskedPartition {
-  readonly partition: ApiRequest<'Fetch'>['partitions'][number]
-  readonly bytes: number
+/** What the answers so far have shown of a partition. */
+interface Sizes {
+  /** Enough for one batch. */
+  leastBytes: number
+  /** Of the last answer. Undefined before the first. */
+  bytesPerOffset: number | undefined
 }
+
+type AskedPartition = ApiRequest<'Fetch'>['partitions'][number]
 
 const minBytes = 8 * 1024
 const maxBytes = 1024 * 1024
@@ -55,6 +57,7 @@ export class RecordLookup {
   readonly #topic: string
   readonly #signal: AbortSignal
   readonly #running = new Map<number, Lookups>()
+  readonly #sizes = new Map<number, Sizes>()
   readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, AskedPartition>>()
 
   constructor(cluster: Cluster, topic: string, signal: AbortSignal) {
@@ -77,8 +80,6 @@ export class RecordLookup {
       partition,
       pass: [],
       later: [],
-      bytes: minBytes,
-      leastBytes: minBytes,
     }
     lookups.later.push({ offset, expiresAt, promise, resolve, reject })
     if (running === undefined) void this.#run(lookups)
@@ -122,10 +123,13 @@ export class RecordLookup {
       .slice(-maxOffsetsAtOnce)
       .map(({ offset }) => offset)
       .reverse()
+    const sizes = this.#sizes.get(partition) ?? { leastBytes: minBytes, bytesPerOffset: undefined }
+    this.#sizes.set(partition, sizes)
+    const bytes = bytesFor(needs, sizes)
     const answer = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
       const offset = needs[0] ?? 0n
-      const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs }
-      return this.#requestsTo(node).ask(untilAborted(undefined), { partition: asked, bytes: lookups.bytes })
+      const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs, maxBytes: bytes }
+      return this.#requestsTo(node).ask(untilAborted(undefined), asked)
     })
     checkCode(this.#cluster, lookups, 'Fetch', answer.errorCode)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
@@ -134,10 +138,14 @@ export class RecordLookup {
     checkCode(this.#cluster, lookups, 'Fetch', found.errorCode)
     const settled = settle(lookups, needs.length, found.batches)
     // Only the first partition of an answer gets a batch that is larger than what was asked for.
-    if (settled === 0 && lookups.bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
-    if (settled === 0) lookups.leastBytes = Math.min(Math.floor(1.5 * lookups.bytes), maxBytes)
-    const paysToGrow = pass.length > 0 && lookups.bytes < settled * bytesPerRequest
-    lookups.bytes = Math.max(lookups.leastBytes, Math.min(Math.floor(lookups.bytes * (paysToGrow ? 2 : 0.5)), maxBytes))
+    if (settled === 0 && bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
+    if (settled === 0) sizes.leastBytes = Math.min(Math.floor(1.5 * bytes), maxBytes)
+    const [first, last] = [found.batches[0], found.batches.at(-1)]
+    if (first === undefined || last === undefined || last.lastOffset + 1n >= found.highWatermark) return
+    sizes.bytesPerOffset = bytes / Number(last.lastOffset - first.baseOffset + 1n)
+    // One large batch must not make all later answers large.
+    if (4 * bytes < found.batches.length * sizes.leastBytes)
+      sizes.leastBytes = Math.max(minBytes, Math.floor(0.9 * sizes.leastBytes))
   }
 
   #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, AskedPartition> {
@@ -148,13 +156,23 @@ export class RecordLookup {
     return requests
   }
 
-  #fetch(node: Node, all: readonly AskedPartition[]): Promise<ApiResponse<'Fetch'>> {
-    const partitionMaxBytes = all.reduce((most, { bytes }) => Math.max(most, bytes), 0)
-    const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: maxBytesInAll, partitionMaxBytes }
-    const partitions = all.map(({ partition }) => partition)
+  #fetch(node: Node, partitions: readonly AskedPartition[]): Promise<ApiResponse<'Fetch'>> {
+    const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: maxBytesInAll, partitionMaxBytes: maxBytes }
     const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
     return this.#cluster.connection.request(node, 'lookup', request, this.#cluster.deadline(1))
   }
+}
+
+/** The size of an answer that reaches from the first of these rising offsets over all that follow it closely. */
+function bytesFor(offsets: readonly bigint[], { leastBytes, bytesPerOffset }: Sizes): number {
+  if (bytesPerOffset === undefined) return leastBytes
+  let bytes = leastBytes
+  for (let index = 1; index < offsets.length; index++) {
+    const gap = bytesPerOffset * Number((offsets[index] ?? 0n) - (offsets[index - 1] ?? 0n))
+    if (gap > bytesPerRequest) break
+    bytes += gap
+  }
+  return Math.min(Math.ceil(bytes), maxBytes)
 }
 
 /** Settles those of the `asked` lowest lookups that the batches reach. Returns their number. */

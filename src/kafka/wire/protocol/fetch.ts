@@ -66,7 +66,10 @@ function writeRequest(
     writer.string(topic).array(partitions, (__, partition) => {
       writer.int32(partition.partition).int32(partition.currentLeaderEpoch).int64(partition.offset)
       if (version >= 12) writer.int32(partition.lastFetchedEpoch)
-      writer.int64(noLogStartOffset).int32(request.partitionMaxBytes).end()
+      writer
+        .int64(noLogStartOffset)
+        .int32(partition.maxBytes ?? request.partitionMaxBytes)
+        .end()
     })
     writer.end()
   })
