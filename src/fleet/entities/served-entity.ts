@@ -121,6 +121,7 @@ export class ServedEntity<State> implements HandleTools {
   #waiters: Set<OpenWaiter> | undefined
   #sends = 0
   #updates: EntityUpdates | undefined
+  #hasBegunErasure = false
   #isErased = false
   #hasBegunLastRow = false
   #isRowDeleted = false
@@ -206,6 +207,11 @@ export class ServedEntity<State> implements HandleTools {
   /** Whether a handoff of this term has begun, and the term was not lost since. */
   get isHandedOff(): boolean {
     return this.#ending?.handoff !== undefined && this.#lost === undefined
+  }
+
+  /** Whether the deletion of the entity's durable state may be committed already. */
+  get hasBegunErasure(): boolean {
+    return this.#hasBegunErasure
   }
 
   /** Whether this term has deleted the entity's durable state. */
@@ -502,6 +508,7 @@ export class ServedEntity<State> implements HandleTools {
     try {
       // If the row then cannot be deleted, the term goes on. It must not keep the deleted state in memory.
       this.#updates = undefined
+      this.#hasBegunErasure = true
       await this.#keeper.durables?.erase(this)
       this.#isErased = true
     } catch (error) {

@@ -60,8 +60,10 @@ export class PartitionedEntities<State> extends Entities<State> {
       this.throwIfEnded()
       const term = this.served.get(entity) ?? this.#add(entity)
       if (term instanceof ServedEntity) this.served.forget(entity, true)
+      // Another member may have served the entity since an earlier erasure was committed.
+      const isTooLate = term instanceof ServedEntity && term.hasBegunErasure
       await term.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
-      if (term instanceof ServedEntity && term.isErased) return
+      if (term instanceof ServedEntity && term.isErased && !isTooLate) return
     }
   }
 
