@@ -88,6 +88,7 @@ jobs:
           - { world: roles, runs: 5000 }
           - { world: fleet, runs: 1000 }
           - { world: durable, runs: 1000 }
+          - { world: partition, runs: 1000 }
           - { world: outage, runs: 1000 }
     container:
       image: node:24-trixie

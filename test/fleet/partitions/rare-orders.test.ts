@@ -23,7 +23,7 @@ test('forget does not resolve by an erasure that was committed before its call',
 })
 
 test('a load waits for the marker of a commit in doubt, though another entity has read to the end since', async () => {
-  let markerMs = 0
+  let markerMs = 3
   freshCluster({ timings: { markerMs: () => markerMs } })
   const [doubted = '', other = ''] = namesIn(1, 2)
   const a = await member('a', { fleet: { idleMs: 0 }, client: { leaseMs: 60_000, requestTimeoutMs: 500 } })
@@ -35,7 +35,7 @@ test('a load waits for the marker of a commit in doubt, though another entity ha
   cluster.rule({ when: isInquiry }, { do: 'answer', errorCode: 29 })
   leaveInDoubt('dropAnswer', 'a', 'wallets')
   expect(await failure(add(a, doubted, 1))).toMatchObject({ code: 'COMMIT_UNKNOWN' })
-  markerMs = 0
+  markerMs = 3
   const ofOther = add(a, other, 1)
   expect((await stored()).get(doubted)).toBe('{"balance":101}')
   expect(await clock.settle(Promise.all([add(a, doubted, 1), ofOther]))).toEqual([103, 101])

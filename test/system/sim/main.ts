@@ -1,14 +1,21 @@
 /**
  * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates services
  * that use a `Fleet`, in place of members that lead roles, and `WORLD=durable` such services with `update`.
- * `WORLD=outage` crashes a broker under a lease of 2 s.
+ * `WORLD=partition` gives those `placement: 'partition'`. `WORLD=outage` crashes a broker under a lease of 2 s.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
  * failure. From 250 seeds on, a fault or a state that came too rarely fails the run.
  */
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
-import { minimumsOfDurable, minimumsOfFleets, minimumsOfOutages, minimumsOfRoles, shortfalls } from './minimums.js'
+import {
+  minimumsOfDurable,
+  minimumsOfFleets,
+  minimumsOfOutages,
+  minimumsOfPartitions,
+  minimumsOfRoles,
+  shortfalls,
+} from './minimums.js'
 import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
 
@@ -18,7 +25,8 @@ const runs = Number(process.env.RUNS ?? (process.env.SEED === undefined ? 1_000 
 const worlds = {
   roles: { run: runSeed, minimums: minimumsOfRoles },
   fleet: { run: (seed: number) => runFleetSeed(seed), minimums: minimumsOfFleets },
-  durable: { run: (seed: number) => runFleetSeed(seed, true), minimums: minimumsOfDurable },
+  durable: { run: (seed: number) => runFleetSeed(seed, 'durable'), minimums: minimumsOfDurable },
+  partition: { run: (seed: number) => runFleetSeed(seed, 'partition'), minimums: minimumsOfPartitions },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
 }
 const world = process.env.WORLD ?? 'roles'

@@ -125,6 +125,33 @@ export const minimumsOfDurable: Minimums = {
   'codec: keep without a stored field': 15,
 }
 
+export const minimumsOfPartitions: Minimums = {
+  'fault: indexes late': 80,
+  'fault: markers late': 30,
+  'fault: in doubt with late indexes': 60,
+  'fault: in doubt with late markers': 60,
+  'fault: woken in an erasure': 60,
+  'fault: member drained': 60,
+  'fault: member joins': 20,
+  'fault: weight set': 40,
+  'fault: partition moved': 60,
+  'fault: log compacted': 60,
+  'forced move: done': 150,
+  'log: handed off': 3_000,
+  'log: evicted': 80,
+  'finish: hung': 100,
+  'finish: threw': 100,
+  'forget: done': 1_000,
+  'send: done': 4_000,
+  'update: change': 40_000,
+  'update: read': 15_000,
+  'update: repeat': 10_000,
+  'update: CLOSED': 5_000,
+  'update: COMMIT_UNKNOWN': 600,
+  'id: a repeat waited past idMs': 100,
+  'id: loaded under differing clocks': 100,
+}
+
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,
   "brokers' clocks differ": 400,

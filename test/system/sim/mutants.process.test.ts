@@ -31,6 +31,8 @@ const foundSoon: readonly string[] = [
   'outage-head-start-for-the-dead',
   'outage-no-head-start',
   'own-rows-before-their-marker',
+  'partition-dropped-stays-indexed',
+  'partition-own-commit-trusted',
   'plain-mint-seal',
   'produce-before-addition',
   'produced-again-anew',

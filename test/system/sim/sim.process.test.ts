@@ -25,7 +25,7 @@ describe('the simulation', () => {
   })
 
   test('lets no `forget` resolve by an erasure from before its call', async () => {
-    expect((await runFleetSeed(199323417, true)).violations).toEqual([])
+    expect((await runFleetSeed(199323417, 'durable')).violations).toEqual([])
   })
 
   test('replays a seed of a fleet byte for byte', async () => {
@@ -33,10 +33,15 @@ describe('the simulation', () => {
     expect(again.story).toEqual(first.story)
   })
 
-  const fleetRuns = isLongForm ? 3_000 : 50
-  test.each(['fleet', 'durable', 'outage'] as const)(
-    `finds nothing in ${fleetRuns} seeds of the world %s`,
-    async (world) => {
+  const usualRuns = isLongForm ? 3_000 : 50
+  test.each([
+    [usualRuns, 'fleet'],
+    [usualRuns, 'durable'],
+    [isLongForm ? 1_500 : 8, 'partition'],
+    [usualRuns, 'outage'],
+  ] as const)(
+    'finds nothing in %i seeds of the world %s',
+    async (fleetRuns, world) => {
       const { status, output } = await runSimulation(await bundleSimulation(world), fleetRuns, world)
       if (isLongForm) console.log(output)
       expect(output).toContain(`${fleetRuns} seed(s), 0 failed`)

@@ -22,6 +22,8 @@ export interface NetworkWeather {
   pollMs: number
   /** The same for the log of a fleet. */
   fleetPollMs: number
+  /** What those of a state topic take besides. */
+  statePollMs?: number
 }
 
 type Direction = Passage['direction']
@@ -80,6 +82,7 @@ export class SimulatedNetwork implements Network {
     if (passage.direction === 'toClient') {
       if (passage.channel === 'poll') delayMs += weather.pollMs
       if (/^(fleet|state) /.test(passage.channel)) delayMs += weather.fleetPollMs
+      if (passage.channel.startsWith('state ')) delayMs += weather.statePollMs ?? 0
     }
     if (this.#random() < weather.late) {
       delayMs += this.#random() * weather.lateMs

@@ -3,6 +3,7 @@
 import { sleep } from '../../../../src/base/runtime.js'
 import { isCoordinationError } from '../../../../src/index.js'
 import type { FleetLife } from './life.js'
+import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
 import type { FleetWorld } from './world.js'
 
 /** Some leases, because an eviction may have to wait for another one. */
@@ -10,12 +11,29 @@ const restMs = 40_000
 const stepMs = 250
 const maxHops = 5
 
+type Steps = Readonly<Record<string, (world: FleetWorld) => boolean | Promise<boolean>>>
+
+const stepsByEntity: Steps = {
+  'every redirect ends at an owner that can write': servesAll,
+  'a newcomer joins from the compacted log': admitsNewcomer,
+}
+
+const stepsByPartition: Steps = {
+  'all entities are asked for': touchesAll,
+  'a newcomer joins from the compacted log': admitsNewcomer,
+  'drains bring it all partitions, though a `finish` hangs or it cannot read ahead': movesAllToNewcomer,
+  'all can read, drains are cancelled, and weights are equal': undoesRequests,
+  'the partitions are shared evenly': isSharedEvenly,
+  'the calls of `finish` that hang return, after their entities were asked for again': endsHangs,
+  'every redirect ends at an owner that can write': servesAll,
+  'each member indexes its own partitions and no others': indexesOwnPartitions,
+}
+
 /** Notes the first step that does not come about in time as a violation. */
 export async function comeToRest(world: FleetWorld): Promise<void> {
-  const steps: Readonly<Record<string, (world: FleetWorld) => boolean | Promise<boolean>>> = {
+  const steps: Steps = {
     'the log names the living members and no others': hasTrueMembers,
-    'every redirect ends at an owner that can write': servesAll,
-    'a newcomer joins from the compacted log': admitsNewcomer,
+    ...(world.kind === 'partition' ? stepsByPartition : stepsByEntity),
     'all members name the owners that the log has': agreesOnOwners,
     'all clients close': closesAll,
     'every call settles': ({ running }) => running.every(({ unsettled }) => unsettled.size === 0),
@@ -62,7 +80,47 @@ function servesAll(world: FleetWorld): Promise<boolean> {
 
 async function admitsNewcomer(world: FleetWorld): Promise<boolean> {
   world.compact()
-  await world.bear('newcomer').join()
+  const newcomer = world.bear('newcomer')
+  await newcomer.join()
+  if (world.setting.isNewcomerBlind === true) newcomer.network.weather.statePollMs = restMs
+  return true
+}
+
+async function movesAllToNewcomer(world: FleetWorld): Promise<boolean> {
+  const ledger = world.ledger()
+  const undrained = world.living.slice(0, -1).filter(({ client }) => ledger.rowOf(client.memberId)?.isDraining !== true)
+  await Promise.all(undrained.map((life) => life.operate('drain', (fleet) => fleet.drain(life.client.memberId))))
+  return world.entities.every((entity) => ledger.ownerOf(world.rowOf(entity)) === 'newcomer')
+}
+
+async function undoesRequests(world: FleetWorld): Promise<boolean> {
+  for (const { network } of world.lives) network.weather.statePollMs = 0
+  const ledger = world.ledger()
+  const undoings = world.living.flatMap((life) => {
+    const { memberId } = life.client
+    const row = ledger.rowOf(memberId)
+    if (row?.isDraining === true) return [life.operate('cancelDrain', (fleet) => fleet.cancelDrain(memberId))]
+    return row?.weight === 1 ? [] : [life.operate('setWeight', (fleet) => fleet.setWeight(memberId, 1))]
+  })
+  await Promise.all(undoings)
+  return undoings.length === 0
+}
+
+/** It awaits no answer, because an entity whose `finish` hangs gives none. */
+async function touchesAll(world: FleetWorld): Promise<boolean> {
+  void askAll(world, async (life, entity) => {
+    const answer = await life.open(entity)
+    if (!(answer instanceof Error)) await answer.close()
+    return true
+  })
+  await sleep(world.clock, stepMs)
+  return true
+}
+
+async function endsHangs(world: FleetWorld): Promise<boolean> {
+  await touchesAll(world)
+  world.hangsEnd?.resolve()
+  world.hangsEnd = undefined
   return true
 }
 
@@ -73,7 +131,7 @@ function agreesOnOwners(world: FleetWorld): Promise<boolean> {
     const answer = await life.open(entity)
     if (!(answer instanceof Error)) answer.signal.addEventListener('abort', () => void answer.close())
     const named = answer instanceof Error ? ownerNamedBy(answer) : life.client.memberId
-    return named !== undefined && named === ledger.ownerOf(entity)
+    return named !== undefined && named === ledger.ownerOf(world.rowOf(entity))
   })
 }
 

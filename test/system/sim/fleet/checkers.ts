@@ -16,7 +16,8 @@ interface Document extends Committed {
 }
 
 /** Sentences on what did not hold. */
-export function violationsOf({ entities, logs, history }: FleetWorld, ledger: Ledger): readonly string[] {
+export function violationsOf(world: FleetWorld, ledger: Ledger): readonly string[] {
+  const { entities, logs, history } = world
   const documents = entities.flatMap((entity, partition) =>
     committedIn(logs.of(dataTopic, partition))
       .toSorted((one, next) => Number(one.offset - next.offset))
@@ -28,11 +29,11 @@ export function violationsOf({ entities, logs, history }: FleetWorld, ledger: Le
   return [
     ...ledger.violations,
     ...outOfOrder(documents),
-    ...ofStrangers(documents, ledger),
+    ...ofStrangers(documents, ledger, world),
     ...missedAtStart(documents, history),
     ...wronglyAnswered(documents, history),
-    ...wronglyStarted(history, ledger),
-    ...lostNotes(history, ledger),
+    // An entity without a row has neither a `last` nor a note.
+    ...(world.kind === 'partition' ? [] : [...wronglyStarted(history, ledger), ...lostNotes(history, ledger)]),
     ...history.violations,
   ]
 }
@@ -50,10 +51,10 @@ function outOfOrder(documents: readonly Document[]): readonly string[] {
 }
 
 /** Only the owner writes in a term. */
-function ofStrangers(documents: readonly Document[], { terms, writers }: Ledger): readonly string[] {
+function ofStrangers(documents: readonly Document[], { terms, writers }: Ledger, world: FleetWorld): readonly string[] {
   return documents.flatMap((document) => {
     const [term, writer] = [terms.get(document.term), writers.get(document.producerId)]
-    const isOwner = term?.entity === document.entity && term.member === writer
+    const isOwner = term?.entity === world.rowOf(document.entity) && term.member === writer
     return isOwner ? [] : [`${nameOf(document)} is by ${writer}, who never had that term`]
   })
 }

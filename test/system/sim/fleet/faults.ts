@@ -1,14 +1,15 @@
 /** What may happen to a fleet: each fault begins, and ends by itself, so that the world is whole afterwards. */
-import type { ArrivedRequest } from '../../../../src/testing/memory/fault-rules.js'
-import { effectsTopic, fleetName, fleetPartition, fleetTopic, statePartitions, stateTopic } from './names.js'
+import type { ArrivedRequest, Rule } from '../../../../src/testing/memory/fault-rules.js'
+import type { FleetLife } from './life.js'
+import { effectsTopic, fleetName, fleetPartition, fleetTopic, stateTopic } from './names.js'
 import type { FleetWorld } from './world.js'
 
 /** Begins a fault that lasts about `ms`; returns how it ends, or undefined where nothing could happen. */
-type Fault = (world: FleetWorld, ms: number) => (() => void) | undefined
+export type Fault = (world: FleetWorld, ms: number) => (() => void) | undefined
 
-const nothing = (): void => undefined
+export const nothing = (): void => undefined
 
-function oneOf<T>(world: FleetWorld, choices: readonly T[]): T | undefined {
+export function oneOf<T>(world: FleetWorld, choices: readonly T[]): T | undefined {
   return choices[Math.floor(world.random() * choices.length)]
 }
 
@@ -88,8 +89,12 @@ const lateReaders: Fault = (world, ms) => {
 const sleeper: Fault = (world) => {
   const life = oneOf(world, world.living)
   if (life?.process.isRunning !== true) return undefined
+  return putToSleep(world, life, world.random() < 0.6)
+}
+
+/** Returns what wakes the process. */
+export function putToSleep(world: FleetWorld, life: FleetLife, isFrozen: boolean): () => void {
   const { process, network } = life
-  const isFrozen = world.random() < 0.6
   const wallBefore = process.wallNow()
   if (isFrozen) process.suspend()
   else process.stop()
@@ -155,7 +160,7 @@ const brokerDown: Fault = (world, ms) => {
 /** Another broker, and so another clock, stamps the fleet's log or a partition of the state topic. */
 const moveLeader: Fault = (world) => {
   const { cluster, setting } = world
-  const ofState = Array.from({ length: setting.isDurable ? statePartitions : 0 }, (_, partition) => ({
+  const ofState = Array.from({ length: setting.statePartitions }, (_, partition) => ({
     topic: stateTopic,
     partition,
   }))
@@ -193,6 +198,19 @@ const darkness: Fault = (world) => {
   }
 }
 
+/** No member may read the outcome of a commit. */
+export function refuseInquiries(world: FleetWorld): Rule {
+  // Indexes and loads wait for a byte, and a join reads from offset 0.
+  const isInquiry = ({ request }: ArrivedRequest): boolean =>
+    request.api === 'Fetch' &&
+    request.minBytes === 0 &&
+    request.topics.some(
+      ({ topic, partitions }) => [stateTopic, effectsTopic].includes(topic) && partitions[0]?.offset !== 0n,
+    )
+  const topicAuthorizationFailed = 29
+  return world.cluster.rule({ when: isInquiry, times: 1_000 }, { do: 'answer', errorCode: topicAuthorizationFailed })
+}
+
 /** The commit of an update is never answered, and its member may not read the outcome. So the entity's term goes on in doubt. */
 const unreadableOutcome: Fault = (world) => {
   let writer: { readonly producerId: bigint; readonly producerEpoch: number } | undefined
@@ -206,19 +224,8 @@ const unreadableOutcome: Fault = (world) => {
       request.producerEpoch === writer.producerEpoch
     )
   }
-  // Indexes and loads wait for a byte, and a join reads from offset 0.
-  const isInquiry = ({ request }: ArrivedRequest): boolean =>
-    request.api === 'Fetch' &&
-    request.minBytes === 0 &&
-    request.topics.some(
-      ({ topic, partitions }) => [stateTopic, effectsTopic].includes(topic) && partitions[0]?.offset !== 0n,
-    )
-  const topicAuthorizationFailed = 29
   const commits = world.cluster.rule({ when: isOfWriter, times: 1_000 }, { do: 'dropAnswer' })
-  const reads = world.cluster.rule(
-    { when: isInquiry, times: 1_000 },
-    { do: 'answer', errorCode: topicAuthorizationFailed },
-  )
+  const reads = refuseInquiries(world)
   world.tell('a commit is not answered, and its outcome cannot be read')
   return () => {
     commits.remove()

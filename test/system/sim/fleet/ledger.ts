@@ -6,7 +6,7 @@
 import type { EntityRow } from '../../../../src/format/fleet/entity.js'
 import { decodeEntityRow } from '../../../../src/format/fleet/entity.js'
 import { decodeFleetKey } from '../../../../src/format/fleet/key.js'
-import { decodeMemberRow } from '../../../../src/format/fleet/member.js'
+import { decodeMemberRow, type MemberRow } from '../../../../src/format/fleet/member.js'
 import type { StoredBatch } from '../../../../src/testing/memory/served.js'
 import { Counts } from '../counts.js'
 
@@ -45,6 +45,8 @@ export interface LoggedTerm {
   readonly before: TermEnd
   /** Undefined unless the owner ended the term by a row. */
   end?: TermEnd
+  /** When the row was appended that ended it: the entity's next one, or one that ended its owner's session. */
+  endedAt?: number
 }
 
 export class Ledger {
@@ -53,7 +55,7 @@ export class Ledger {
   readonly terms: Map<bigint, LoggedTerm> = new Map()
   /** The member that each producer id belongs to. */
   readonly writers: Map<bigint, string> = new Map()
-  readonly #sessions = new Map<string, { readonly session: bigint; readonly isDraining: boolean }>()
+  readonly #sessions = new Map<string, MemberRow & { readonly session: bigint }>()
   readonly #rows = new Map<string, { readonly offset: bigint; readonly row: EntityRow | undefined }>()
 
   constructor(batches: readonly StoredBatch[]) {
@@ -68,6 +70,15 @@ export class Ledger {
     return [...this.#sessions.keys()]
   }
 
+  rowOf(member: string): MemberRow | undefined {
+    return this.#sessions.get(member)
+  }
+
+  /** The entities and shards that ever had a row. */
+  get names(): readonly string[] {
+    return [...this.#rows.keys()]
+  }
+
   ownerOf(entity: string): string | undefined {
     return this.#ownerIn(this.#rows.get(entity)?.row)
   }
@@ -77,21 +88,27 @@ export class Ledger {
     return owner !== undefined && this.#sessions.get(owner.member)?.session === owner.session ? owner.member : undefined
   }
 
-  #takeMember(member: string, { offset, value, producerId }: Committed): void {
-    if (value === null) {
+  #takeMember(member: string, { offset, value, producerId, appendedAt }: Committed): void {
+    const row = value === null ? undefined : decodeMemberRow(value)
+    if (row?.session === undefined) this.#endTerms((term) => term.member === member, appendedAt)
+    if (row === undefined) {
       this.counts.note(this.#sessions.get(member)?.isDraining === true ? 'log: left' : 'log: evicted')
       this.#sessions.delete(member)
       return
     }
-    const { session = offset, isDraining } = decodeMemberRow(value)
+    const { session = offset } = row
     if (session !== offset && session !== this.#sessions.get(member)?.session) {
       this.violations.push(`the row of ${member} at ${offset} brings session ${session} back`)
     }
-    this.#sessions.set(member, { session, isDraining })
+    this.#sessions.set(member, { ...row, session })
     this.writers.set(producerId, member)
   }
 
-  #takeEntity(entity: string, { offset, value, producerId }: Committed): void {
+  #endTerms(isEnded: (term: LoggedTerm) => boolean, at: number): void {
+    for (const term of this.terms.values()) if (isEnded(term)) term.endedAt ??= at
+  }
+
+  #takeEntity(entity: string, { offset, value, producerId, appendedAt }: Committed): void {
     const row = value === null ? undefined : decodeEntityRow(value)
     const [known, owner, writer] = [this.#rows.get(entity), this.ownerOf(entity), this.writers.get(producerId)]
     const name = `the row of ${entity} at ${offset} by ${writer}`
@@ -110,6 +127,7 @@ export class Ledger {
     this.#rows.set(entity, { offset, row })
     // The same term, written again.
     if (row?.term !== undefined) return
+    this.#endTerms((term) => term.entity === entity, appendedAt)
     const ended = owner === undefined ? undefined : this.terms.get(known?.row?.term ?? known?.offset ?? -1n)
     if (ended !== undefined) ended.end = endIn(row)
     if (row?.owner === undefined) this.counts.note('log: released')

@@ -52,16 +52,16 @@ export class FleetLife {
     this.network = network
     this.version = version
     this.#updater = new Updater(world, process, version)
-    const { isDurable, idMs } = world.setting
+    const { isDurable, idMs, cacheBytes, hasHooks } = world.setting
     this.fleet = new Fleet<undefined, Applied>({
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
-      durable: isDurable ? { initial: () => ({ calls: [] }), codec: codecs[version], idMs } : undefined,
+      durable: isDurable ? { initial: () => ({ calls: [] }), codec: codecs[version], idMs, cacheBytes } : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
-      start: (entity, last) => this.#alone(entity, () => this.#start(entity, last)),
-      finish: (entity) => this.#alone(entity, () => this.#finish(entity)),
+      start: hasHooks ? (entity, last) => this.#alone(entity, () => this.#start(entity, last)) : undefined,
+      finish: hasHooks ? (entity) => this.#alone(entity, () => this.#finish(entity)) : undefined,
     })
   }
 
@@ -75,7 +75,7 @@ export class FleetLife {
     await this.join()
     while (!this.#world.isWhole) {
       const entity = entities[Math.floor(this.process.random() * entities.length)] ?? ''
-      void (this.#happens(0.03) ? this.#forget(entity) : this.#request(entity))
+      void (this.#happens(0.03) ? this.forget(entity) : this.#request(entity))
       await this.#pause(setting.requestMs)
     }
   }
@@ -100,10 +100,16 @@ export class FleetLife {
     return this.#call('open', this.fleet.open(entity, options))
   }
 
+  /** Asks as an operator, and goes on if that is refused. */
+  async operate(what: string, ask: (fleet: FleetLife['fleet']) => Promise<void>): Promise<void> {
+    await this.#call(what, ask(this.fleet))
+  }
+
   /** Resolves with whether the record was acknowledged. */
   async send(owned: Owned): Promise<boolean> {
     const { history, entities, setting } = this.#world
-    if (setting.isDurable) return (await this.#call('updates', this.#updateInBurst(owned))) === true
+    const isUpdate = setting.isDurable && !this.#happensByPartition(0.1)
+    if (isUpdate) return (await this.#call('updates', this.#updateInBurst(owned))) === true
     const write: Write = { entity: owned.name, term: owned.term, life: this.name, outcome: 'unknown' }
     const messages = [{ value: String(history.writes.push(write) - 1), partition: entities.indexOf(owned.name) }]
     const answer = await this.#call('send', owned.send({ topic: dataTopic, messages }))
@@ -123,15 +129,32 @@ export class FleetLife {
   async #request(entity: string): Promise<void> {
     const exclusive = this.#happens(0.2)
     const handle = await this.open(entity, { exclusive, signal: this.#happens(0.2) ? this.#impatience() : undefined })
-    if (handle instanceof Error) return
+    if (handle instanceof Error) return this.#redirect(entity, handle)
     if (exclusive) this.#noteExclusive(handle)
     const heedsSignal = this.#happens(0.5)
+    let isHeld = true
+    if (this.#happensByPartition(0.5)) {
+      // The partition may be ending.
+      const act = (): Promise<void> => (this.#happens(0.5) ? this.forget(entity) : this.#request(entity))
+      handle.signal.addEventListener('abort', () => void (isHeld && this.#pause(20).then(act)))
+    }
     do {
       const sending = this.send(handle)
       if (this.#happens(0.7)) await sending
       await this.#pause(this.#world.setting.holdMs)
     } while (this.#happens(0.5) && !(heedsSignal && handle.signal.aborted))
+    isHeld = false
     await handle.close()
+    if (!this.#happensByPartition(0.4)) return
+    await this.#pause(20)
+    await this.#request(entity)
+  }
+
+  /** So a new owner loads an entity just after the last write of the former one. */
+  #redirect(entity: string, refusal: Error): void {
+    if (!isCoordinationError(refusal, 'NOT_OWNER') || !this.#happensByPartition(0.8)) return
+    const owner = this.#world.living.find(({ client }) => client.memberId === refusal.owner)
+    owner?.process.setTimer(5, () => void owner.#request(entity))
   }
 
   async #useGrace(handle: DurableEntity<Applied>): Promise<void> {
@@ -141,7 +164,7 @@ export class FleetLife {
     await handle.close()
   }
 
-  async #forget(entity: string): Promise<void> {
+  async forget(entity: string): Promise<void> {
     const { history } = this.#world
     const call: Forget = { entity, member: this.client.memberId, began: history.events++ }
     history.forgets.push(call)
@@ -169,6 +192,7 @@ export class FleetLife {
     const readableBelow = cluster.position(dataTopic, entities.indexOf(entity)).highWatermark
     history.starts.push({ entity, term, life: this.name, last, readableBelow })
     this.#world.tell(`${this.name} starts ${entity} in term ${term} after ${JSON.stringify(last)}`)
+    if (this.#world.kind === 'partition' && last !== undefined) history.violations.push(`${entity} got a \`last\``)
     if (last?.note !== undefined) counts.note('start: with a note')
     if (last?.isClean === false) counts.note('start: after a crash')
     await this.#dawdle('start')
@@ -183,12 +207,21 @@ export class FleetLife {
     const { finishes } = this.#world.history
     const { name: entity, term } = owned
     await this.#dawdle('finish')
+    const { setting, hangsEnd } = this.#world
+    if (setting.hangs && hangsEnd && this.process.random() < setting.hangs) await this.#hang(entity, hangsEnd.promise)
     const sending = this.#happens(0.7) ? this.send(owned) : undefined
     if (this.#happens(0.5)) await sending
     const note = this.#happens(0.7) ? `note ${finishes.length}` : undefined
     finishes.push({ entity, term, life: this.name, note })
     this.#world.tell(`${this.name} finishes ${entity} in term ${term} with ${note}`)
     return note
+  }
+
+  async #hang(entity: string, end: Promise<void>): Promise<void> {
+    this.#world.counts.note('finish: hung')
+    this.#world.tell(`the finish of ${entity} hangs in ${this.name}`)
+    if (this.#happens(0.5)) await this.#pause(4_000)
+    else await end.then(() => this.#pause(10))
   }
 
   async #dawdle(hook: string): Promise<void> {
@@ -231,6 +264,11 @@ export class FleetLife {
   /** Nothing happens by chance once the world is whole. */
   #happens(chance: number): boolean {
     return !this.#world.isWhole && this.process.random() < chance
+  }
+
+  /** It draws nothing in the other worlds, whose seeds therefore keep their stories. */
+  #happensByPartition(chance: number): boolean {
+    return this.#world.kind === 'partition' && this.#happens(chance)
   }
 
   #pause(maxMs: number): Promise<void> {

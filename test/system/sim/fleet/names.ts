@@ -11,4 +11,3 @@ export const dataTopic = 'documents'
 /** Gets one record for each update that changes an entity. */
 export const effectsTopic = 'effects'
 export const stateTopic: string = `${fleetTopic}-${fleetName}`
-export const statePartitions = 2

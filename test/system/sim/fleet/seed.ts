@@ -4,11 +4,13 @@ import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { durableFaults, faults } from './faults.js'
 import { fleetPartition, fleetTopic } from './names.js'
+import { violationsOfPartitions } from './partition-checkers.js'
+import { partitionFaults } from './partition-faults.js'
 import { violationsOfState } from './state-checkers.js'
-import { FleetWorld } from './world.js'
+import { type FleetKind, FleetWorld } from './world.js'
 
-export async function runFleetSeed(seed: number, isDurable = false): Promise<Verdict> {
-  const world = new FleetWorld(seed, isDurable)
+export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Promise<Verdict> {
+  const world = new FleetWorld(seed, kind)
   const { setting, clock, counts } = world
   world.tell(JSON.stringify(setting))
   world.tell(String(world.brokerClocks))
@@ -16,7 +18,7 @@ export async function runFleetSeed(seed: number, isDurable = false): Promise<Ver
   const endings = schedule(world)
   await clock.advance(setting.faultMs)
   for (const end of endings) end()
-  for (const { network } of world.lives) network.weather.fleetPollMs = 0
+  for (const { network } of world.lives) Object.assign(network.weather, { fleetPollMs: 0, statePollMs: 0 })
   world.tell('the world is whole again')
   world.isWhole = true
   await comeToRest(world)
@@ -25,7 +27,11 @@ export async function runFleetSeed(seed: number, isDurable = false): Promise<Ver
   const ledger = world.ledger()
   counts.add(ledger.counts)
   counts.note('log: stamped by another clock', world.logs.clockChangesIn(fleetTopic, fleetPartition))
-  const violations = [...violationsOf(world, ledger), ...violationsOfState(world)]
+  const violations = [
+    ...violationsOf(world, ledger),
+    ...violationsOfState(world),
+    ...violationsOfPartitions(world, ledger),
+  ]
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const { process } of world.lives) process.kill()
   return { seed, violations, counts, story: world.story }
@@ -34,7 +40,7 @@ export async function runFleetSeed(seed: number, isDurable = false): Promise<Ver
 /** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
 function schedule(world: FleetWorld): readonly (() => void)[] {
   const { setting, random, counts, clock } = world
-  const choices = (setting.isDurable ? durableFaults : faults).flatMap((fault) =>
+  const choices = { fleet: faults, durable: durableFaults, partition: partitionFaults }[world.kind].flatMap((fault) =>
     Array.from({ length: fault.weight }, () => fault),
   )
   return Array.from({ length: setting.faults }, () => {

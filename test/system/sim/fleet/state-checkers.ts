@@ -2,7 +2,7 @@
 import type { Applied } from './codecs.js'
 import type { FleetHistory, UpdateCall } from './history.js'
 import { type Committed, committedIn } from './ledger.js'
-import { effectsTopic, statePartitions, stateTopic } from './names.js'
+import { effectsTopic, stateTopic } from './names.js'
 import type { FleetWorld } from './world.js'
 
 /** The calls that changed an entity between two tombstones, in their order. */
@@ -15,8 +15,10 @@ const textOf = (bytes: Uint8Array | null): string => new TextDecoder().decode(by
 const beginsWith = (list: Generation, start: Generation): boolean => start.every((one, index) => list[index] === one)
 
 export function violationsOfState(world: FleetWorld): readonly string[] {
-  const { entities, logs, history } = world
-  const records = Array.from({ length: statePartitions }, (_, partition) => committedIn(logs.of(stateTopic, partition)))
+  const { entities, logs, history, setting } = world
+  const records = Array.from({ length: setting.statePartitions }, (_, partition) =>
+    committedIn(logs.of(stateTopic, partition)),
+  )
     .flat()
     .sort((one, next) => Number(one.offset - next.offset))
   const effects = committedIn(logs.of(effectsTopic, 0)).map(({ value }) => Number(textOf(value)))

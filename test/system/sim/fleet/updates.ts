@@ -26,8 +26,8 @@ export class Updater {
   readonly #world: FleetWorld
   readonly #process: SimulatedProcess
   readonly #version: Version
-  /** By term, the last call whose function has begun. */
-  readonly #last = new Map<bigint, { readonly number: number; isRunning: boolean }>()
+  /** By entity and term, the last call whose function has begun. */
+  readonly #last = new Map<string, { readonly number: number; readonly turn: Turn; isRunning: boolean }>()
 
   constructor(world: FleetWorld, process: SimulatedProcess, version: Version) {
     this.#world = world
@@ -53,7 +53,7 @@ export class Updater {
     const number = history.updates.push(call) - 1
     const pauseMs = this.#happens(0.03) ? 3_000 : this.#happens(0.2) ? 50 : 0
     const change = (state: Applied, turn: Turn): number[] | Promise<number[]> => {
-      const end = this.#begin(entity.term, number, call)
+      const end = this.#begin(`${entity.name} ${entity.term}`, number, call, turn)
       const apply = (): number[] => {
         end()
         if (truncated.has(state)) counts.note(`codec: ${kind} without a stored field`)
@@ -97,15 +97,17 @@ export class Updater {
     return this.#happens(0.6) ? String(updates.length).padEnd(150, '.') : undefined
   }
 
-  #begin(term: bigint, number: number, call: UpdateCall): () => void {
+  #begin(term: string, number: number, call: UpdateCall, turn: Turn): () => void {
     const { violations } = this.#world.history
     const before = this.#last.get(term)
-    if (before?.isRunning === true)
+    // Two lives of an entity can share the term of its partition. A function that the first gave up may run on.
+    const isGivenUp = this.#world.kind === 'partition' && before?.turn.signal.aborted === true
+    if (before?.isRunning === true && !isGivenUp)
       violations.push(`the function of update ${number} overlaps that of ${before.number}`)
     if ((before?.number ?? -1) > number) violations.push(`update ${number} ran after ${before?.number}`)
     if (++call.runs > 1) violations.push(`the function of update ${number} ran twice`)
     call.hadNoClock = this.#world.hasNoClock
-    const running = { number, isRunning: true }
+    const running = { number, turn, isRunning: true }
     this.#last.set(term, running)
     return () => {
       running.isRunning = false

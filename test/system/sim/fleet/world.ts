@@ -3,7 +3,10 @@
  *
  * It does what it is told and judges nothing.
  */
+import { type Deferred, deferred } from '../../../../src/base/deferred.js'
+import { partitionShard } from '../../../../src/format/fleet/names.js'
 import { fleetPartitions } from '../../../../src/format/fleet/topic.js'
+import { keyPartition } from '../../../../src/format/partition.js'
 import { CoordinationClient } from '../../../../src/index.js'
 import { ManualClock } from '../../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
@@ -19,13 +22,15 @@ import type { Version } from './codecs.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
-import { dataTopic, effectsTopic, fleetPartition, fleetTopic, statePartitions, stateTopic } from './names.js'
+import { dataTopic, effectsTopic, fleetPartition, fleetTopic, stateTopic } from './names.js'
 
 const ignore = (): void => undefined
 
 function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
   return <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
 }
+
+export type FleetKind = 'fleet' | 'durable' | 'partition'
 
 export interface FleetSetting {
   readonly seed: number
@@ -43,7 +48,7 @@ export interface FleetSetting {
   readonly markerMs: number
   /** How late the first process reads the fleet's log, until a fault changes that. Stale views make claims collide. */
   readonly lateReaderMs: number
-  readonly placement: 'count' | 'here'
+  readonly placement: 'count' | 'here' | 'partition'
   readonly idleMs: number
   /** The longest time between two requests to one process. */
   readonly requestMs: number
@@ -53,9 +58,41 @@ export interface FleetSetting {
   readonly idMs: number
   /** Each process runs one of these. */
   readonly versions: readonly Version[]
+  /** 0 unless the fleet is durable. */
+  readonly statePartitions: number
+  /** The fleet has `start` and `finish`. */
+  readonly hasHooks: boolean
+  /** The chance that a `finish` hangs, until `hangsEnd`. */
+  readonly hangs?: number
+  readonly cacheBytes?: number | undefined
+  /** How late each process reads the state topic, until a fault changes that. */
+  readonly lateIndexMs?: number
+  /** The newcomer after the faults cannot read ahead. */
+  readonly isNewcomerBlind?: boolean
+}
+
+/** What differs in a fleet that is owned by partition. Most of these worlds load an entity again just after its commit. */
+function byPartition(seed: number): Partial<FleetSetting> {
+  const pick = pickerOf(seededRandom(seed ^ 0x2c1b3c6d))
+  const statePartitions = pick(2, 3, 4)
+  return {
+    placement: 'partition',
+    statePartitions,
+    // Each partition has an entity, so all are served if all entities are.
+    entities: statePartitions * pick(1, 2, 2),
+    idleMs: pick(0, 0, 5, 100, 2_000),
+    requestMs: pick(600, 1_200),
+    holdMs: pick(5, 50, 300, 1_000),
+    hasHooks: pick(false, true),
+    hangs: pick(0, 0.05, 0.3),
+    cacheBytes: pick(0, undefined, undefined),
+    lateIndexMs: pick(0, 50, 400),
+    isNewcomerBlind: pick(false, false, false, false, true),
+  }
 }
 
 export class FleetWorld {
+  readonly kind: FleetKind
   readonly setting: FleetSetting
   readonly random: () => number
   readonly clock: ManualClock
@@ -75,15 +112,23 @@ export class FleetWorld {
     violations: [],
   }
   readonly lives: FleetLife[] = []
+  /** The requests that a broker has and has not answered, with their senders. */
+  readonly openRequests: Map<ServedRequest, SimulatedProcess> = new Map()
   readonly story: string[] = []
   /** The faults are over. */
   isWhole = false
+  /** Half of the markers take up to this long besides. */
+  lateMarkerMs = 0
+  /** Resolved and unset when the calls of `finish` that hang may return. */
+  hangsEnd: Deferred<void> | undefined = deferred()
 
-  constructor(seed: number, isDurable: boolean) {
+  constructor(seed: number, kind: FleetKind) {
+    const isDurable = kind !== 'fleet'
     const random = seededRandom(seed)
     const pick = pickerOf(random)
     // A stream of its own, so that the world without `update` does not depend on these draws.
     const pickDurable = pickerOf(seededRandom(seed ^ 0x68e31da4))
+    this.kind = kind
     this.random = random
     this.setting = {
       seed,
@@ -104,8 +149,11 @@ export class FleetWorld {
       holdMs: pick(10, 300, 1_000),
       idMs: pickDurable(500, 2_000, 5_000, 600_000, 600_000),
       versions: pickDurable<readonly Version[]>(['plain'], ['old', 'new'], ['new', 'old', 'plain']),
+      statePartitions: isDurable ? 2 : 0,
+      hasHooks: true,
+      ...(kind === 'partition' && byPartition(seed)),
     }
-    const { brokers, transactionVersion, markerMs, entities } = this.setting
+    const { brokers, transactionVersion, markerMs, entities, statePartitions } = this.setting
     const upTo = (most: number) => () => random() * most
     this.clock = new ManualClock({ seed: seed ^ 0x5bd1e995 })
     this.cluster = new MemoryCluster({
@@ -115,7 +163,7 @@ export class FleetWorld {
       internalPartitions: 4,
       timings: {
         stateWriteMs: upTo(1),
-        markerMs: upTo(markerMs),
+        markerMs: () => random() * (markerMs + (this.lateMarkerMs > 0 && random() < 0.5 ? this.lateMarkerMs : 0)),
         completeMs: upTo(markerMs),
         replicationMs: upTo(2),
         loadMs: upTo(100),
@@ -144,7 +192,9 @@ export class FleetWorld {
       { topic: fleetTopic, partitions: fleetPartitions },
       { topic: dataTopic, partitions: entities },
     ])
-    this.entities = Array.from({ length: entities }, (_, index) => `e${index}`)
+    this.entities = Array.from({ length: entities }, (_, index) =>
+      kind === 'partition' ? this.#nameIn(index % statePartitions, index) : `e${index}`,
+    )
   }
 
   /** The lives whose process was not killed. */
@@ -163,6 +213,15 @@ export class FleetWorld {
     return this.brokerClocks.differ && this.lives.some(({ process }) => Math.abs(process.wallNow() - now) > 1)
   }
 
+  partitionOf(entity: string): number {
+    return keyPartition(Buffer.from(entity), this.setting.statePartitions)
+  }
+
+  /** The name of the row that tells the entity's owner. */
+  rowOf(entity: string): string {
+    return this.kind === 'partition' ? partitionShard(this.partitionOf(entity)) : entity
+  }
+
   ledger(): Ledger {
     this.logs.gather()
     return new Ledger(this.logs.of(fleetTopic, fleetPartition))
@@ -171,7 +230,7 @@ export class FleetWorld {
   compact(): void {
     this.logs.gather()
     this.cluster.clean(fleetTopic, fleetPartition)
-    for (let partition = 0; this.setting.isDurable && partition < statePartitions; partition++) {
+    for (let partition = 0; partition < this.setting.statePartitions; partition++) {
       this.cluster.clean(stateTopic, partition)
     }
     this.tell('the log is compacted')
@@ -190,10 +249,13 @@ export class FleetWorld {
     const weather = { latencyMs: [0.1, 1.5], breaks: 0, late: 0, lateMs: 2_000, pollMs: 0, fleetPollMs: 0 } as const
     const network = new SimulatedNetwork({ clock, cluster, process, random, counts, weather: { ...weather } })
     if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
+    network.weather.statePollMs = this.isWhole ? 0 : (this.setting.lateIndexMs ?? 0)
     const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
     const { leaseMs, requestTimeoutMs, versions } = this.setting
     const client = new CoordinationClient({
-      kafka: { connectCluster: () => new MemoryConnection({ cluster: this.#observed(), network, runtime: process }) },
+      kafka: {
+        connectCluster: () => new MemoryConnection({ cluster: this.#observed(process), network, runtime: process }),
+      },
       runtime: process,
       logger: { debug: ignore, info: ignore, warn, error: warn },
       ...{ memberId, leaseMs, requestTimeoutMs },
@@ -205,8 +267,14 @@ export class FleetWorld {
     return life
   }
 
-  /** The cluster, with the ends of transactions noted. No log tells when a coordinator decided one. */
-  #observed(): ServingCluster {
+  #nameIn(partition: number, index: number): string {
+    for (let suffix = 0; ; suffix++) {
+      if (this.partitionOf(`e${index}.${suffix}`) === partition) return `e${index}.${suffix}`
+    }
+  }
+
+  /** The cluster, with the open requests and the ends of transactions noted. No log tells when a coordinator decided one. */
+  #observed(process: SimulatedProcess): ServingCluster {
     const { cluster, clock } = this
     const { transactionEnds } = this.history
     const note = (request: ServedRequest): void => {
@@ -219,7 +287,10 @@ export class FleetWorld {
       onBrokers: (listener) => cluster.onBrokers(listener),
       serve: (nodeId, request, context) => {
         const served = cluster.serve(nodeId, request, context)
+        const settled = (): void => void this.openRequests.delete(request as ServedRequest)
+        this.openRequests.set(request as ServedRequest, process)
         served.then(() => note(request as ServedRequest), ignore)
+        served.then(settled, settled)
         return served
       },
     }
