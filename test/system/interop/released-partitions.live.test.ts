@@ -1,6 +1,8 @@
 /** Release 0.3.0, which knows no `placement: 'partition'`, in and beside a fleet that is owned by partition. */
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { pathToFileURL } from 'node:url'
@@ -65,11 +67,12 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       const client = new library.CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), memberId })
       onTestFinished(() => client.close())
       const fleet = new library.Fleet<undefined, Wallet>({ client, name, address: url, ...options })
-      server.on('request', async (request, response) => {
+      const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
         const entity = request.url?.slice(1) ?? ''
         if (await fleet.forward(entity, request, response)) return
         response.end(`${memberId} ${await debit({ fleet }, entity).catch(String)}`)
-      })
+      }
+      server.on('request', (request, response) => void answer(request, response))
       return { memberId, client, fleet, url }
     }
 
