@@ -25,6 +25,8 @@ export interface Service {
   /** Its coordination topic. */
   readonly topic: string
   readonly statePartitions: number
+  /** Whether its fleet is owned by partition. It may share its other topics with a service whose fleet is not. Default false. */
+  readonly isByPartition?: boolean
   /** Each so many commits to the fleet topic release an entity for good. Default none. */
   readonly releasesEvery?: number
 }
@@ -66,12 +68,15 @@ const busyRoles = Array.from({ length: producers }, (_, index) => firstOf((n) =>
 /** A role in the service's partition that aging gives a registration. */
 const busyRole = busyRoles[0] ?? ''
 const busyGroup = firstOf((n) => `busy-group-${n}`, isBeside)
+const partitionedName = firstOf((n) => `${name}-by-partition-${n}`, isBeside)
+const fleetNameOf = ({ isByPartition }: Service): string => (isByPartition ? partitionedName : name)
 const freshName = (): string => randomUUID().slice(0, 8)
 
 const inputOf = ({ topic }: Service): string => `${topic}-input`
 
-export function topicsOf({ topic }: Service): Record<'coordination' | 'fleet' | 'notes' | 'state', string> {
-  const state = stateTopic(topic, parseFleetName(name))
+export function topicsOf(service: Service): Record<'coordination' | 'fleet' | 'notes' | 'state', string> {
+  const { topic } = service
+  const state = stateTopic(topic, parseFleetName(fleetNameOf(service)))
   return { coordination: topic, fleet: fleetTopic(topic), notes: notesTopic(topic), state }
 }
 
@@ -88,7 +93,7 @@ export async function foundService(caller: Caller): Promise<void> {
 /** So many markers a second in each topic: in the service's partition, or over all partitions of its state. */
 export function trafficOf(service: Service, markersPerSecond: number): readonly Traffic[] {
   const topics = topicsOf(service)
-  const fleet = parseFleetName(name)
+  const fleet = parseFleetName(fleetNameOf(service))
   const releasedKey = ({ number }: Commit): Uint8Array =>
     encodeFleetKey({ kind: 'entity', fleet, entity: parseEntityName(fleet, `released-${number}`) })
   const ofState = Array.from({ length: service.statePartitions }, (_, partition): Traffic => {
@@ -151,13 +156,30 @@ function update(entity: string, number: number): Content {
 /** A member's own role lies in a young partition, so that a fleet's start reads only one aged partition. */
 function clientOf({ CoordinationClient, brokers, service, requestTimeoutMs }: Caller): CoordinationClient {
   const kafka = kafkaAt(brokers)
-  const memberId = firstOf(freshName, (member) => !isBeside(`${name}/${member}`))
+  const memberId = firstOf(freshName, (member) => !isBeside(`${fleetNameOf(service)}/${member}`))
   return new CoordinationClient({ kafka, topic: service.topic, memberId, requestTimeoutMs })
 }
 
 function fleetOf({ Fleet, service, loadTimeoutMs }: Caller, client: CoordinationClient) {
   const durable = { initial: () => ({ count: 0 }), partitions: service.statePartitions, timeoutMs: loadTimeoutMs }
-  return new Fleet<undefined, { count: number }>({ client, name, placement: 'here', durable })
+  const placement = service.isByPartition ? 'partition' : 'here'
+  return new Fleet<undefined, { count: number }>({ client, name: fleetNameOf(service), placement, durable })
+}
+
+/** Raises the count of all 64 entities at once, and resolves with the different counts. */
+async function raiseAll(fleet: ReturnType<typeof fleetOf>): Promise<readonly number[]> {
+  const raise = async (entity: string): Promise<number> => {
+    await using opened = await fleet.open(entity)
+    return await opened.update((state) => ++state.count)
+  }
+  return [...new Set(await Promise.all(entities.map(raise)))]
+}
+
+/** As `starts.update`, with the time of `join`. By partition a member begins to read its state there. */
+export async function joinAndUpdate(caller: Caller, timed: Timer): Promise<readonly number[]> {
+  await using client = clientOf(caller)
+  const fleet = fleetOf(caller, client)
+  return await timed(() => fleet.join().then(() => raiseAll(fleet)))
 }
 
 /** A member that stays. Without one, a `join` also reads the whole coordination topic, to look for former members. */
@@ -207,15 +229,10 @@ export const starts = {
     return first.done ? undefined : first.value.messages[0]?.value?.toString()
   },
 
-  /** Raises the count of all 64 entities at once, and resolves with the different counts. */
   async update(caller: Caller, timed: Timer): Promise<readonly number[]> {
     await using client = clientOf(caller)
     const fleet = fleetOf(caller, client)
     await fleet.join()
-    const raise = async (entity: string): Promise<number> => {
-      await using opened = await fleet.open(entity)
-      return await opened.update((state) => ++state.count)
-    }
-    return [...new Set(await timed(() => Promise.all(entities.map(raise))))]
+    return await timed(() => raiseAll(fleet))
   },
 }

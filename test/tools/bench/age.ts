@@ -8,6 +8,7 @@ import {
   type Caller,
   firstMessage,
   foundService,
+  joinAndUpdate,
   note,
   type Service,
   standingMember,
@@ -17,30 +18,39 @@ import {
   trafficOf,
 } from '../../system/age/starts.js'
 import { runTransactions, type WarmCluster } from './cluster.js'
+import { defaultPartitions } from './durable/accounts.js'
+import { cpuUs } from './durable/callers.js'
 import { type Bench, loadFleet, loadLibrary, type Measure, type Subject } from './measure.js'
 
-type Start = keyof typeof starts
+const calls = { ...starts, joinAndUpdate }
+type Start = keyof typeof calls
 
 /** In markers a second. 0 stands for young topics. */
 const rates = [0, 100, 1_000]
+const agedRates = rates.filter((rate) => rate > 0)
 const serviceAt = (rate: number): Service => ({ topic: `age-${rate}`, statePartitions: 16 })
+const partitionedAt = (rate: number): Service => ({
+  ...serviceAt(rate),
+  statePartitions: defaultPartitions('partition'),
+  isByPartition: true,
+})
 
 async function callerOf({ library, brokers }: Bench, service: Service): Promise<Caller> {
   const [{ CoordinationClient }, { Fleet }] = [await loadLibrary(library), await loadFleet(library)]
   return { CoordinationClient, Fleet, brokers, service }
 }
 
-/** A broker with a service for each rate, which `age` then ages. */
+/** A broker with these services, which `age` then ages. */
 async function brokerWith(
   bench: Bench,
-  serviceRates: readonly number[],
+  services: readonly Service[],
   age: (broker: AgingBroker) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<WarmCluster> {
   const broker = await startAgingBroker({ signal })
   try {
     const { brokers } = broker
-    for (const rate of serviceRates) await foundService(await callerOf({ ...bench, brokers }, serviceAt(rate)))
+    for (const service of services) await foundService(await callerOf({ ...bench, brokers }, service))
     await age(broker)
     await runTransactions(brokers, 1_000, signal)
     return broker
@@ -51,9 +61,21 @@ async function brokerWith(
 }
 
 function agedCluster(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
-  const aged = rates.filter((rate) => rate > 0)
-  const traffic = aged.flatMap((rate) => trafficOf(serviceAt(rate), rate / (bench.shrink ?? 1)))
-  return brokerWith(bench, rates, (broker) => broker.age(traffic), signal)
+  const traffic = agedRates.flatMap((rate) => trafficOf(serviceAt(rate), rate / (bench.shrink ?? 1)))
+  return brokerWith(bench, rates.map(serviceAt), (broker) => broker.age(traffic), signal)
+}
+
+/** The fleets of both ways share their coordination topic and the partition of their log. */
+function clusterOfBothWays(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
+  const traffic = agedRates.flatMap((rate) => {
+    const [byEntity, byPartition, markers] = [serviceAt(rate), partitionedAt(rate), rate / (bench.shrink ?? 1)]
+    return [
+      ...trafficOf(byEntity, markers).filter(({ topic }) => topic !== topicsOf(byEntity).notes),
+      ...trafficOf(byPartition, markers).filter(({ topic }) => topic === topicsOf(byPartition).state),
+    ]
+  })
+  const services = [...rates.map(serviceAt), ...rates.map(partitionedAt)]
+  return brokerWith(bench, services, (broker) => broker.age(traffic), signal)
 }
 
 /** Makes the call with a fresh client, and resolves with how far `clock` went meanwhile. Rejects if its result is wrong. */
@@ -65,28 +87,31 @@ async function spentOn(start: Start, caller: Caller, isAged: boolean, clock: () 
     spent = clock() - before
     return result
   }
-  const result = await starts[start](caller, timed)
+  const result = await calls[start](caller, timed)
+  const hasRisen = Array.isArray(result) && result.every((count) => count > (isAged ? agedCount : 1))
   const isRight: Record<Start, boolean> = {
     acquire: typeof result === 'bigint',
     describe: result === (isAged ? busyMember : undefined),
     join: result === true,
     lastNote: result === note,
     firstBatch: result === firstMessage,
-    update: Array.isArray(result) && result.every((count) => count > (isAged ? agedCount : 1)),
+    update: hasRisen,
+    joinAndUpdate: hasRisen,
   }
   if (!isRight[start]) throw new Error(`${start} gave the wrong result ${result}`)
   return spent
 }
 
-function startAt(start: Start, rate: number): Subject {
+function startAt(start: Start, rate: number, subject = 'mandate', serviceOf = serviceAt): Subject {
   return {
-    name: rate === 0 ? 'mandate, young' : `mandate, a week of ${rate.toLocaleString('en')} markers a second`,
-    usesLibrary: true,
+    name: rate === 0 ? `${subject}, young` : `${subject}, a week of ${rate.toLocaleString('en')} markers a second`,
+    // Release 0.3.0 cannot own by partition.
+    usesLibrary: !serviceOf(rate).isByPartition,
     async open(bench) {
       const now = (): number => performance.now()
       // The process warms up on young topics only, because a real start meets its first marker with cold code.
-      await spentOn(start, await callerOf(bench, serviceAt(0)), false, now)
-      const caller = await callerOf(bench, serviceAt(rate))
+      await spentOn(start, await callerOf(bench, serviceOf(0)), false, now)
+      const caller = await callerOf(bench, serviceOf(rate))
       const other = start === 'join' ? await standingMember(caller) : undefined
       return {
         round: async () => [await spentOn(start, caller, rate > 0, now)],
@@ -115,7 +140,7 @@ function markerCluster(bench: Bench, signal: AbortSignal): Promise<WarmCluster> 
     const [describe, firstBatch] = (await broker.age(traffic)).map(({ markers }) => markers)
     writeFileSync(markersFile(bench), JSON.stringify({ describe, firstBatch }))
   }
-  return brokerWith(bench, [0, markerRate], age, signal)
+  return brokerWith(bench, [0, markerRate].map(serviceAt), age, signal)
 }
 
 function perMarker(start: 'describe' | 'firstBatch', name: string): Subject {
@@ -124,7 +149,6 @@ function perMarker(start: 'describe' | 'firstBatch', name: string): Subject {
     usesLibrary: true,
     async open(bench) {
       const markers: number = JSON.parse(readFileSync(markersFile(bench), 'utf8'))[start]
-      const cpuUs = (): number => process.cpuUsage().user + process.cpuUsage().system
       const spentAt = async (rate: number): Promise<number> => {
         // Older releases give up a long read at a multiple of this timeout.
         const caller = { ...(await callerOf(bench, serviceAt(rate))), requestTimeoutMs: 30_000 }
@@ -149,6 +173,19 @@ export const ageMeasures: readonly Measure[] = [
   startMeasure('describe', 'age-describe', '`describe` of a fresh client'),
   startMeasure('lastNote', 'age-note', 'First `lastNote` of a leader'),
   startMeasure('firstBatch', 'age-batch', "First batch of a leader's new group"),
+  {
+    name: 'age-start',
+    title: 'From `join` of a sole member until its first `update` of 64 entities',
+    unit: 'ms',
+    better: 'lower',
+    rounds: 3,
+    showsDifference: true,
+    ownCluster: clusterOfBothWays,
+    subjects: [
+      ...rates.map((rate) => startAt('joinAndUpdate', rate, 'mandate, by partition', partitionedAt)),
+      ...rates.map((rate) => startAt('joinAndUpdate', rate, 'mandate, by entity')),
+    ],
+  },
   {
     name: 'marker-cpu',
     title: 'CPU time of all threads for each of a million markers that a start passes',

@@ -52,8 +52,13 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
   })
 
   test('gives figures for durable entities, and their balances are right', async () => {
-    const names = ['durable-many', 'durable-restore-memory', 'durable-open-transaction']
-    const chosen = [...names.flatMap((name) => ['--measure', name]), '--subject', 'mandate']
+    const names = [
+      ...['durable-many', 'durable-restore-memory', 'durable-open-transaction'],
+      ...['idle-trips', 'idle-trips-beside', 'idle-share', 'idle-share-start', 'idle-share-keys'],
+    ]
+    // The first row of each measure runs too. In `idle-*` that is the one by partition.
+    const subjects = ['mandate, 512 callers', "mandate, a dead pod's"]
+    const chosen = ['--measure', names.join(), ...subjects.flatMap((text) => ['--subject', text])]
     const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
     const rows = expect.arrayContaining([
       expect.objectContaining({ subject: expect.stringMatching(/^mandate/), median: expect.any(Number) }),

@@ -3,9 +3,17 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Bench } from './measure.js'
 
-/** Only the first caller with this `name` does the work. Its result must survive JSON. */
+/** Only the first caller with this `name` does the work. All get its result, which must survive JSON, or its failure. */
 export async function oncePerRun<T>({ shared }: Bench, name: string, work: () => Promise<T>): Promise<T> {
   const file = join(shared, `${encodeURIComponent(name)}.json`)
-  if (!existsSync(file)) writeFileSync(file, JSON.stringify(await work()))
-  return JSON.parse(readFileSync(file, 'utf8'))
+  if (!existsSync(file)) {
+    const outcome = await work().then(
+      (value) => ({ value }),
+      (error: unknown) => ({ failed: error instanceof Error ? error.message : String(error) }),
+    )
+    writeFileSync(file, JSON.stringify(outcome))
+  }
+  const outcome: { readonly value: T } | { readonly failed: string } = JSON.parse(readFileSync(file, 'utf8'))
+  if ('failed' in outcome) throw new Error(outcome.failed)
+  return outcome.value
 }

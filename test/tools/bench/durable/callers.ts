@@ -1,4 +1,5 @@
-/** Callers that make deposits without a pause, and the samples that they give. */
+/** Callers that make one deposit after another, and the samples that they give. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Bench, OpenSubject } from '../measure.js'
 import { check, idMsOf, shrunk, shrunkAccounts } from './accounts.js'
 
@@ -7,6 +8,8 @@ export interface Load {
   readonly callers: number
   /** `ms`: the time of each call. `rate`: calls a second. `cpu`: µs of this process's CPU time for each call. */
   readonly sample: 'ms' | 'rate' | 'cpu'
+  /** Each caller waits for a random time up to this before each call. That is not timed. Default none. */
+  readonly pauseMs?: number
   /** Whether all options have their defaults. No id expires during a run then. Default false. */
   readonly hasDefaults?: boolean
 }
@@ -45,6 +48,7 @@ export async function withCallers(bench: Bench, load: Load, bank: Bank): Promise
     const isOver = (): boolean => slice !== undefined && samples.rate.length >= sliceCount
     const call = async (): Promise<void> => {
       while (!isOver()) {
+        if (load.pauseMs !== undefined) await delay(Math.random() * load.pauseMs)
         const calledAt = performance.now()
         await bank.deposit(Math.floor(Math.random() * entities))
         const at = performance.now()

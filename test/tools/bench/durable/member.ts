@@ -1,16 +1,47 @@
 /** A member of the accounts' fleet in a process of its own. `pod.ts` starts it and calls its commands. */
+import { subscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { internalsOf } from '../../../../src/client/internals.js'
+import { partitionShard } from '../../../../src/format/fleet/names.js'
+import { keyPartition } from '../../../../src/format/partition.js'
+import { isCoordinationError } from '../../../../src/index.js'
+import { machineNow } from '../fleet/stage.js'
+import { bankOf } from '../idle/bank.js'
+import type { Bench } from '../measure.js'
 import type { DurableStage } from './accounts.js'
-import { accountsOn, balanceOf, deposit, notice } from './accounts.js'
+import { accountsOn, balanceOf, deposit, notice, sumOf } from './accounts.js'
+import { cpuUs, type Load, withCallers } from './callers.js'
+import { startAccountServer } from './server.js'
 
 /** What a request does with its entity. */
 export type Call = 'open' | 'send' | 'update'
 
+/** `http` is a durable member with a server. */
+export type MemberKind = 'stateless' | 'durable' | 'http'
+
+export interface TakeOver {
+  readonly balances: readonly number[]
+  readonly evictedAt: number
+  readonly answeredAt: number
+}
+
 const startedAt = performance.now()
-const { stage, isDurable }: { stage: DurableStage; isDurable: boolean } = JSON.parse(process.argv[2] ?? '')
-const { client, fleet } = await accountsOn(stage, isDurable)
+const { stage, kind }: { stage: DurableStage; kind: MemberKind } = JSON.parse(process.argv[2] ?? '')
+const server = kind === 'http' ? await startAccountServer(stage) : undefined
+const { client, fleet } = await accountsOn(stage, kind !== 'stateless', server?.address)
+server?.serve(fleet)
+
+const brokerSockets: Socket[] = []
+subscribe('net.client.socket', (message) => {
+  const { socket } = message as { readonly socket: Socket }
+  socket.once('connect', () => {
+    if (stage.brokers.some((broker) => broker.endsWith(`:${socket.remotePort}`))) brokerSockets.push(socket)
+  })
+})
+
+const stats = () => internalsOf(client).fleets()[0]
 
 let turn = 0
 
@@ -21,10 +52,33 @@ async function serve(name: string, call: Call): Promise<number> {
   return 0
 }
 
+/** Waits while the entity moves. */
+async function isOwn(name: string): Promise<boolean> {
+  for (;;) {
+    try {
+      await serve(name, 'open')
+      return true
+    } catch (error) {
+      if (!isCoordinationError(error, 'NOT_OWNER')) throw error
+      if (error.reason === 'served') return false
+      await delay(5)
+    }
+  }
+}
+
 const commands = {
-  join: (): Promise<void> => fleet.join(),
+  async join(): Promise<{ readonly memberId: string; readonly address: string }> {
+    await fleet.join()
+    return { memberId: client.memberId, address: server?.address ?? '' }
+  },
 
   close: (): Promise<void> => client.close(),
+
+  async stop(): Promise<void> {
+    await fleet.leave()
+    await server?.stop()
+    await client.close()
+  },
 
   /** `ms` counts from the first line of this program. */
   async read(names: readonly string[]): Promise<{ readonly balances: readonly number[]; readonly ms: number }> {
@@ -38,18 +92,50 @@ const commands = {
     }
   },
 
-  /** Waits for the eviction of the entities' owner, and then calls all of them at once. */
-  async takeOver(
-    names: readonly string[],
-    call: Call,
-  ): Promise<{ readonly balances: readonly number[]; readonly ms: number }> {
-    const others = (await fleet.members()).filter(({ memberId }) => memberId !== client.memberId)
-    const owned = others.map((member) => member.owned).join()
-    if (owned !== `${names.length}`) throw new Error(`The other members own [${owned}], not ${names.length} entities`)
-    for await (const { state } of fleet.watch(names.slice(0, 1))) if (state === 'vacant') break
-    const evictedAt = performance.now()
-    const balances = await Promise.all(names.map((name) => serve(name, call)))
-    return { balances, ms: performance.now() - evictedAt }
+  /** Waits until the fleet has so many members, and they share the partitions evenly. */
+  async settle(members: number): Promise<void> {
+    for (const givenUpAt = performance.now() + 60_000; ; await delay(50)) {
+      const owned = (await fleet.members()).map((member) => member.owned)
+      const isEven = sumOf(owned) === stage.partitions && Math.max(...owned) - Math.min(...owned) <= 1
+      if (owned.length === members && (isEven || stage.placement !== 'partition')) return
+      if (performance.now() > givenUpAt) throw new Error(`After a minute the members own [${owned}]`)
+    }
+  },
+
+  /** Loads those of the entities that no other member has, and resolves with their names. */
+  async readOwn(names: readonly string[]): Promise<readonly string[]> {
+    const readIfOwn = async (name: string) => ((await isOwn(name)) ? balanceOf(fleet, name).then(() => [name]) : [])
+    return (await Promise.all(names.map(readIfOwn))).flat()
+  },
+
+  /**
+   * Waits for the eviction of the entities' owner, and then calls all of them at once. By partition each group lies in one
+   * partition, and is left out if that goes to another member. The times are those of `machineNow`.
+   */
+  async takeOver(groups: readonly (readonly string[])[], call: Call, victim: string): Promise<TakeOver> {
+    const isByPartition = stage.placement === 'partition'
+    const first = groups[0]?.[0] ?? ''
+    const row = isByPartition ? partitionShard(keyPartition(Buffer.from(first), stage.partitions)) : first
+    let hasSeenVictim = false
+    for await (const { owner } of fleet.watch([row])) {
+      if (owner !== victim) break
+      hasSeenVictim = true
+    }
+    const evictedAt = machineNow()
+    if (!hasSeenVictim) throw new Error(`'${victim}' did not own '${row}' when the wait began`)
+    const serveAll = async (names: readonly string[]): Promise<readonly number[]> =>
+      isByPartition && !(await isOwn(names[0] ?? '')) ? [] : await Promise.all(names.map((name) => serve(name, call)))
+    const balances = (await Promise.all(groups.map(serveAll))).flat()
+    return { balances, evictedAt, answeredAt: machineNow() }
+  },
+
+  /** The samples of some rounds of callers in this process, which must be the only member. */
+  async call(bench: Bench, load: Load, accounts: number, rounds: number): Promise<readonly number[]> {
+    const callers = await withCallers(bench, load, await bankOf({ client, fleet }, { stage, accounts }))
+    const samples: number[] = []
+    for (let left = rounds; left > 0; left--) samples.push(...(await callers.round()))
+    await callers.close()
+    return samples
   },
 
   /** Makes a deposit, and is killed between its Produce and its EndTxn. */
@@ -74,19 +160,21 @@ const commands = {
   },
 
   /** The CPU time of all threads so far. */
-  async cpuMs(): Promise<number> {
-    const { user, system } = process.cpuUsage()
-    return (user + system) / 1_000
+  cpuMs: async (): Promise<number> => cpuUs() / 1_000,
+
+  /** All bytes that the brokers have sent to this member so far, and the keys in its indexes. */
+  async count(): Promise<{ readonly bytes: number; readonly keys: number }> {
+    return { bytes: sumOf(brokerSockets.map(({ bytesRead }) => bytesRead)), keys: stats()?.indexedKeys ?? 0 }
   },
 
-  /** The heap and the buffers in use. */
+  /** The heap and the buffers in use, without the cached values. */
   async weigh(): Promise<{ readonly bytes: number; readonly keys: number }> {
     // Buffers are freed only some time after a collection has found them.
     globalThis.gc?.()
     await delay(100)
     globalThis.gc?.()
     const { heapUsed, external } = process.memoryUsage()
-    return { bytes: heapUsed + external, keys: internalsOf(client).fleets()[0]?.indexedKeys ?? 0 }
+    return { bytes: heapUsed + external - (stats()?.cachedBytes ?? 0), keys: stats()?.indexedKeys ?? 0 }
   },
 }
 

@@ -1,14 +1,14 @@
 /** Starts `member.ts`, and calls its commands. */
 import { Child } from '../../../support/child.js'
 import type { DurableStage } from './accounts.js'
-import type { Commands } from './member.js'
+import type { Commands, MemberKind } from './member.js'
 
 export class Pod implements AsyncDisposable {
   readonly child: Child
 
   /** The member has not joined yet. */
-  constructor(stage: DurableStage, isDurable = true) {
-    const options = { arguments: [JSON.stringify({ stage, isDurable })], nodeArguments: ['--expose-gc'] }
+  constructor(stage: DurableStage, kind: MemberKind = 'durable') {
+    const options = { arguments: [JSON.stringify({ stage, kind })], nodeArguments: ['--expose-gc'] }
     this.child = Child.start('test/tools/bench/durable/member.js', options)
   }
 

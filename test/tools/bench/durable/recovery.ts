@@ -7,18 +7,30 @@ import { missingJava } from '../writes.js'
 import { accountName, accountsOn, check, deposit, durableOn, shrunk, stateTopicOf } from './accounts.js'
 import type { Call } from './member.js'
 import { Pod } from './pod.js'
-import { probesOf, type Stored, storedAccounts, storedBalance, storedShape, stride } from './stored.js'
+import {
+  probesOf,
+  type Stored,
+  storedAccounts,
+  storedBalance,
+  storedShape,
+  stride,
+  unstoredAccounts,
+} from './stored.js'
 import { type Restore, streamsRestorer } from './streams.js'
 
 type Sampler = () => Promise<number>
 
 /** A subject that has no member in the shared fleet between its rounds. */
-function onStored(name: string, prepare: (stored: Stored, bench: Bench) => Sampler | Promise<Sampler>): Subject {
+function onStored(
+  name: string,
+  prepare: (stored: Stored, bench: Bench) => Sampler | Promise<Sampler>,
+  fleetOf = storedAccounts,
+): Subject {
   return {
     name,
     missing: missingJava,
     async open(bench) {
-      const sample = await prepare(await storedAccounts(bench), bench)
+      const sample = await prepare(await fleetOf(bench), bench)
       return { round: async () => [await sample()], close: async () => {} }
     },
   }
@@ -63,12 +75,13 @@ const weighing = onStored('mandate, names of up to 14 characters', (stored) => a
 })
 
 /** The wait for the eviction is not timed. */
-const victimLeaseMs = 3_000
+export const victimLeaseMs = 3_000
 /** Two subjects make deposits, and each round takes two remainders of `stride`. The first two are the probes'. */
 const freshRounds = (stride - 4) / 4
 
 function failingOver(name: string, call: Call, hasIndexes = false): Subject {
-  return onStored(name, (stored) => {
+  const kind = call === 'update' ? 'durable' : 'stateless'
+  const prepare = (stored: Stored): Sampler => {
     let rounds = 0
     return async () => {
       // The accounts of an earlier round lie together at the end of the log, so each round takes others.
@@ -77,23 +90,26 @@ function failingOver(name: string, call: Call, hasIndexes = false): Subject {
       const length = Math.floor(stored.accounts / stride)
       const indexes = Array.from({ length }, (_, step) => step * stride + remainder + (step % 2))
       const names = indexes.map(accountName)
-      await using survivor = new Pod(stored.stage, call === 'update')
-      await using victim = new Pod({ ...stored.stage, leaseMs: victimLeaseMs }, call === 'update')
-      await Promise.all([
+      await using survivor = new Pod(stored.stage, kind)
+      await using victim = new Pod({ ...stored.stage, leaseMs: victimLeaseMs }, kind)
+      const [, { memberId }] = await Promise.all([
         survivor.ask('join').then(() => (hasIndexes ? buildIndexes(survivor, stored) : 0)),
         victim.ask('join'),
       ])
       await victim.ask('own', names)
       await victim.child.kill()
-      const { balances, ms } = await survivor.ask('takeOver', names, call)
+      const { balances, evictedAt, answeredAt } = await survivor.ask('takeOver', [names], call, memberId)
       await survivor.ask('close')
       for (const [step, index] of call === 'update' ? indexes.entries() : []) {
         check(`The balance of ${names[step]}`, balances[step], storedBalance(index) + deposits)
       }
-      return ms
+      return answeredAt - evictedAt
     }
-  })
+  }
+  return onStored(name, prepare, kind === 'durable' ? storedAccounts : unstoredAccounts)
 }
+
+export const statelessFailover: Subject = failingOver('without state, open', 'open')
 
 function firstUpdates(name: string, hasOpenTransaction: boolean): Subject {
   return {
@@ -158,7 +174,7 @@ export const recoveryMeasures: readonly Measure[] = [
     title: 'From the eviction of a killed member until its 10,000 entities answer, scattered among a million',
     ...inMs,
     subjects: [
-      failingOver('without state, open', 'open'),
+      statelessFailover,
       failingOver('without state, open and send', 'send'),
       failingOver('mandate, update, indexes built', 'update', true),
       failingOver('mandate, update, no indexes', 'update'),

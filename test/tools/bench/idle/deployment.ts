@@ -1,0 +1,121 @@
+/** Members of a stored fleet in processes of their own, behind a load balancer that picks one at random. */
+import { randomUUID } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
+import { deferred } from '../../../../src/base/deferred.js'
+import { ask } from '../../../fleet/routing/pods.js'
+import { accountName, countNotices, shrunk } from '../durable/accounts.js'
+import { Pod } from '../durable/pod.js'
+import type { Stored } from '../durable/stored.js'
+import { clientOf } from '../fleet/stage.js'
+import type { Bench } from '../measure.js'
+import { checkStored } from './bank.js'
+import { withNewNotices } from './fleets.js'
+
+const requestsPerSecond = 1_000
+/** Each has a connection of its own. A machine that falls so far behind does not catch up. */
+const maxInFlight = 10_000
+
+export interface Outcome {
+  /** From the instant at which the request was due, so a late caller hides no wait. */
+  readonly ms: number
+  readonly hasFailed: boolean
+}
+
+const randomBelow = (limit: number): number => Math.floor(Math.random() * limit)
+
+export class Deployment {
+  readonly #stored: Stored
+  readonly #bench: Bench
+  /** The addresses that the load balancer uses. Oldest first. */
+  readonly #ready = new Map<Pod, string>()
+  #requests = 0
+  #inFlight = 0
+  #failures = 0
+
+  private constructor(stored: Stored, bench: Bench) {
+    this.#stored = stored
+    this.#bench = bench
+  }
+
+  /** Starts all members at once. Resolves when their code is warm, and they have the indexes that they need. */
+  static async start(stored: Stored, bench: Bench, members: number): Promise<Deployment> {
+    const deployment = new Deployment({ ...stored, stage: await withNewNotices(stored.stage) }, bench)
+    await Promise.all(Array.from({ length: members }, () => deployment.add()))
+    await deployment.settle()
+    // By entity a member indexes a partition when it first needs it. So many requests miss none, for up to four members.
+    let left = shrunk(bench, 80 * stored.stage.partitions)
+    const call = async (): Promise<void> => {
+      while (left-- > 0) await deployment.#request(performance.now())
+    }
+    await Promise.all(Array.from({ length: 64 }, call))
+    return deployment
+  }
+
+  get pods(): readonly Pod[] {
+    return [...this.#ready.keys()]
+  }
+
+  async add(): Promise<void> {
+    const pod = new Pod(this.#stored.stage, 'http')
+    this.#ready.set(pod, (await pod.ask('join')).address)
+  }
+
+  async remove(pod: Pod): Promise<void> {
+    this.#ready.delete(pod)
+    await pod.ask('stop')
+    await pod.child.kill()
+  }
+
+  async settle(): Promise<void> {
+    await this.pods[0]?.ask('settle', this.#ready.size)
+  }
+
+  /** Begins requests at a fixed rate until `work` has ended, whether or not earlier ones were answered. */
+  async requestDuring(work: Promise<unknown>): Promise<readonly Outcome[]> {
+    const gapMs = 1_000 / Math.max(100, shrunk(this.#bench, requestsPerSecond))
+    const outcomes: Promise<Outcome>[] = []
+    let dueAt = performance.now()
+    const overload = deferred<never>()
+    const beginDue = (): void => {
+      if (this.#inFlight > maxInFlight) overload.reject(new Error(`Over ${maxInFlight} requests wait for an answer`))
+      for (; dueAt <= performance.now(); dueAt += gapMs) outcomes.push(this.#request(dueAt))
+    }
+    const timer = setInterval(beginDue, 1)
+    await Promise.race([work, overload.promise]).finally(() => clearInterval(timer))
+    beginDue()
+    return await Promise.all(outcomes)
+  }
+
+  async requestFor(ms: number): Promise<readonly Outcome[]> {
+    return await this.requestDuring(delay(shrunk(this.#bench, ms)))
+  }
+
+  /** Fails the subject if a deposit was lost, or made twice. */
+  async close(): Promise<void> {
+    await Promise.all(this.pods.map((pod) => this.remove(pod)))
+    await using client = clientOf(this.#stored.stage, 'reader')
+    const notices = await countNotices(client, this.#stored.stage)
+    if (notices > this.#requests || notices < this.#requests - this.#failures) {
+      throw new Error(
+        `${this.#requests} requests, of which ${this.#failures} failed, have committed ${notices} notices`,
+      )
+    }
+  }
+
+  /** After any answer but 200 it is repeated once, at once, and with the same id. */
+  async #request(dueAt: number): Promise<Outcome> {
+    const [name, id] = [accountName(randomBelow(this.#stored.accounts)), randomUUID()]
+    const attempt = async (): Promise<number | undefined> => {
+      const address = [...this.#ready.values()][randomBelow(this.#ready.size)] ?? ''
+      const answer = await ask(address, name, 'POST', id).catch(() => undefined)
+      return answer?.status === 200 ? Number(answer.body) : undefined
+    }
+    this.#requests += 1
+    this.#inFlight += 1
+    const balance = (await attempt()) ?? (await attempt())
+    this.#inFlight -= 1
+    if (balance === undefined) this.#failures += 1
+    else checkStored(name, balance)
+    return { ms: performance.now() - dueAt, hasFailed: balance === undefined }
+  }
+}
