@@ -54,6 +54,34 @@ jobs:
           npm run test:mutants
           npx vitest run --config test/config/vitest.config.ts --project measures test/fleet test/system/chaos
 
+  chaos:
+    name: Chaos by partition, ${{ matrix.flags }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        flags: [--wallets-only, --eager-cleaner]
+    container:
+      image: node:24-trixie
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - shell: bash
+        run: |
+          source .ci/install
+          npm run chaos -- --minutes 15 --placement partition "$FLAGS"
+        env:
+          FLAGS: ${{ matrix.flags }}
+      - if: ${{ failure() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: chaos${{ matrix.flags }}
+          path: build/chaos/
+
   soak:
     name: Soak
     runs-on: ubuntu-latest

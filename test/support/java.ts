@@ -42,8 +42,13 @@ export interface Committed {
   readonly topic: string
   readonly partition: number
   readonly offset: string
+  /** The record's timestamp. */
+  readonly at: number
   readonly key: string
   readonly value: string
+  /** From the headers of a guarded record, otherwise empty. */
+  readonly term: string
+  readonly token: string
 }
 
 /** What Java's consumer reads with `read_committed`. Bytes are taken as Latin-1, which loses none. A tombstone's value is empty. */
@@ -51,15 +56,41 @@ export async function readByJava(
   bootstrap: readonly string[],
   topics: readonly string[],
 ): Promise<readonly Committed[]> {
+  return await (await startReader(bootstrap, topics, false)).finish()
+}
+
+export interface JavaReader extends Disposable {
+  /** Reads to the topics' ends, and resolves with all records since the start. */
+  finish(): Promise<readonly Committed[]>
+}
+
+/** As `readByJava`, but reads while the topics are written. So it also gets records that compaction removes later. */
+export function followByJava(bootstrap: readonly string[], topics: readonly string[]): Promise<JavaReader> {
+  return startReader(bootstrap, topics, true)
+}
+
+async function startReader(
+  bootstrap: readonly string[],
+  topics: readonly string[],
+  follows: boolean,
+): Promise<JavaReader> {
   const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-  const options = [silent, ...quickStart, '-cp', classpath]
+  const options = [silent, ...quickStart, `-Dfollow=${follows}`, '-cp', classpath]
   const reader = [projectPath('test', 'support', 'CommittedTopics.java'), bootstrap.join(), ...topics]
-  const { stdout } = await promisify(execFile)(java, [...options, ...reader], { maxBuffer: 2 ** 29 })
-  return stdout
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => {
-      const [topic = '', partition, offset = '', key = '', value = ''] = line.split(' ')
-      return { topic, partition: Number(partition), offset, key: atob(key), value: atob(value) }
-    })
+  const reading = promisify(execFile)(java, [...options, ...reader], { maxBuffer: 2 ** 29 })
+  // `finish` reports a failure.
+  reading.catch(() => {})
+  return {
+    async finish() {
+      reading.child.stdin?.on('error', () => {}).end()
+      return (await reading).stdout.split('\n').filter(Boolean).map(committedOf)
+    },
+    [Symbol.dispose]: () => void reading.child.kill(),
+  }
+}
+
+function committedOf(line: string): Committed {
+  const [topic = '', partition, offset = '', at, ...encoded] = line.split(' ')
+  const [key = '', value = '', term = '', token = ''] = encoded.map(atob)
+  return { topic, partition: Number(partition), offset, at: Number(at), key, value, term, token }
 }

@@ -8,15 +8,20 @@ import { longestLeaseMs } from './workload.js'
 /** The checker holds all records in memory. */
 const maxMinutes = 120
 const shortestLeaseMs = 1_000
+/** Faults that outlast a lease have to be short, if each is to come several times in five minutes. */
+const walletsLeaseMs = 5_000
 const maxSeed = 2 ** 32 - 1
 
 export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2] [--eager-cleaner]
+                        [--placement count|partition] [--wallets-only]
        npm run chaos -- --check FOLDER
   --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
-  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs})
+  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs}, or ${walletsLeaseMs} with --wallets-only)
   --transaction-version  level of the feature transaction.version (default 2; before Kafka 4.0 there is only 0)
   --eager-cleaner        compacts the coordination topic and the fleet topic within seconds, like the state topic
+  --placement            how the wallets are owned: each by itself (count, the default), or by partition
+  --wallets-only         runs no roles, shards or plain entities, and makes the faults of pods more often
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
 
@@ -30,13 +35,24 @@ export function readArguments(args: string[]): Request {
       minutes: { type: 'string', default: '10' },
       seed: { type: 'string', default: String(randomInt(maxSeed)) },
       'transaction-version': { type: 'string', default: isKafkaBefore('4.0') ? '0' : '2' },
-      'lease-ms': { type: 'string', default: String(longestLeaseMs) },
+      'lease-ms': { type: 'string' },
       'eager-cleaner': { type: 'boolean', default: false },
+      placement: { type: 'string', default: 'count' },
+      'wallets-only': { type: 'boolean', default: false },
       check: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
-  const { minutes, seed, 'lease-ms': lease, 'transaction-version': version, check, help } = values
+  const {
+    minutes,
+    seed,
+    'transaction-version': version,
+    placement,
+    'wallets-only': hasOnlyWallets,
+    check,
+    help,
+  } = values
+  const lease = values['lease-ms'] ?? String(hasOnlyWallets ? walletsLeaseMs : longestLeaseMs)
   if (help) return 'help'
   if (check !== undefined) return { check }
   if (!(Number(minutes) > 0 && Number(minutes) <= maxMinutes))
@@ -48,11 +64,15 @@ export function readArguments(args: string[]): Request {
   if (version !== '0' && version !== '2') throw new Error(`--transaction-version takes 0 or 2, not "${version}"`)
   if (version === '2' && isKafkaBefore('4.0'))
     throw new Error(`Kafka ${chosenKafkaVersion} has no transaction version 2; leave --transaction-version out`)
+  if (placement !== 'count' && placement !== 'partition')
+    throw new Error(`--placement takes count or partition, not "${placement}"`)
   return {
     minutes: Number(minutes),
     seed: Number(seed),
     leaseMs: Number(lease),
     transactionVersion: version === '0' ? 0 : 2,
     hasEagerCleaner: values['eager-cleaner'],
+    placement,
+    hasOnlyWallets,
   }
 }

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Kafka } from 'kafkajs'
 import type { Fleet } from '../../../src/fleet/index.js'
+import { keyPartition } from '../../../src/format/partition.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import type { Direction } from '../../support/frame-proxy.js'
 import { holdsWithin } from '../../support/holds-within.js'
@@ -11,13 +12,14 @@ import type { Target } from './checker/evidence.js'
 import type { Pod } from './pod.js'
 import { type Fault, pick } from './schedule.js'
 import { type KillPoint, killInWrite } from './wallets/kill-in-write.js'
-import { walletTopics } from './wallets/workload.js'
+import { hotWalletOf, partitionShards, walletFleet, walletsOf, walletTopics } from './wallets/workload.js'
 import { busyEntities, fleetName, roles, topics } from './workload.js'
 
 export interface Stage {
   readonly cluster: KafkaCluster
   readonly members: readonly Pod[]
-  readonly watcher: Pod
+  /** Undefined if only the wallets run. Then the roles, the plain fleet and their topics are missing too. */
+  readonly watcher: Pod | undefined
   readonly callers: Pod
   readonly leaseMs: number
   /** These reach the brokers without a proxy, as an operator does. */
@@ -36,6 +38,9 @@ export interface Injection extends Target {
 }
 
 const healingMs = 120_000
+const moveMs = 10_000
+/** A forced move waits 5 s, so what hangs returns on a member that has lost the partition and still has a valid token. */
+const hangMs = 7_000
 const answerMs = 30_000
 /** Others take over and answer in this time, so a frozen pod wakes with stale state. */
 const beyondLeaseMs = 8_000
@@ -46,6 +51,8 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
   const node = pick(cluster.nodes, victim)
   const pod = pick(members, victim)
   const member = pod.memberId
+  const watchers = watcher === undefined ? [] : [watcher]
+  const unlessAlone = <T>(...items: T[]): T[] => (watcher === undefined ? [] : items)
   const some = (names: readonly string[]): string[] => [0, 7, 14].map((step) => pick(names, victim + step))
   const outage = (begin: () => Promise<void>, ms: number, end: () => Promise<void>): Injection => ({
     detail: `broker ${node.id}`,
@@ -107,13 +114,12 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
           moveLeaders(cluster, [
             topics.coordination,
             topics.fleet,
-            topics.events,
-            topics.results,
+            ...unlessAlone(topics.events, topics.results),
             ...Object.values(walletTopics),
           ]),
       }
     case 'move coordinators':
-      return { run: () => moveLeaders(cluster, [transactionState, topics.offsets]) }
+      return { run: () => moveLeaders(cluster, [transactionState, ...unlessAlone(topics.offsets)]) }
     case 'kill member':
       return replace('SIGKILL', forMs)
     case 'kill before EndTxn':
@@ -137,9 +143,9 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
     case 'silence answers':
       return { member, run: () => silence(pod, 'toClient', forMs) }
     case 'drain':
-      return { member, run: () => drain([fleet, stage.walletFleet], member, forMs / 2) }
+      return { member, run: () => drain([...unlessAlone(fleet), stage.walletFleet], member, forMs / 2) }
     case 'step clock': {
-      const stepped = pick([...members, watcher], victim)
+      const stepped = pick([...members, ...watchers], victim)
       const skewMs = pick(skewsMs, variant)
       return { detail: `${stepped.memberId} is off by ${skewMs} ms`, run: () => stepClock(stepped, skewMs) }
     }
@@ -152,19 +158,43 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
       }
     case 'hand off':
       return forStreams(some(busyEntities), (entity) => fleet.move(entity, { force: variant % 2 === 0 }))
+    case 'move wallet':
+    case 'force wallet': {
+      const wallets = walletsOf('partition')
+      // The hot wallet nearly always has a write in flight.
+      const wallet = variant % 3 === 0 ? pick(wallets, victim) : hotWalletOf(wallets)
+      return moveOf(stage, wallet, victim, kind === 'force wallet')
+    }
     case 'depose role':
       return forStreams(some(roles), (role) => client.depose(role))
     case 'depose member':
-      return forStreams([`${fleetName}/${member}`], (role) => client.depose(role))
+      return forStreams([`${watcher === undefined ? walletFleet : fleetName}/${member}`], (role) => client.depose(role))
     case 'pause watcher':
-      return { run: () => pause(watcher, forMs) }
+      return { run: () => pause(pick(watchers, 0), forMs) }
     case 'silence watcher':
-      return { run: () => silence(watcher, pick(['toBroker', 'toClient'] as const, variant), forMs) }
+      return { run: () => silence(pick(watchers, 0), pick(['toBroker', 'toClient'] as const, variant), forMs) }
   }
 }
 
 function forStreams(streams: readonly string[], call: (stream: string) => Promise<unknown>): Injection {
   return { streams, run: () => Promise.all(streams.map(call)) }
+}
+
+/** The fault counts only if the wallet's partition arrives at the chosen member. */
+function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: number, force: boolean): Injection {
+  const shard = pick(partitionShards, keyPartition(Buffer.from(wallet), partitionShards.length))
+  const run = async (): Promise<void> => {
+    const { owner } = await fleet.describe(wallet)
+    const to = pick(
+      members.filter(({ memberId }) => memberId !== owner),
+      choice,
+    ).memberId
+    if (force) members.find(({ memberId }) => memberId === owner)?.send({ do: 'hang', wallet, forMs: hangMs })
+    await fleet.move(shard, { to, force })
+    const hasArrived = await holdsWithin(moveMs, async () => (await fleet.describe(wallet)).owner === to)
+    if (!hasArrived) throw new Error(`${shard} did not get from ${owner} to ${to} within ${moveMs} ms`)
+  }
+  return { streams: [shard], run }
 }
 
 async function pause({ child }: Pod, ms: number): Promise<void> {
@@ -215,5 +245,3 @@ async function moveLeaders({ bootstrap, nodes }: KafkaCluster, names: readonly s
   }
   await Promise.all(names.map(move))
 }
-
-/** Kafka promises nothing if a second broker fails before the first has caught up. */

@@ -3,7 +3,7 @@ import { Child } from '../../support/child.js'
 import type { FrameProxy } from '../../support/frame-proxy.js'
 import type { Journal } from './journal.js'
 import type { Command, Task } from './programs/setup.js'
-import { idMs } from './wallets/workload.js'
+import { countProfile, idMs, type Profile } from './wallets/workload.js'
 
 export interface PodOptions {
   readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod'
@@ -14,6 +14,7 @@ export interface PodOptions {
   readonly leaseMs: number
   /** Default: that of the chaos run. */
   readonly idMs?: number
+  readonly profile?: Profile | undefined
   readonly port?: number
   readonly podPorts?: readonly number[]
 }
@@ -77,12 +78,13 @@ export class Pod implements AsyncDisposable {
   }
 
   #spawn(): Child {
-    const { program, name, folder, note, leaseMs, port = 0, podPorts = [] } = this.#options
+    const { program, name, folder, note, leaseMs, profile = countProfile, port = 0, podPorts = [] } = this.#options
     const task: Task = {
       brokers: [...this.proxy.bootstrap],
       folder,
       leaseMs,
       idMs: this.#options.idMs ?? idMs,
+      profile,
       port,
       podPorts,
       version: String(this.#version),

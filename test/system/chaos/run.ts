@@ -7,14 +7,14 @@ import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freePorts } from '../../support/free-ports.js'
 import { holdsWithin } from '../../support/holds-within.js'
-import { readByJava } from '../../support/java.js'
+import { followByJava, readByJava } from '../../support/java.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { headerText, type RawRecord } from '../../support/raw-log.js'
 import { configureTopics, makeTopics } from '../../support/topics.js'
 import { archiveClasses } from '../../tools/brokers/class-archive.js'
 import { type KafkaCluster, startCluster } from '../../tools/brokers/cluster.js'
 import { chosenKafkaVersion } from '../../tools/brokers/versions.js'
-import { entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
+import { type Evidence, entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'
 import { servedSince, violationsOf } from './checker/rules.js'
 import { unservedWallets } from './checker/wallet-rules.js'
@@ -23,9 +23,17 @@ import { injectionOf, type Stage } from './faults.js'
 import { type Journal, openJournal, readJournals } from './journal.js'
 import { LogCopy } from './log-copy.js'
 import { Pod, type PodOptions } from './pod.js'
-import { type Fault, faultsOf, type Lane, lanes } from './schedule.js'
+import { type Fault, faultsOf, lanesOf } from './schedule.js'
 import { makeWalletTopics, stateSampler } from './wallets/state-topic.js'
-import { compactedTopics, repeatMs, walletFleet, wallets, walletTopics } from './wallets/workload.js'
+import {
+  compactedTopics,
+  partitionProfiles,
+  partitionShards,
+  repeatMs,
+  walletFleet,
+  walletsOf,
+  walletTopics,
+} from './wallets/workload.js'
 import { allTopics, consumingRoles, fleetName, longestLeaseMs, shardCount, streams, topics } from './workload.js'
 
 const recoveryMs = 8 * longestLeaseMs
@@ -73,7 +81,9 @@ export async function runChaos(options: RunOptions, folder: string): Promise<voi
 
 async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
   const { bootstrap } = cluster
-  const { leaseMs, hasEagerCleaner } = options
+  const { leaseMs, hasEagerCleaner, hasOnlyWallets, placement } = options
+  const isByPartition = placement === 'partition'
+  const workload = { streams: hasOnlyWallets ? [] : streams, wallets: walletsOf(placement) }
   const kafka = kafkaAt(bootstrap)
   {
     await using preparing = new CoordinationClient({ kafka, leaseMs })
@@ -83,21 +93,26 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
   await configureTopics(kafka, judged, hasEagerCleaner ? eagerlyCleaned : neverCleaned)
   // A client reads `delete.retention.ms` once, so this one begins after the change.
   await using client = new CoordinationClient({ kafka, leaseMs })
-  await makeWalletTopics(bootstrap, stateSegmentMs)
-  await makeTopics(bootstrap, [
-    { topic: topics.events, numPartitions: shardCount },
-    { topic: topics.results, numPartitions: cluster.nodes.length },
-    ...consumingRoles.map((topic) => ({ topic, numPartitions: 1 })),
-  ])
+  await makeWalletTopics(bootstrap, stateSegmentMs, isByPartition ? partitionShards.length : undefined)
+  if (!hasOnlyWallets)
+    await makeTopics(bootstrap, [
+      { topic: topics.events, numPartitions: shardCount },
+      { topic: topics.results, numPartitions: cluster.nodes.length },
+      ...consumingRoles.map((topic) => ({ topic, numPartitions: 1 })),
+    ])
   await using copy = await LogCopy.of(bootstrap, hasEagerCleaner ? judged : [])
+  using follower = isByPartition ? await followByJava(bootstrap, Object.values(walletTopics)) : undefined
   const note = openJournal(folder, 'run')
   const podPorts = await freePorts(3)
-  const start = async (program: PodOptions['program'], name: string, port = 0): Promise<Pod> =>
-    new Pod({ program, name, folder, note, leaseMs, port, podPorts, proxy: await startFrameProxy(bootstrap) })
-  await using watcher = await start('watcher', 'watcher')
-  await using a = await start('member', 'a', podPorts[0])
-  await using b = await start('member', 'b', podPorts[1])
-  await using c = await start('member', 'c', podPorts[2])
+  const start = async (program: PodOptions['program'], name: string, number = 0): Promise<Pod> => {
+    const own = { port: podPorts[number] ?? 0, profile: isByPartition ? partitionProfiles[number] : undefined }
+    return new Pod({ program, name, folder, note, leaseMs, podPorts, ...own, proxy: await startFrameProxy(bootstrap) })
+  }
+  const member = hasOnlyWallets ? 'wallet-pod' : 'member'
+  await using watcher = hasOnlyWallets ? undefined : await start('watcher', 'watcher')
+  await using a = await start(member, 'a', 0)
+  await using b = await start(member, 'b', 1)
+  await using c = await start(member, 'c', 2)
   await using callers = await start('callers', 'callers')
   const stage = {
     cluster,
@@ -111,23 +126,24 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
     walletFleet: new Fleet({ client, name: walletFleet }),
   }
 
-  const healedAt = await disturb(stage, options, folder, note)
+  const healedAt = await disturb(stage, { ...options, ...workload }, folder, note)
   if (hasEagerCleaner) await noteCleaned(copy, folder, note)
 
   progress('reading the logs')
   for (const pod of [...stage.members, callers]) pod.send({ do: 'rest' })
   // The last calls, their repeats and the final reads may each take their full time.
   await callers.child.next('rested', 4 * repeatMs)
+  const followed = (await follower?.finish()) ?? []
   // Consumers and the watcher may lag. Logs and journals only grow, so a later reading hides no wrong record.
   await holdsWithin(restingMs, async () => {
     const consumed = await readByJava(bootstrap, Object.values(walletTopics))
     const readAt = Date.now()
-    const logs = await Promise.all(allTopics.map((topic) => copy.read(topic)))
+    const logs = await Promise.all((hasOnlyWallets ? judged : allTopics).map((topic) => copy.read(topic)))
     const evidence = {
       ...options,
-      streams,
-      wallets,
+      ...workload,
       consumed,
+      followed,
       healedAt,
       readAt,
       records: logs.flat().map(logRecordOf),
@@ -139,8 +155,14 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
 }
 
 /** Resolves with the time at which the last fault ended, once all streams have recovered or have had their time for it. */
-async function disturb(stage: Stage, { minutes, seed }: RunOptions, folder: string, note: Journal): Promise<number> {
-  await using _input = feed(stage.kafka, note)
+async function disturb(
+  stage: Stage,
+  run: RunOptions & Pick<Evidence, 'streams' | 'wallets'>,
+  folder: string,
+  note: Journal,
+): Promise<number> {
+  const { minutes, seed, streams, wallets } = run
+  await using _input = run.hasOnlyWallets ? undefined : feed(stage.kafka, note)
   await using _samples = sample(stage.cluster.bootstrap, note)
   const allServed = (since: number): Promise<boolean> => {
     progress('waiting for a write of every stream')
@@ -155,7 +177,7 @@ async function disturb(stage: Stage, { minutes, seed }: RunOptions, folder: stri
     throw new Error(`Some streams or wallets were not served before any fault; see the journals in ${folder}`)
   const over = AbortSignal.timeout(Math.round(minutes * 60_000))
   const seeds = seededRandom(seed)
-  const schedules = (Object.keys(lanes) as Lane[]).map((lane) => faultsOf(lane, seededRandom(seeds() * 2 ** 32)))
+  const schedules = lanesOf(run).map((lane) => faultsOf(lane, seededRandom(seeds() * 2 ** 32)))
   await Promise.all(schedules.map((faults) => runLane(stage, faults, note, over)))
   const healedAt = Date.now()
   await allServed(healedAt)

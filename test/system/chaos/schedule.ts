@@ -1,6 +1,8 @@
 /** The schedule of faults. Lanes run side by side, and each deals its faults from a shuffled deck, so no kind stays away for long. */
+import type { RunOptions } from './checker/evidence.js'
+import { longestLeaseMs } from './workload.js'
 
-export const lanes = {
+const kinds = {
   brokers: ['kill broker', 'pause broker', 'restart broker', 'move leaders', 'move coordinators'],
   members: [
     'kill member',
@@ -16,10 +18,56 @@ export const lanes = {
   ],
   calls: ['step clock', 'resign', 'hand off', 'depose role', 'depose member'],
   watcher: ['pause watcher', 'silence watcher'],
+  moves: ['move wallet', 'force wallet'],
 } as const
 
-export type Lane = keyof typeof lanes
-export type FaultKind = (typeof lanes)[Lane][number]
+export type FaultKind = (typeof kinds)[keyof typeof kinds][number]
+
+/** The faults of a pod that take its wallets away. */
+export const movingWallets: readonly FaultKind[] = [
+  'kill member',
+  'kill before EndTxn',
+  'kill after EndTxn',
+  'freeze member',
+  'drain',
+  'deploy',
+]
+
+export interface Lane {
+  readonly kinds: readonly FaultKind[]
+  readonly meanGapMs: number
+  /** The lease that two of three lasting faults outlast. Default: the longest. */
+  readonly leaseMs?: number
+  /** A run of this length has to meet each kind. */
+  readonly minutes: number
+}
+
+/** Only one lane may end or pause members, because a second would meet a process that the first has ended. */
+export function lanesOf({
+  placement,
+  hasOnlyWallets,
+  leaseMs,
+}: Pick<RunOptions, 'placement' | 'hasOnlyWallets' | 'leaseMs'>): readonly Lane[] {
+  const lanes: readonly Lane[] = hasOnlyWallets
+    ? [
+        { kinds: kinds.brokers, meanGapMs: 40_000, minutes: 10 },
+        { kinds: movingWallets, meanGapMs: 3_000, leaseMs, minutes: 5 },
+        {
+          kinds: ['silence requests', 'silence answers', 'depose member', 'step clock'],
+          meanGapMs: 15_000,
+          leaseMs,
+          minutes: 5,
+        },
+      ]
+    : [
+        { kinds: kinds.brokers, meanGapMs: 25_000, minutes: 10 },
+        { kinds: kinds.members, meanGapMs: 10_000, minutes: 10 },
+        { kinds: kinds.calls, meanGapMs: 6_000, minutes: 10 },
+        { kinds: kinds.watcher, meanGapMs: 50_000, minutes: 10 },
+      ]
+  const moves = { kinds: kinds.moves, meanGapMs: 5_000, minutes: hasOnlyWallets ? 5 : 10 }
+  return placement === 'partition' ? [...lanes, moves] : lanes
+}
 
 export interface Fault {
   readonly kind: FaultKind
@@ -32,17 +80,17 @@ export interface Fault {
   readonly variant: number
 }
 
-const meanGapMs: Readonly<Record<Lane, number>> = { brokers: 25_000, members: 10_000, calls: 6_000, watcher: 50_000 }
-
 export function* faultsOf(lane: Lane, random: () => number): Generator<Fault, never> {
   const between = (low: number, high: number): number => Math.floor(low + random() * (high - low))
+  const { meanGapMs, leaseMs = longestLeaseMs } = lane
+  const scale = leaseMs / longestLeaseMs
   for (;;) {
-    const deck = lanes[lane].map((kind) => ({ kind, place: random() })).sort((a, b) => a.place - b.place)
+    const deck = lane.kinds.map((kind) => ({ kind, place: random() })).sort((a, b) => a.place - b.place)
     for (const { kind } of deck) {
       yield {
         kind,
-        afterMs: between(meanGapMs[lane] * 0.5, meanGapMs[lane] * 1.5),
-        forMs: random() < 1 / 3 ? between(1_000, 12_000) : between(18_000, 30_000),
+        afterMs: between(meanGapMs * 0.5, meanGapMs * 1.5),
+        forMs: Math.round(scale * (random() < 1 / 3 ? between(1_000, 12_000) : between(18_000, 30_000))),
         victim: between(0, 2 ** 30),
         variant: between(0, 2 ** 30),
       }

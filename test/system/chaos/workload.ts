@@ -30,7 +30,7 @@ export const allTopics: readonly string[] = [...Object.values(topics), ...consum
 
 export interface Stream {
   readonly name: string
-  readonly kind: 'role' | 'consuming role' | 'shard' | 'busy entity' | 'quiet entity'
+  readonly kind: 'role' | 'consuming role' | 'shard' | 'busy entity' | 'quiet entity' | 'partition'
   readonly input?: { readonly group: string; readonly topic: string; readonly partition: number }
 }
 

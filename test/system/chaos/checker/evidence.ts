@@ -1,7 +1,7 @@
 /** Everything that the checker knows of a run. All times are ms since 1970 on the machine's true clock, which brokers and processes share. */
 import type { Outcome } from '../../../support/raw-log.js'
 import type { FaultKind } from '../schedule.js'
-import type { Answer, Attempt } from '../wallets/workload.js'
+import type { Answer, Attempt, Placement } from '../wallets/workload.js'
 import type { Stream } from '../workload.js'
 
 export interface RunOptions {
@@ -10,6 +10,9 @@ export interface RunOptions {
   readonly leaseMs: number
   readonly transactionVersion: 0 | 2
   readonly hasEagerCleaner: boolean
+  /** That of the wallets. */
+  readonly placement: Placement
+  readonly hasOnlyWallets: boolean
 }
 
 export interface Evidence extends RunOptions {
@@ -23,6 +26,8 @@ export interface Evidence extends RunOptions {
   readonly records: readonly LogRecord[]
   /** What Java's `read_committed` consumer found in the wallets' topics. */
   readonly consumed: readonly Consumed[]
+  /** What it read there while they were written, with the records that the cleaner removed later. Only by partition. */
+  readonly followed: readonly Followed[]
   /** In the order of writing within each process. */
   readonly journal: readonly Entry[]
 }
@@ -42,6 +47,12 @@ export interface LogRecord {
 }
 
 export type Consumed = Pick<LogRecord, 'topic' | 'key' | 'value'>
+
+/** Java's consumer does not show a batch's producer, so `term` and `token` are those of the record's headers. */
+export interface Followed extends Consumed, Pick<LogRecord, 'partition' | 'at' | 'token'> {
+  readonly offset: string
+  readonly term: string
+}
 
 /** Counts of the state topic's committed records since the last sample. A record that came and went in between is missed. */
 export interface Sample {

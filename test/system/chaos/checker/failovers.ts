@@ -1,5 +1,6 @@
 /** Times each change of term. Faults overlap, so the cause is an estimate: the last fault that hit the stream or its owner, else a broker. */
 import type { FaultKind } from '../schedule.js'
+import { partitionShards } from '../wallets/workload.js'
 import type { Stream } from '../workload.js'
 import { entriesOf, neighbours } from './evidence.js'
 import type { History } from './history.js'
@@ -21,7 +22,8 @@ const outages: readonly FaultKind[] = ['kill broker', 'pause broker', 'restart b
 
 export function failoversOf({ streams, terms, writes, journal, members, leaseMs }: History): readonly Failover[] {
   const faults = entriesOf(journal, 'fault').sort((a, b) => a.beganAt - b.beganAt)
-  return streams.flatMap(({ name, kind }) =>
+  const partitions = partitionShards.map((name): Stream => ({ name, kind: 'partition' }))
+  return [...streams, ...partitions].flatMap(({ name, kind }) =>
     Array.from(neighbours(terms.get(name) ?? []), ([old, { term, grant }]): Failover => {
       const end = old.end ?? grant
       const isHandoff = end === grant && members.has(grant.token)

@@ -1,5 +1,6 @@
 /** Decodes the committed records by the published formats, with no code of the library: who owned what, who wrote what, and the groups' offsets. */
 import { WireReader } from '../../../support/wire.js'
+import { walletFleet } from '../wallets/workload.js'
 import { fleetName, type Payload, topics } from '../workload.js'
 import { type Evidence, groupBy, type LogRecord } from './evidence.js'
 import { type WalletHistory, walletHistoryOf } from './wallet-history.js'
@@ -8,6 +9,8 @@ export interface Term {
   readonly stream: string
   readonly term: number
   readonly owner: string
+  /** Undefined for a role. */
+  readonly fleet?: string
   /** The record that began the term. */
   readonly grant: LogRecord
   /** The record that ended it: a release, the next grant, or the end of the owner's session. */
@@ -19,13 +22,13 @@ export interface Write extends Payload, LogRecord {
 }
 
 export interface History extends Evidence, WalletHistory {
-  /** By stream, in the order of the log. The members' own roles are among the streams. */
+  /** By stream, in the order of the log. The members' own roles and the wallets' partitions are among the streams. */
   readonly terms: ReadonlyMap<string, readonly Term[]>
   /** The committed writes by stream, in the order of the log. */
   readonly writes: ReadonlyMap<string, readonly Write[]>
   /** The committed offsets by `GROUP TOPIC PARTITION`, in the order of the log. */
   readonly commits: ReadonlyMap<string, readonly { readonly offset: number }[]>
-  /** The members of the fleet by the tokens of their leases. */
+  /** The roles of the fleets' members, `FLEET/MEMBER`, by their tokens. */
   readonly members: ReadonlyMap<string, string>
 }
 
@@ -39,16 +42,18 @@ export function historyOf(evidence: Evidence): History {
   const committed = (topic: string): LogRecord[] =>
     evidence.records.filter((record) => record.topic === topic && record.outcome === 'committed')
   const ofRoles = roleTerms(committed(topics.coordination))
-  const ofMembers = ofRoles.filter(({ stream, owner }) => stream === `${fleetName}/${owner}`)
+  const fleets = evidence.placement === 'partition' ? [fleetName, walletFleet] : [fleetName]
+  const ofFleets = fleets.flatMap((fleet) => entityTerms(committed(topics.fleet), fleet))
+  const ofMembers = ofRoles.filter(({ stream, owner }) => fleets.some((fleet) => stream === `${fleet}/${owner}`))
   // A record outside a transaction is visible too, and no broker has fenced it.
   const writes = evidence.records.filter((record) => isGuarded(record) && isVisible(record)).map(writeOf)
   return {
     ...evidence,
     ...walletHistoryOf(evidence),
-    terms: groupBy([...ofRoles, ...entityTerms(committed(topics.fleet))], ({ stream }) => stream),
+    terms: groupBy([...ofRoles, ...ofFleets], ({ stream }) => stream),
     writes: groupBy(writes, ({ key }) => key),
     commits: groupBy(committed(topics.offsets).flatMap(commitOf), ({ key }) => key),
-    members: new Map(ofMembers.map(({ grant, owner }) => [grant.token, owner])),
+    members: new Map(ofMembers.map(({ grant, stream }) => [grant.token, stream])),
   }
 }
 
@@ -62,6 +67,11 @@ export function isVisible({ outcome }: LogRecord): boolean {
 
 export function termOf({ terms }: History, stream: string, number: number): Term | undefined {
   return terms.get(stream)?.find(({ term }) => term === number)
+}
+
+/** A member keeps its entities when it wins its own role again, so their terms may have several tokens. */
+export function isOwnersToken({ members }: History, { fleet, owner, grant }: Term, token: string): boolean {
+  return fleet === undefined ? token === grant.token : members.get(token) === `${fleet}/${owner}`
 }
 
 function writeOf(record: LogRecord): Write {
@@ -100,7 +110,7 @@ function roleTerms(records: readonly LogRecord[]): readonly Term[] {
   return terms
 }
 
-function entityTerms(records: readonly LogRecord[]): readonly Term[] {
+function entityTerms(records: readonly LogRecord[], fleet: string): readonly Term[] {
   const terms: Term[] = []
   const newest = new Map<string, Term>()
   const sessions = new Map<string, number | undefined>()
@@ -108,7 +118,7 @@ function entityTerms(records: readonly LogRecord[]): readonly Term[] {
     const key = behindVersion(record.key)
     const kind = key.int16()
     if (kind !== memberKind && kind !== entityKind) continue
-    if (key.string() !== fleetName) continue
+    if (key.string() !== fleet) continue
     const name = key.string() ?? ''
     if (kind === memberKind) {
       if (sessions.get(name) === sessionOf(record)) continue
@@ -117,7 +127,7 @@ function entityTerms(records: readonly LogRecord[]): readonly Term[] {
       continue
     }
     const { owner, session, term } = entityRowOf(record)
-    const next: Term = { stream: name, owner, term, grant: record }
+    const next: Term = { stream: name, owner, fleet, term, grant: record }
     const last = newest.get(name)
     if (continues(last, next)) continue
     if (last !== undefined) last.end ??= record

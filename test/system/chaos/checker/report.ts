@@ -3,8 +3,8 @@ import { summarise } from '../../../tools/bench/statistics.js'
 import { entriesOf, groupBy } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded } from './history.js'
-import { linearizable, rulesFor, type Violation } from './rules.js'
-import { walletCoverage } from './wallet-rules.js'
+import { missedStates } from './partition-rules.js'
+import { coverageOf, linearizable, rulesFor, type Violation } from './rules.js'
 
 const shownPerRule = 10
 
@@ -19,16 +19,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     failovers.filter(({ cause }) => cause !== 'none'),
     ({ cause, kind }) => `${cause}, ${kind}`,
   )
-  return [
-    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}`,
-    tally(
-      'faults',
-      faults.flatMap(({ kind, failure }) => (failure === undefined ? kind : [])),
-    ),
-    tally(
-      'faults that could not be made',
-      faults.flatMap(({ kind, failure }) => (failure === undefined ? [] : kind)),
-    ),
+  const ofStreams = [
     `writes tried: ${entriesOf(journal, 'tried').length}`,
     `writes acknowledged: ${entriesOf(journal, 'acknowledged').length}`,
     tally(
@@ -47,11 +38,23 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       'inputs handled',
       committed.flatMap(({ kind, inputs }) => inputs.map(() => kind)),
     ),
+    `reports of the watcher: ${entriesOf(journal, 'watched').length}`,
+  ]
+  return [
+    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}, placement ${history.placement}${history.hasOnlyWallets ? ', wallets only' : ''}`,
+    tally(
+      'faults',
+      faults.flatMap(({ kind, failure }) => (failure === undefined ? kind : [])),
+    ),
+    tally(
+      'faults that could not be made',
+      faults.flatMap(({ kind, failure }) => (failure === undefined ? [] : kind)),
+    ),
+    ...(history.hasOnlyWallets ? [] : ofStreams),
     tally(
       'changes of term',
       failovers.map(({ kind }) => kind),
     ),
-    `reports of the watcher: ${entriesOf(journal, 'watched').length}`,
     ...entriesOf(journal, 'cleaned').map(({ topic, removed }) => `records cleaned from ${topic}: ${removed}`),
     '',
     tally(
@@ -59,7 +62,10 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       entriesOf(journal, 'answered').map((one) => ('reason' in one ? `${one.result} by ${one.reason}` : one.result)),
     ),
     `bookings that Java's consumer read: ${[...history.bookings.values()].flat().length}`,
-    ...Object.entries(walletCoverage(history)).map(([name, count]) => `${name}: ${count}`),
+    ...Object.entries(coverageOf(history)).map(([name, count]) => `${name}: ${count}`),
+    ...(history.placement === 'partition'
+      ? [`bookings whose state record was removed before Java's consumer read it: ${missedStates(history)}`]
+      : []),
     '',
     row('ms from a fault to the next term', ['count', 'min', 'median', 'p99', 'max']),
     ...Array.from(timed, ([name, group]) => {

@@ -5,12 +5,24 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { projectPath } from '../../../support/project-root.js'
 import { loadEvidence, saveEvidence } from '../evidence-file.js'
 import { compactedTopics } from '../wallets/workload.js'
-import type { Consumed, Entry, Evidence, LogRecord } from './evidence.js'
+import type { Consumed, Entry, Evidence, Followed, LogRecord } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { historyOf } from './history.js'
+import { missedStates, partitionCoverage } from './partition-rules.js'
 import { reportOf } from './report.js'
 import { rulesFor, violationsOf } from './rules.js'
-import { commit, event, result, sampleRun, shardRow, tokens, watched } from './sample-run.js'
+import {
+  commit,
+  event,
+  partitionRow,
+  partitionRun,
+  result,
+  sampleRun,
+  shardRow,
+  stored,
+  tokens,
+  watched,
+} from './sample-run.js'
 import { booking, exchange, served, state, unknown } from './sample-wallets.js'
 import { walletCoverage } from './wallet-rules.js'
 
@@ -34,6 +46,13 @@ const cleaned = (...counts: number[]): Doctored =>
     ),
   )
 const drain = { event: 'fault', process: 'run', kind: 'drain', member: 'b', beganAt: 1, at: 2 } as const
+const followedAs = (offset: number, change: Partial<Followed>): Doctored => ({
+  ...partitionRun,
+  followed: partitionRun.followed.map((record) => (record.offset === `${offset}` ? { ...record, ...change } : record)),
+})
+const followedBy = (record: Followed): Doctored => ({ ...partitionRun, followed: [...partitionRun.followed, record] })
+const partitionRowAfter = (row: LogRecord): Doctored => ({ ...partitionRun, records: [...partitionRun.records, row] })
+const alone: Evidence = { ...partitionRun, streams: [], hasOnlyWallets: true, minutes: 5 }
 
 const cases: Record<string, [message: string, doctored: Doctored][]> = {
   'no late write': [
@@ -62,6 +81,10 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['begins term 4 after term 5', changed(30, { termHeader: '4' })],
     ['begins term 5 after term 5', changed(7, { token: '3:1' })],
     ['begins term 6 after term 6', changed(32, shardRow(32, tokens.memberB, 'b', 4n, 6n))],
+    [
+      '/@state/0: __coordination_fleet-0@80 begins term 64',
+      partitionRowAfter(partitionRow(80, tokens.walletsB, 'a', 62n, 64n)),
+    ],
   ],
   'one owner': [
     ['term 32, which nobody was granted', aborted(32)],
@@ -69,6 +92,33 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['results-0@41 lacks the token', changed(41, { token: tokens.memberA })],
     ['two processes wrote in term 30', appended(event(50, tokens.roleB, 30, 'cut off'))],
     ['took it from a, whose session had not ended', aborted(31)],
+    [
+      '/@state/0: __coordination_fleet-0@80 took it from b',
+      partitionRowAfter(partitionRow(80, tokens.walletsA, 'a', 62n)),
+    ],
+  ],
+  "state by its partition's owner": [
+    ['wallets-0@65 has term 63, which nobody was granted', followedAs(65, { term: '63' })],
+    ['wallets-0@71 has term none', followedAs(71, { term: '', value: '' })],
+    ['wallets-0@72 lacks the token of its owner b', followedAs(72, { token: tokens.walletsA })],
+    ['wallets-0@71 lacks the token of its owner b', followedAs(71, { token: tokens.memberB })],
+    ['ledger-2@66 lacks the token of its owner a', followedAs(66, { token: tokens.walletsB })],
+    ['wallets-0@71 was appended before its term 70 began', followedAs(71, { at: 69 })],
+    ['wallets-0@65 was appended after its term 64 had ended', followedAs(65, { at: 71 })],
+    [
+      'wallets-0@73 of term 64 lies behind term 70',
+      followedBy({ ...stored(73, tokens.walletsA, 64, 'other'), at: 70 }),
+    ],
+    ['wallets-1@71 lies in another partition', followedAs(71, { partition: 1 })],
+    [
+      '/@state/1: __coordination_fleet-wallets-1@73 has term 70',
+      followedBy({ ...stored(73, tokens.walletsB, 70, 'other'), partition: 1 }),
+    ],
+    ['followed no state of wallet', { ...partitionRun, followed: [] }],
+  ],
+  'state was compacted': [
+    ['the cleaner removed no record', { ...partitionRun, journal }],
+    ['before the last fault had ended', { ...partitionRun, healedAt: 0 }],
   ],
   'true watcher': [
     ['made up term 30 of a', noted(watched('role', 'a', 30))],
@@ -120,6 +170,12 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['no record of __coordination_fleet-wallets', { hasEagerCleaner: true, ...cleaned(5, 5, 0) }],
   ],
   coverage: [
+    ['"force wallet" never happened', alone],
+    ['"deploy" never happened', alone],
+    ['"kill broker" never happened', { ...alone, minutes: 10 }],
+    ['"move wallet" never happened', { ...partitionRun, minutes: 10 }],
+    ['there were no wallets moved by "freeze member"', alone],
+    ['there were no answers of idle wallets with no cache', alone],
     ['"kill before EndTxn" never happened', { minutes: 10 }],
     ['there were no records removed by compaction', { minutes: 10 }],
     ['there were no acknowledged debits', { minutes: 10, ...without('answered') }],
@@ -135,9 +191,17 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
 test('the sample run is clean', () => {
   expect(violationsOf(historyOf(sampleRun))).toEqual([])
   expect(violationsOf(historyOf({ ...sampleRun, hasEagerCleaner: true, ...cleaned(1, 1, 1) }))).toEqual([])
+  expect(violationsOf(historyOf(partitionRun))).toEqual([])
+  expect(violationsOf(historyOf({ ...alone, minutes: 1 }))).toEqual([])
 })
 
-describe.each(Object.keys(rulesFor({ minutes: 10, hasEagerCleaner: true })))(
+test('five minutes of the wallets alone need no fault of a broker, and no write of a role', () => {
+  const history = historyOf({ ...alone, journal: alone.journal.filter(({ event }) => event !== 'rejected') })
+  expect(reportOf(history, [])).not.toMatch(/watcher|writes tried/)
+  expect(violationsOf(history).filter(({ message }) => /broker|write|resign/.test(message))).toEqual([])
+})
+
+describe.each(Object.keys(rulesFor({ ...partitionRun, minutes: 10, hasEagerCleaner: true })))(
   'the rule "%s" finds in a doctored run',
   (rule) => {
     test.each(cases[rule] ?? [])('%s', (message, doctored) => {
@@ -182,6 +246,31 @@ test('coverage counts what the wallets met', () => {
   })
 })
 
+test('coverage counts what the partitions met', () => {
+  const logged = (message: string): Entry => ({ event: 'logged', process: 'a', at: 1, message })
+  const readAt = (at: number, cache: 'no' | 'a small'): Entry[] =>
+    exchange(`read ${at}`, 'read', 0, { ...served('done', 20, 3), cache }).map((entry) => ({ ...entry, at }))
+  const history = historyOf({
+    ...partitionRun,
+    ...noted(
+      ...readAt(5_000, 'no'),
+      ...readAt(6_000, 'no'),
+      ...readAt(9_000, 'a small'),
+      logged("The partition '/@state/0' cannot wait any longer."),
+      logged('joined'),
+    ),
+  })
+  expect(partitionCoverage(history)).toEqual({
+    "state records that Java's consumer followed": 3,
+    'changes of term between state records': 1,
+    'partitions that ended by force': 1,
+    'answers of idle wallets with no cache': 1,
+    'answers of idle wallets with a small cache': 1,
+    'answers of idle wallets with the default cache': 0,
+  })
+  expect(missedStates(history)).toBe(1)
+})
+
 test('a failover is timed from its fault, and between writes', () => {
   expect(failoversOf(historyOf(sampleRun))).toMatchObject([
     { stream: 'role', cause: 'kill member', afterFaultMs: 10, betweenWritesMs: 27 },
@@ -193,8 +282,8 @@ test('saved evidence is loaded byte for byte', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'mandate-chaos-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   await expect(loadEvidence(folder)).rejects.toThrow(folder)
-  await saveEvidence(folder, sampleRun)
-  expect(await loadEvidence(folder)).toEqual(sampleRun)
+  await saveEvidence(folder, partitionRun)
+  expect(await loadEvidence(folder)).toEqual(partitionRun)
 })
 
 test('the checker imports nothing of the library, not even by way of other files', () => {

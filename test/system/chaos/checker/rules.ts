@@ -1,10 +1,11 @@
 /** The rules of a clean run. Each one yields a sentence for each of its violations. */
-import { type FaultKind, lanes } from '../schedule.js'
+import { type FaultKind, lanesOf } from '../schedule.js'
 import { compactedTopics } from '../wallets/workload.js'
 import { longestLeaseMs, topics } from '../workload.js'
 import { type Entry, entriesOf, groupBy, type LogRecord, neighbours, type RunOptions } from './evidence.js'
 import { failoversOf } from './failovers.js'
-import { type History, isGuarded, isVisible, termOf } from './history.js'
+import { type History, isGuarded, isOwnersToken, isVisible, termOf } from './history.js'
+import { partitionCoverage, uncompactedState, writesOfOthers } from './partition-rules.js'
 import { changedAnswers, unservedWallets, walletCoverage, wrongBookings, wrongSums } from './wallet-rules.js'
 
 export interface Violation {
@@ -14,13 +15,24 @@ export interface Violation {
 
 type Rules = Readonly<Record<string, (history: History) => Iterable<string>>>
 
-const always: Rules = {
+const ofStreams: Rules = {
   'no late write': lateWrites,
   'true answers': wrongAnswers,
   'offsets match outputs': wrongOffsets,
+  'true watcher': wrongWatches,
+}
+
+const ofTerms: Rules = {
   'terms rise': fallingTerms,
   'one owner': secondOwners,
-  'true watcher': wrongWatches,
+}
+
+const ofPartitions: Rules = {
+  "state by its partition's owner": writesOfOthers,
+  'state was compacted': uncompactedState,
+}
+
+const always: Rules = {
   'booked once': wrongBookings,
   'one answer for an id': changedAnswers,
   'state matches ledger': wrongSums,
@@ -30,13 +42,23 @@ const always: Rules = {
 /** The rule that Porcupine judges, in a process of its own. */
 export const linearizable = 'linearizable'
 
-/** A run below ten minutes may end before each fault has had its turn. */
-export function rulesFor({ minutes, hasEagerCleaner }: Pick<RunOptions, 'minutes' | 'hasEagerCleaner'>): Rules {
+/** A short run may end before each fault has had its turn, so it need not cover them. */
+export function rulesFor(options: RunOptions): Rules {
+  const { minutes, hasEagerCleaner, hasOnlyWallets } = options
+  const isByPartition = options.placement === 'partition'
   return {
+    ...(!hasOnlyWallets && ofStreams),
+    ...((!hasOnlyWallets || isByPartition) && ofTerms),
+    ...(isByPartition && ofPartitions),
     ...always,
     ...(hasEagerCleaner && { 'cleaner ran': uncleanedTopics }),
-    ...(minutes >= 10 && { coverage: omissions }),
+    ...(lanesOf(options).some((lane) => minutes >= lane.minutes) && { coverage: omissions }),
   }
+}
+
+/** The counts that must not be 0. */
+export function coverageOf(history: History): Readonly<Record<string, number>> {
+  return { ...walletCoverage(history), ...(history.placement === 'partition' && partitionCoverage(history)) }
 }
 
 export function violationsOf(history: History): readonly Violation[] {
@@ -116,15 +138,13 @@ function* fallingTerms({ terms }: History): Iterable<string> {
 }
 
 function* secondOwners(history: History): Iterable<string> {
-  const { terms, writes, members, journal } = history
+  const { terms, writes, journal } = history
   const processes = new Map(entriesOf(journal, 'tried').map(({ id, process }) => [id, process]))
   for (const [stream, ofStream] of writes) {
     for (const write of ofStream) {
       const term = termOf(history, stream, write.term)
       if (term === undefined) yield `${stream}: ${place(write)} has term ${write.term}, which nobody was granted`
-      else if (
-        term.grant.topic === topics.fleet ? members.get(write.token) !== term.owner : write.token !== term.grant.token
-      ) {
+      else if (!isOwnersToken(history, term, write.token)) {
         yield `${stream}: ${place(write)} lacks the token of its owner ${term.owner}`
       }
     }
@@ -133,9 +153,10 @@ function* secondOwners(history: History): Iterable<string> {
         yield `${stream}: two processes wrote in term ${later.term}`
     }
   }
-  for (const { stream, owner, grant, end } of [...terms.values()].flat()) {
+  for (const term of [...terms.values()].flat()) {
+    const { stream, owner, grant, end } = term
     // While the owner's session lasts, nobody else may write the entity's row.
-    if (grant.topic === topics.fleet && end?.key === grant.key && members.get(end.token) !== owner) {
+    if (grant.topic === topics.fleet && end?.key === grant.key && !isOwnersToken(history, term, end.token)) {
       yield `${stream}: ${place(end)} took it from ${owner}, whose session had not ended`
     }
   }
@@ -203,17 +224,18 @@ const endingTerms: readonly FaultKind[] = [
 
 function* omissions(history: History): Iterable<string> {
   const done = entriesOf(history.journal, 'fault').filter(({ failure }) => failure === undefined)
-  const failovers = failoversOf(history)
-  for (const kind of Object.values(lanes).flat()) {
-    if (!done.some((fault) => fault.kind === kind)) yield `"${kind}" never happened`
-    else if (endingTerms.includes(kind) && !failovers.some(({ cause }) => cause === kind))
-      yield `"${kind}" never ended a term`
-  }
+  const due = lanesOf(history).flatMap(({ kinds, minutes }) => (history.minutes >= minutes ? kinds : []))
+  for (const kind of due) if (!done.some((fault) => fault.kind === kind)) yield `"${kind}" never happened`
+  for (const [name, count] of Object.entries(coverageOf(history))) if (count === 0) yield `there were no ${name}`
+  if (history.hasOnlyWallets) return
+  // A partition's term must not stand in for that of a stream.
+  const failovers = failoversOf(history).filter(({ kind }) => kind !== 'partition')
+  for (const kind of endingTerms)
+    if (!failovers.some(({ cause }) => cause === kind)) yield `"${kind}" never ended a term`
   for (const kind of new Set(history.streams.map((stream) => stream.kind))) {
     if (!failovers.some((one) => one.kind === kind && one.betweenWritesMs !== undefined))
       yield `no ${kind} wrote in two terms`
   }
   if (entriesOf(history.journal, 'rejected').length === 0) yield 'no write was refused'
   if (!history.records.some((record) => isGuarded(record) && record.outcome === 'aborted')) yield 'no write was aborted'
-  for (const [name, count] of Object.entries(walletCoverage(history))) if (count === 0) yield `there were no ${name}`
 }

@@ -4,11 +4,19 @@
  * Each record's offset is also its time, and names it among all topics.
  */
 import { WireWriter } from '../../../support/wire.js'
+import { walletFleet, walletTopics } from '../wallets/workload.js'
 import { fleetName, topics } from '../workload.js'
-import type { Entry, Evidence, LogRecord } from './evidence.js'
+import type { Entry, Evidence, Followed, LogRecord } from './evidence.js'
 import { wallet, walletJournal, walletRecords } from './sample-wallets.js'
 
-export const tokens = { memberA: '1:0', memberB: '2:0', roleA: '3:0', roleB: '3:2' } as const
+export const tokens = {
+  memberA: '1:0',
+  memberB: '2:0',
+  roleA: '3:0',
+  roleB: '3:2',
+  walletsA: '4:0',
+  walletsB: '5:0',
+} as const
 
 const version = (number = 0): WireWriter => new WireWriter().int16(number)
 const text = (bytes: WireWriter | string): string =>
@@ -34,14 +42,32 @@ function lease(offset: number, token: string, role: string, member: string): Log
   )
 }
 
-function memberRow(offset: number, token: string, member: string, value: WireWriter | ''): LogRecord {
-  return record(topics.fleet, offset, token, version().int16(0).string(fleetName).string(member), value)
+function memberRow(
+  offset: number,
+  token: string,
+  member: string,
+  value: WireWriter | '',
+  fleet = fleetName,
+): LogRecord {
+  return record(topics.fleet, offset, token, version().int16(0).string(fleet).string(member), value)
 }
 
 export function shardRow(offset: number, token: string, owner: string, session: bigint, term?: bigint): LogRecord {
+  return entityRow(fleetName, 'shard', offset, token, owner, session, term)
+}
+
+export function partitionRow(offset: number, token: string, owner: string, session: bigint, term?: bigint): LogRecord {
+  return entityRow(walletFleet, '/@state/0', offset, token, owner, session, term)
+}
+
+function entityRow(
+  fleet: string,
+  name: string,
+  ...[offset, token, owner, session, term]: Parameters<typeof shardRow>
+): LogRecord {
   const row = version().string(owner).int64(session).int64(0n)
   const tagged = term === undefined ? row.int16(0) : row.int16(1).int16(4).int16(8).int64(term)
-  return record(topics.fleet, offset, token, version().int16(1).string(fleetName).string('shard'), tagged)
+  return record(topics.fleet, offset, token, version().int16(1).string(fleet).string(name), tagged)
 }
 
 export function commit(offset: number, next: bigint): LogRecord {
@@ -83,6 +109,9 @@ export const sampleRun: Evidence = {
   consumed: walletRecords,
   transactionVersion: 2,
   hasEagerCleaner: false,
+  placement: 'count',
+  hasOnlyWallets: false,
+  followed: [],
   healedAt: 25,
   readAt: 100_000,
   streams: [
@@ -123,5 +152,46 @@ export const sampleRun: Evidence = {
     ...walletJournal,
     watched('role', 'b', 30),
     watched('shard', 'b', 32),
+  ],
+}
+
+export function stored(offset: number, token: string, term: number | '', key = wallet, version = 1): Followed {
+  const value = JSON.stringify({ balance: 0, version })
+  return {
+    topic: walletTopics.state,
+    partition: 0,
+    offset: `${offset}`,
+    at: offset,
+    key,
+    value,
+    term: `${term}`,
+    token,
+  }
+}
+
+/** The sample run with wallets by partition. Member a hands their partition to b at 70, and both live on. */
+export const partitionRun: Evidence = {
+  ...sampleRun,
+  placement: 'partition',
+  records: [
+    ...sampleRun.records,
+    lease(60, tokens.walletsA, `${walletFleet}/a`, 'a'),
+    lease(61, tokens.walletsB, `${walletFleet}/b`, 'b'),
+    memberRow(62, tokens.walletsA, 'a', version().int64(-1n), walletFleet),
+    memberRow(63, tokens.walletsB, 'b', version().int64(-1n), walletFleet),
+    partitionRow(64, tokens.walletsA, 'a', 62n),
+    partitionRow(70, tokens.walletsA, 'b', 63n),
+  ],
+  followed: [
+    stored(58, '', '', '/placement'),
+    stored(59, '', '', '/partitions'),
+    stored(65, tokens.walletsA, 64),
+    { ...stored(66, tokens.walletsA, 64), topic: walletTopics.ledger, partition: 2 },
+    stored(71, tokens.walletsB, 70, `/ids/0/${wallet}`),
+    stored(72, tokens.walletsB, 70, wallet, 3),
+  ],
+  journal: [
+    ...sampleRun.journal,
+    { event: 'sampled', process: 'run', at: 1, removed: 1, idRecords: 0, idTombstones: 0 },
   ],
 }

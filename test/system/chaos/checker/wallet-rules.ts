@@ -1,5 +1,5 @@
 /** The rules of the wallets, except Porcupine's. Each one yields a sentence for each of its violations. */
-import type { FaultKind } from '../schedule.js'
+import { type FaultKind, movingWallets } from '../schedule.js'
 import { initialWallet, type Wallet } from '../wallets/workload.js'
 import { type Entry, type Evidence, entriesOf, groupBy, neighbours, type Sample } from './evidence.js'
 import { isServed, servedOf, type WalletHistory } from './wallet-history.js'
@@ -64,15 +64,6 @@ export function unservedWallets(wallets: readonly string[], journal: readonly En
   const served = new Set(servedOf(journal).flatMap(({ wallet, at }) => (at > since ? wallet : [])))
   return wallets.filter((wallet) => !served.has(wallet))
 }
-
-const movingWallets: readonly FaultKind[] = [
-  'kill member',
-  'kill before EndTxn',
-  'kill after EndTxn',
-  'freeze member',
-  'drain',
-  'deploy',
-]
 
 /** What a run has to meet for its verdict to mean something. */
 export function walletCoverage(history: Evidence & WalletHistory): Readonly<Record<string, number>> {

@@ -3,18 +3,17 @@ import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { pick } from '../schedule.js'
 import { attemptCall } from '../wallets/call.js'
-import { type Call, repeatMs, wallets } from '../wallets/workload.js'
+import { type Call, hotWalletOf, repeatMs, walletsOf } from '../wallets/workload.js'
 import { note, onCommand, task } from './setup.js'
 
 const hotCallers = 4
 const quietCallers = 10
-/** Porcupine's memory grows with the square of one wallet's history, so the wallets take turns at being hot. */
-const hotForMs = 180_000
 const retryMs = 400
 const repeatedShare = 0.1
 /** Long enough for an owner to change. */
 const longestEchoMs = 30_000
 
+const wallets = walletsOf(task.profile.placement)
 const any = <T>(items: readonly T[]): T => pick(items, randomInt(items.length))
 const resting = new AbortController()
 const echoes = new Set<Promise<unknown>>()
@@ -63,7 +62,7 @@ async function keepCalling(wallet: () => string, meanPauseMs: number): Promise<v
   }
 }
 
-const hotWallet = (): string => pick(wallets, Math.floor(performance.now() / hotForMs))
+const hotWallet = (): string => hotWalletOf(wallets)
 let turn = 0
 /** In turn, so that the run soon knows that all are served. The random pauses vary the gaps. */
 const quietWallet = (): string => pick(wallets, turn++)

@@ -1,4 +1,4 @@
-/** Competes for every role, and serves entities, shards and wallets. SIGTERM closes the client in the middle of that work. */
+/** Competes for every role, and serves entities, shards and wallets. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Fleet, type OwnedEntity, type Shard } from '../../../../src/fleet/index.js'
 import { isCoordinationError, type Leadership } from '../../../../src/index.js'
@@ -13,6 +13,7 @@ import {
   writingRoles,
 } from '../workload.js'
 import { client } from './client.js'
+import { isClosing, throwUnlessClosed } from './closing.js'
 import { consume } from './consumer.js'
 import { note, onCommand } from './setup.js'
 import { serveWallets } from './wallets.js'
@@ -26,15 +27,10 @@ const ticksPerSweep = 20
 const fleet = new Fleet({ client, name: fleetName, placement: 'count', idleMs: Number.POSITIVE_INFINITY })
 const leaderships = new Map<string, Leadership>()
 let isResting = false
-let isClosing = false
 
 onCommand((command) => {
   if (command.do === 'rest') isResting = true
   if (command.do === 'resign') for (const role of command.roles) void leaderships.get(role)?.resign()
-})
-process.once('SIGTERM', () => {
-  isClosing = true
-  void client.close().then(() => process.exit(0))
 })
 
 const pause = (ms: number, signal: AbortSignal): Promise<void> => delay(ms, undefined, { signal }).catch(() => {})
@@ -126,6 +122,4 @@ await Promise.all([
   fleet.lead(shardSet, shardCount, readEvents),
   serveEntities(),
   serveWallets(),
-]).catch((error: unknown) => {
-  if (!(isClosing && isCoordinationError(error, 'CLOSED'))) throw error
-})
+]).catch(throwUnlessClosed)

@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline'
 import type { Journal } from '../journal.js'
 import { openJournal } from '../journal.js'
+import type { Profile } from '../wallets/workload.js'
 
 export interface Task {
   readonly brokers: string[]
@@ -11,6 +12,7 @@ export interface Task {
   readonly process: string
   readonly leaseMs: number
   readonly idMs: number
+  readonly profile: Profile
   /** Rises with each deploy. */
   readonly version: string
   /** Where this pod serves wallets. */
@@ -22,6 +24,8 @@ export interface Task {
 export type Command =
   | { readonly do: 'step clock'; readonly skewMs: number }
   | { readonly do: 'resign'; readonly roles: readonly string[] }
+  /** The wallet's async functions and each `finish` hang until that time has passed. */
+  | { readonly do: 'hang'; readonly wallet: string; readonly forMs: number }
   /** Begin no further writes or calls, except the results of input. */
   | { readonly do: 'rest' }
 

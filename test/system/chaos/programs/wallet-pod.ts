@@ -1,4 +1,5 @@
 /** A pod that serves nothing but wallets. */
+import { throwUnlessClosed } from './closing.js'
 import { serveWallets } from './wallets.js'
 
-await serveWallets()
+await serveWallets().catch(throwUnlessClosed)

@@ -9,13 +9,14 @@ import {
   type Answer,
   type Attempt,
   type Booking,
+  cacheBytes,
   initialWallet,
   type Verdict,
   walletFleet,
   walletTopics,
 } from '../wallets/workload.js'
 import { client } from './client.js'
-import { note, task } from './setup.js'
+import { note, onCommand, task } from './setup.js'
 
 interface State {
   balance: number
@@ -44,15 +45,28 @@ const expectedCodes: readonly string[] = [
   'NOT_OWNER',
 ]
 
+const { placement, idleMs, cache, hasHooks } = task.profile
+const briefly = (): Promise<undefined> => delay(Math.random() * 10, undefined)
+let hanging: { readonly wallet: string; readonly over: Promise<undefined> } | undefined
+
+onCommand((command) => {
+  if (command.do === 'hang') hanging = { wallet: command.wallet, over: delay(command.forMs, undefined) }
+})
+
+async function finish(): Promise<void> {
+  await briefly()
+  await hanging?.over
+}
+
 const fleet = new Fleet({
   client,
   name: walletFleet,
   address: `http://127.0.0.1:${task.port}`,
   version: task.version,
-  placement: 'count',
-  // Quiet wallets go idle now and then, and are loaded again from the compacted log.
-  idleMs: 2_000,
-  durable: { initial: (): State => ({ ...initialWallet }), idMs: task.idMs },
+  placement,
+  idleMs,
+  ...(hasHooks && { start: briefly, finish }),
+  durable: { initial: (): State => ({ ...initialWallet }), idMs: task.idMs, cacheBytes: cache && cacheBytes[cache] },
 })
 
 function book(state: State, turn: Turn, { id, attempt, wallet, kind, amount, refusal }: Attempt): Verdict {
@@ -82,16 +96,17 @@ async function update(attempt: Attempt): Promise<Answer> {
     return book(state, turn, attempt)
   }
   const slowly = async (state: State, turn: Turn): Promise<Verdict> => {
-    await delay(Math.random() * 10)
+    await briefly()
+    if (hanging?.wallet === attempt.wallet) await hanging.over
     const verdict = change(state, turn)
-    await delay(Math.random() * 10)
+    await briefly()
     return verdict
   }
   await using wallet = await fleet.open(attempt.wallet)
   const verdict = await wallet
     .update<Verdict>(attempt.isAsync ? slowly : change, attempt.kind === 'read' ? {} : { id: attempt.id })
     .catch((error: unknown) => (error instanceof Refusal ? error.verdict : Promise.reject(error)))
-  return { ...verdict, hasRun, owner: task.memberId, ownerProcess: task.process }
+  return { ...verdict, hasRun, owner: task.memberId, ownerProcess: task.process, cache }
 }
 
 function failureOf(error: unknown): Answer {

@@ -4,9 +4,9 @@ import { makeTopics } from '../../../support/topics.js'
 import type { Sample } from '../checker/evidence.js'
 import { walletTopics } from './workload.js'
 
-const partitions = 3
+const ledgerPartitions = 3
 
-export function makeWalletTopics(bootstrap: readonly string[], segmentMs: number): Promise<void> {
+export function makeWalletTopics(bootstrap: readonly string[], segmentMs: number, partitions = 3): Promise<void> {
   const settings = {
     'cleanup.policy': 'compact',
     'message.timestamp.type': 'LogAppendTime',
@@ -19,7 +19,7 @@ export function makeWalletTopics(bootstrap: readonly string[], segmentMs: number
   const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }))
   return makeTopics(bootstrap, [
     { topic: walletTopics.state, numPartitions: partitions, configEntries },
-    { topic: walletTopics.ledger, numPartitions: partitions },
+    { topic: walletTopics.ledger, numPartitions: ledgerPartitions },
   ])
 }
 

@@ -2,7 +2,50 @@
 import { topics } from '../workload.js'
 
 export const walletFleet = 'wallets'
-export const wallets: readonly string[] = Array.from({ length: 30 }, (_, index) => `wallet-${index}`)
+
+export type Placement = 'count' | 'partition'
+
+/** By partition there are so many that most calls find their wallet idle. */
+export function walletsOf(placement: Placement): readonly string[] {
+  return Array.from({ length: placement === 'partition' ? 300 : 30 }, (_, index) => `wallet-${index}`)
+}
+
+/**
+ * Porcupine's memory grows with the square of one wallet's history, so the wallets take turns at being hot. The id
+ * records of one that has cooled are left to the sweep.
+ */
+export function hotWalletOf(wallets: readonly string[]): string {
+  return wallets[Math.floor(Date.now() / 60_000) % wallets.length] ?? ''
+}
+
+/** Three pods get unequal shares of these. */
+export const partitionShards: readonly string[] = Array.from({ length: 8 }, (_, index) => `/@state/${index}`)
+
+/** The options in which the pods of a run may differ. */
+export interface Profile {
+  readonly placement: Placement
+  readonly idleMs: number
+  readonly cache?: keyof typeof cacheBytes
+  /** Whether the fleet has `start` and `finish`. A partition then ends in another way. */
+  readonly hasHooks?: boolean
+}
+
+/** The small cache has three pages for up to eight partitions, so it drops values all the time. */
+export const cacheBytes: Readonly<Record<'no' | 'a small' | 'the default', number | undefined>> = {
+  no: 0,
+  'a small': 200_000,
+  'the default': undefined,
+}
+
+/** Quiet wallets go idle now and then, and are loaded again from the compacted log. */
+export const countProfile: Profile = { placement: 'count', idleMs: 2_000 }
+
+export const partitionProfiles: readonly Profile[] = [
+  { placement: 'partition', idleMs: 100, cache: 'no' },
+  // The hot wallet is loaded again before the marker of its last commit is written.
+  { placement: 'partition', idleMs: 0, cache: 'the default' },
+  { placement: 'partition', idleMs: 1_000, cache: 'a small', hasHooks: true },
+]
 
 export const walletTopics: { readonly state: string; readonly ledger: string } = {
   state: `${topics.fleet}-${walletFleet}`,
@@ -53,6 +96,7 @@ export interface Served extends Verdict {
   readonly hasRun: boolean
   readonly owner: string
   readonly ownerProcess: string
+  readonly cache?: Profile['cache']
 }
 
 /** An attempt that has `failed` is said to have no effect. */
