@@ -185,8 +185,9 @@ function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: 
   const shard = pick(partitionShards, keyPartition(Buffer.from(wallet), partitionShards.length))
   const run = async (): Promise<void> => {
     const { owner } = await fleet.describe(wallet)
+    const taking = (await fleet.members()).filter(({ state }) => state === 'live' || state === 'unproven')
     const to = pick(
-      members.filter(({ memberId }) => memberId !== owner),
+      taking.filter(({ memberId }) => memberId !== owner),
       choice,
     ).memberId
     if (force) members.find(({ memberId }) => memberId === owner)?.send({ do: 'hang', wallet, forMs: hangMs })

@@ -166,7 +166,8 @@ async function disturb(
   await using _samples = sample(stage.cluster.bootstrap, note)
   const allServed = (since: number): Promise<boolean> => {
     progress('waiting for a write of every stream')
-    return holdsWithin(recoveryMs, () => {
+    // The callers visit the wallets in turn, which takes long if they are many and the machine is busy.
+    return holdsWithin(run.placement === 'partition' ? 3 * recoveryMs : recoveryMs, () => {
       const journal = readJournals(folder)
       return (
         servedSince(journal, since).size === streams.length && unservedWallets(wallets, journal, since).length === 0

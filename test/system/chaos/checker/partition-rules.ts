@@ -74,12 +74,18 @@ export function partitionCoverage(history: History): Readonly<Record<string, num
   }
 }
 
-/** The number of bookings whose state record the cleaner removed before Java's consumer had read it. */
+/** The number of commits of bookings whose state record the cleaner removed before Java's consumer had read it. */
 export function missedStates(history: History): number {
   const versionOf = ({ value }: Followed): number => (JSON.parse(value) as Wallet).version
   const states = stateRecordsOf(history).filter(({ key }) => !key.startsWith('/'))
   const seen = new Set(states.map((record) => `${record.key} ${versionOf(record)}`))
-  return [...history.bookings.values()].flat().filter(({ wallet, version }) => !seen.has(`${wallet} ${version}`)).length
+  // The updates of a wallet that share a commit share a batch of the ledger, and only their last state is written.
+  const commits = groupBy(
+    history.followed.filter(({ topic }) => topic === walletTopics.ledger),
+    ({ key, at }) => `${key} ${at}`,
+  )
+  return [...commits.values()].filter((bookings) => !bookings.some((one) => seen.has(`${one.key} ${versionOf(one)}`)))
+    .length
 }
 
 /** The owner's cache for each served attempt whose wallet nobody had called for a while. */

@@ -64,7 +64,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     `bookings that Java's consumer read: ${[...history.bookings.values()].flat().length}`,
     ...Object.entries(coverageOf(history)).map(([name, count]) => `${name}: ${count}`),
     ...(history.placement === 'partition'
-      ? [`bookings whose state record was removed before Java's consumer read it: ${missedStates(history)}`]
+      ? [`commits whose state record was removed before Java's consumer read it: ${missedStates(history)}`]
       : []),
     '',
     row('ms from a fault to the next term', ['count', 'min', 'median', 'p99', 'max']),

@@ -268,7 +268,17 @@ test('coverage counts what the partitions met', () => {
     'answers of idle wallets with a small cache': 1,
     'answers of idle wallets with the default cache': 0,
   })
-  expect(missedStates(history)).toBe(1)
+})
+
+test('a state record counts as missed only if no booking of its commit has one', () => {
+  const booked = (version: number): Followed => ({
+    ...stored(73, tokens.walletsB, 70, 'wallet', version),
+    topic: 'ledger',
+  })
+  const missedWith = (...bookings: Followed[]): number =>
+    missedStates(historyOf({ ...partitionRun, followed: [...partitionRun.followed, ...bookings] }))
+  expect(missedWith(booked(2))).toBe(1)
+  expect(missedWith(booked(2), booked(3))).toBe(0)
 })
 
 test('a failover is timed from its fault, and between writes', () => {
