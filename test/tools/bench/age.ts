@@ -60,15 +60,18 @@ async function brokerWith(
   }
 }
 
+/** At a lower rate the tail of a state topic would lack some entities. */
+const shrunkRate = ({ shrink = 1 }: Bench, rate: number): number => Math.max(10, rate / shrink)
+
 function agedCluster(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
-  const traffic = agedRates.flatMap((rate) => trafficOf(serviceAt(rate), rate / (bench.shrink ?? 1)))
+  const traffic = agedRates.flatMap((rate) => trafficOf(serviceAt(rate), shrunkRate(bench, rate)))
   return brokerWith(bench, rates.map(serviceAt), (broker) => broker.age(traffic), signal)
 }
 
 /** The fleets of both ways share their coordination topic and the partition of their log. */
 function clusterOfBothWays(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
   const traffic = agedRates.flatMap((rate) => {
-    const [byEntity, byPartition, markers] = [serviceAt(rate), partitionedAt(rate), rate / (bench.shrink ?? 1)]
+    const [byEntity, byPartition, markers] = [serviceAt(rate), partitionedAt(rate), shrunkRate(bench, rate)]
     return [
       ...trafficOf(byEntity, markers).filter(({ topic }) => topic !== topicsOf(byEntity).notes),
       ...trafficOf(byPartition, markers).filter(({ topic }) => topic === topicsOf(byPartition).state),
