@@ -103,6 +103,9 @@ async function* against(
 ): AsyncGenerator<Comparison, void> {
   const comparisons: Comparison[] = []
   for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
+    if (!measure.subjects.some(({ usesLibrary }) => usesLibrary)) {
+      console.error(`${measure.name} is left out, because it cannot run on another build`)
+    }
     const builds = [
       { name: older.commit, bench: { ...bench, library: older.folder } },
       { name: 'this checkout', bench },
