@@ -155,7 +155,7 @@ export const sampleRun: Evidence = {
   ],
 }
 
-export function stored(offset: number, token: string, term: number | '', key = wallet, version = 1): Followed {
+export function stored(offset: number, token: string, term: number | '', key: string = wallet, version = 1): Followed {
   const value = JSON.stringify({ balance: 0, version })
   return {
     topic: walletTopics.state,
