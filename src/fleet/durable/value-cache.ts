@@ -4,6 +4,7 @@
  * Records are found by their offsets, which the index knows already. They lie in pages outside the heap, in the order of
  * their offsets. So a record costs its own bytes and 24 more, and the garbage collector does not visit it.
  */
+import { maxInt32 } from '../../format/bytes.js'
 import { idsHeader } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
@@ -12,14 +13,13 @@ import type { FoundRecord } from '../../topics/read/record-lookup.js'
 const pageBytes = 64 * 1024
 /** Larger records are fetched. They would leave much of a page unused. */
 const maxRecordBytes = pageBytes / 4
-/** What a page takes on the heap, roughly. */
+/** The rough size of a page's objects on the heap, in bytes. */
 const pageOverhead = 300
 /** A record begins with its timestamp (f64), the time to its marker (i32), and the lengths of value and header (u16 each). */
 const headBytes = 16
 /** The slots lie at the end of a page. Each has a record's offset minus the page's (u32), and its place (u32). */
 const slotBytes = 8
 const released = 0xffffffff
-const maxInt32 = 0x7fffffff
 
 interface Page {
   readonly owner: PartitionValues
@@ -64,7 +64,7 @@ export class PartitionValues {
     this.#budget = budget
   }
 
-  /** It may leave the record out. */
+  /** Caches the record, unless it is a tombstone, too large, or out of order. */
   add(offset: number, { value, headers, appendTime, markerTime }: SettledRecord): void {
     if (value === null || appendTime === undefined || markerTime === undefined || offset <= this.#highest) return
     const header = headerValue(headers, idsHeader)

@@ -20,6 +20,10 @@ export function partitionOfRow(row: EntityName): number | undefined {
   return /^\d+$/.test(number) ? Number(number) : undefined
 }
 
+export function takesPartitions({ members }: FleetView, member: MemberId): boolean {
+  return members.newest.get(member)?.row?.shardSets.has(partitionSet) === true
+}
+
 /** How many partitions the member owns. Undefined if it does not take partitions. */
 export function partitionsOwnedBy(view: FleetView, member: MemberId): number | undefined {
   const length = view.members.newest.get(member)?.row?.shardSets.get(partitionSet)

@@ -1,11 +1,11 @@
 /** Checks an operator's call against the fleet's state. Builds the requests to write, or throws if it is invalid. */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
-import { type EntityName, isShard, partitionSet } from '../../format/fleet/names.js'
+import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
-import { partitionOfRow, partitionsOwnedBy } from '../log/partitions.js'
+import { partitionOfRow, partitionsOwnedBy, takesPartitions } from '../log/partitions.js'
 import { isBarLiftable, isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
 
@@ -91,10 +91,6 @@ function targetsIn(view: FleetView): readonly MemberId[] {
   return [...view.members.newest]
     .filter(([member, { row }]) => row?.isJoined === true && !row.isDraining && !isToDrain(view, member))
     .map(([member]) => member)
-}
-
-function takesPartitions({ members }: FleetView, member: MemberId): boolean {
-  return members.newest.get(member)?.row?.shardSets.has(partitionSet) === true
 }
 
 /** The member that would have the fewest partitions for its weight if it got one more. Saturated members come last. */

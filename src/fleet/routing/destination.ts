@@ -1,9 +1,9 @@
 /** Decides where a request for an entity goes next, from the fleet's state in memory and without I/O. */
 import type { MemberRow } from '../../format/fleet/member.js'
-import { type EntityName, partitionSet } from '../../format/fleet/names.js'
+import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
-import { rowNameOf } from '../log/partitions.js'
+import { rowNameOf, takesPartitions } from '../log/partitions.js'
 import type { Placement } from '../placement/placement.js'
 import type { RecentPlacements } from '../placement/recent-placements.js'
 import { originOf, type Trail } from './trail.js'
@@ -53,8 +53,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Me
   const { self, trail, tried, wallNow } = context
   // Any member that takes partitions can hold a request until the partition has an owner, and then pass it on.
   const policy = view.partitions !== undefined || context.policy === 'partition' ? 'here' : context.policy
-  const isForeign = (member: MemberId): boolean =>
-    view.partitions !== undefined && view.members.newest.get(member)?.row?.shardSets.has(partitionSet) !== true
+  const isForeign = (member: MemberId): boolean => view.partitions !== undefined && !takesPartitions(view, member)
   const isReported = (member: MemberId): boolean =>
     member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)
   const target = context.placements.place(view, entity, {
