@@ -12,6 +12,15 @@ const texts = (selector: string): string =>
   `[...document.querySelectorAll('${selector}')].map((one) => one.textContent)`
 const markup = '<img src=x>'
 
+/** Starts a console until the test ends, and returns its address. */
+async function consoleOf(client: CoordinationClient): Promise<string> {
+  const stop = new AbortController()
+  onTestFinished(() => stop.abort())
+  const fleetOf = (name: string) => new Fleet({ client, name })
+  const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+  return url
+}
+
 describeWithChromium('the console', () => {
   test('shows members under their fleet, drops those that leave, and keeps other roles with a slash', async () => {
     const kafka = new MemoryCluster()
@@ -27,10 +36,7 @@ describeWithChromium('the console', () => {
     await Promise.all(Array.from({ length: 300 }, (_, index) => stays.open(`tenant-${index}`)))
     const client = clientOf('worker')
     for (const role of ['jobs/worker', 'tenants/nightly']) await client.acquire(role)
-    const stop = new AbortController()
-    onTestFinished(() => stop.abort())
-    const fleetOf = (name: string) => new Fleet({ client, name })
-    const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const url = await consoleOf(client)
 
     expect(await (await fetch(`${url}api/roles/tenants%2Fpod-b`)).json()).toMatchObject({
       fleet: 'tenants',
@@ -54,10 +60,7 @@ describeWithChromium('the console', () => {
     onTestFinished(() => client.close({ timeoutMs: 0 }))
     const durable = { initial: () => ({}), partitions }
     await new Fleet({ client, name: 'accounts', placement: 'partition', durable }).join()
-    const stop = new AbortController()
-    onTestFinished(() => stop.abort())
-    const fleetOf = (name: string) => new Fleet({ client, name })
-    const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const url = await consoleOf(client)
     const chromium = await Chromium.start()
     onTestFinished(() => chromium.close())
     const page = await chromium.open(`${url}?fleet=accounts`)
@@ -93,10 +96,7 @@ describeWithChromium('the console', () => {
     await new Fleet({ client: clientOf('b', 0.6 * leaseMs), name: 'tenants' }).join()
     doomed.cut()
     const client = clientOf('console')
-    const stop = new AbortController()
-    onTestFinished(() => stop.abort())
-    const fleetOf = (name: string) => new Fleet({ client, name })
-    const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const url = await consoleOf(client)
     const chromium = await Chromium.start()
     onTestFinished(() => chromium.close())
     const page = await chromium.open(url)
