@@ -11,7 +11,7 @@ import type { Subject } from './stalls.js'
 export interface PassOptions {
   readonly topic: string
   readonly subject: Subject
-  /** It must abort when the client closes. */
+  /** Ends the pass. The caller must abort this signal when the client closes. */
   readonly signal: AbortSignal
   /** Gets each wait for Kafka, and may give it a deadline. */
   readonly limit?: (<T>(wait: Promise<T>) => Promise<T>) | undefined

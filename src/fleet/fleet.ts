@@ -233,7 +233,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
   /**
    * Yields each entity that was stored before the call, once and in no order, with a committed state that is at least as
    * new as the call. It is no snapshot of one instant: an entity that is created or forgotten meanwhile may come or not.
-   * It needs no membership. Without the option `durable`, state is read as JSON.
+   * The listing needs no membership. Without the option `durable`, state is read as JSON.
    *
    * Like `CoordinationClient.read`, it waits for open transactions and outlasts outages, until `signal` aborts.
    *
@@ -311,8 +311,6 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    *
    * With `placement: 'partition'` the entity's whole partition moves, and a warning says so. `/@state/NUMBER` names a
    * partition. The fair share then usually moves another partition away from the target.
-   *
-   * With `placement: 'partition'` it moves the entity's partition, with all other entities in it.
    *
    * @throws `CONFIG` if the entity has no owner, or the target member accepts no entities; what `describe` throws.
    */

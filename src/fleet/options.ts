@@ -57,7 +57,7 @@ export interface FleetOptions<State, Stored = never> {
    * until it has succeeded.
    *
    * With `placement: 'partition'` the note is dropped, and a partition that moves waits for `finish` only a few seconds.
-   * It may then end its entities without `finish`, so store what must last with `update`.
+   * The partition may then end its entities without `finish`, so store what must last with `update`.
    */
   readonly finish?:
     | ((entity: WithUpdate<OwnedEntity<State>, Stored>) => string | void | Promise<string | undefined> | Promise<void>)

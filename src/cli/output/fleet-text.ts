@@ -20,7 +20,7 @@ export function membersTable(members: readonly MemberStatus[]): string {
   return [table, ...members.flatMap(troublesOf).map((line) => printable(line))].join('\n')
 }
 
-/** Such as `12`, `8 partitions` or `8 partitions, 1 shard`. */
+/** Counts what a member owns, such as `12`, `8 partitions` or `8 partitions, 1 shard`. */
 export function ownedText({ owned, partitions }: MemberStatus): string {
   if (partitions === undefined) return String(owned)
   const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`

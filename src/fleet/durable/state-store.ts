@@ -147,7 +147,7 @@ export class StateStore {
     })
   }
 
-  /** What `newest` would give, if that needs no request. `null` stands for a key without a record. */
+  /** The key's newest record, or null if it has none. Undefined if finding that out needs a request. */
   inMemory(partition: number, key: Uint8Array): FoundRecord | null | undefined {
     const index = this.#isUsable ? this.#indexes.get(partition) : undefined
     if (index?.isCurrent(key) !== true) return undefined

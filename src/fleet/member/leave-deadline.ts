@@ -7,7 +7,7 @@ const defaultMs = 15_000
 const longestGraceMs = 5_000
 /** The last part of the timeout, kept for the last notes and for deleting the member's row. */
 const longestRemovalMs = 1_000
-/** What the preparation of moves leaves of a long timeout. */
+/** The last part of a long timeout, kept for the handoffs after their preparation. */
 const afterPreparationMs = 10_000
 
 export class LeaveDeadline {

@@ -24,7 +24,7 @@ export interface ShardStart extends Pick<ShardTerm, 'number' | 'reading' | 'traf
   replan(): void
 }
 
-/** What runs while this member serves a shard. */
+/** Does the work of a shard while this member serves it: the user's `work`, or the entities of a partition. */
 export interface ShardWorker {
   /** Resolves when it has stopped for good, and all its writes have settled. */
   readonly settled: Promise<void>

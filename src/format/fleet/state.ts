@@ -20,7 +20,7 @@ export const placementKey = '/placement'
 /** The value of `placementKey`. Readers only ask whether the key has a value. */
 export const placementValue: string = `{"version":${formatVersion},"placement":"partition"}`
 
-/** What a state topic stores about itself. */
+/** The partition count and the way of owning that a state topic stores. */
 export interface StateLayout {
   /** The count by which keys are placed. */
   readonly partitions: number

@@ -27,7 +27,7 @@ export interface PollOptions {
   readonly channel?: ChannelName
   /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */
   readonly longestSilenceMs: number
-  /** What the readers need of each record, if they keep none of them. Default: all. */
+  /** The parts of each record to decode, for readers that keep no record. Default: all. */
   readonly needs?: RecordParts | undefined
 }
 

@@ -35,7 +35,7 @@ interface Lookups extends TopicPartition {
   later: PendingLookup[]
 }
 
-/** What the answers so far have shown of a partition. */
+/** Estimates of a partition's batch and record sizes, from earlier Fetch answers. */
 interface Sizes {
   /** Enough for one batch. */
   leastBytes: number
