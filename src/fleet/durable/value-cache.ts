@@ -14,18 +14,22 @@ const pageBytes = 64 * 1024
 /** Larger records are fetched. They would leave much of a page unused. */
 const maxRecordBytes = pageBytes / 4
 /** The rough size of a page's objects on the heap, in bytes. */
-const pageOverhead = 300
+const pageOverhead = 400
 /** A record begins with its timestamp (f64), the time to its marker (i32), and the lengths of value and header (u16 each). */
 const headBytes = 16
 /** The slots lie at the end of a page. Each has a record's offset minus the page's (u32), and its place (u32). */
 const slotBytes = 8
 const released = 0xffffffff
+/** A page is compacted here, because a copy between two buffers makes a view for each record. */
+const scratch = new Uint8Array(pageBytes)
 
 interface Page {
   readonly owner: PartitionValues
   readonly firstOffset: number
   /** Written bytes never change, so a load may keep views of them. Only slots do. */
   bytes: Buffer
+  /** Of `bytes`. The methods of a Buffer that write numbers are several times slower. */
+  view: DataView
   slots: number
   /** Where the next record would begin. */
   end: number
@@ -59,6 +63,8 @@ export class PartitionValues {
   /** By rising offsets. */
   readonly #pages: Page[] = []
   #highest = -1
+  /** The records of a batch share their times, and converting a bigint is slow. */
+  #times = { appendTime: 0n, markerTime: 0n, appendedAt: 0, openMs: 0 }
 
   constructor(budget: ValueBudget) {
     this.#budget = budget
@@ -69,15 +75,18 @@ export class PartitionValues {
     if (value === null || appendTime === undefined || markerTime === undefined || offset <= this.#highest) return
     const header = headerValue(headers, idsHeader)
     const size = headBytes + value.length + (header?.length ?? 0)
-    const openMs = Number(markerTime) - Number(appendTime)
+    if (appendTime !== this.#times.appendTime || markerTime !== this.#times.markerTime) {
+      this.#times = { appendTime, markerTime, appendedAt: Number(appendTime), openMs: Number(markerTime - appendTime) }
+    }
+    const { appendedAt, openMs } = this.#times
     if (size > maxRecordBytes || header?.length === 0 || Math.abs(openMs) > maxInt32) return
     const page = this.#pageFor(offset, size)
     if (page === undefined) return
-    const { bytes, end } = page
-    bytes.writeDoubleLE(Number(appendTime), end)
-    bytes.writeInt32LE(openMs, end + 8)
-    bytes.writeUInt16LE(value.length, end + 12)
-    bytes.writeUInt16LE(header?.length ?? 0, end + 14)
+    const { bytes, view, end } = page
+    view.setFloat64(end, appendedAt)
+    view.setInt32(end + 8, openMs)
+    view.setUint16(end + 12, value.length)
+    view.setUint16(end + 14, header?.length ?? 0)
     bytes.set(value, end + headBytes)
     if (header) bytes.set(header, end + headBytes + value.length)
     addSlot(page, offset - page.firstOffset, size)
@@ -88,17 +97,17 @@ export class PartitionValues {
     const page = this.#pages[this.#pageIndexOf(offset)]
     const place = page === undefined ? released : placeIn(page, slotOf(page, offset))
     if (page === undefined || place === released) return undefined
-    const { bytes } = page
-    const timestamp = bytes.readDoubleLE(place)
-    const valueEnd = place + headBytes + bytes.readUInt16LE(place + 12)
-    const end = place + sizeAt(bytes, place)
+    const { bytes, view } = page
+    const timestamp = view.getFloat64(place)
+    const valueEnd = place + headBytes + view.getUint16(place + 12)
+    const end = place + sizeAt(page, place)
     return {
       offset: BigInt(offset),
       key,
       value: bytes.subarray(place + headBytes, valueEnd),
       headers: end === valueEnd ? [] : [[idsHeader, bytes.subarray(valueEnd, end)]],
       timestamp,
-      markerTimestamp: timestamp + bytes.readInt32LE(place + 8),
+      markerTimestamp: timestamp + view.getInt32(place + 8),
     }
   }
 
@@ -109,8 +118,8 @@ export class PartitionValues {
     const slot = slotOf(page, offset)
     const place = placeIn(page, slot)
     if (place === released) return
-    page.liveBytes -= sizeAt(page.bytes, place) + slotBytes
-    page.bytes.writeUInt32LE(released, slotAt(page, slot) + 4)
+    page.liveBytes -= sizeAt(page, place) + slotBytes
+    page.view.setUint32(slotAt(page, slot) + 4, released)
     if (2 * page.liveBytes < page.bytes.length && page !== this.#pages.at(-1)) this.compact(page)
   }
 
@@ -132,13 +141,16 @@ export class PartitionValues {
     }
     const old = { ...page }
     this.#uncount(page)
-    Object.assign(page, { bytes: Buffer.allocUnsafeSlow(old.liveBytes), slots: 0, end: 0, liveBytes: 0 })
+    Object.assign(page, emptyPage(old.liveBytes))
+    scratch.set(old.bytes)
     for (let slot = 0; slot < old.slots; slot++) {
       const place = placeIn(old, slot)
       if (place === released) continue
-      const size = old.bytes.copy(page.bytes, page.end, place, place + sizeAt(old.bytes, place))
-      addSlot(page, old.bytes.readUInt32LE(slotAt(old, slot)), size)
+      const size = sizeAt(old, place)
+      scratch.copyWithin(page.end, place, place + size)
+      addSlot(page, old.view.getUint32(slotAt(old, slot)), size)
     }
+    page.bytes.set(scratch.subarray(0, page.end))
     this.#count(page)
   }
 
@@ -149,8 +161,7 @@ export class PartitionValues {
     if (pageBytes + pageOverhead > this.#budget.limit) return undefined
     if (last !== undefined && 2 * last.liveBytes < last.bytes.length) this.compact(last)
     this.#budget.makeRoom(pageBytes + pageOverhead)
-    const bytes = Buffer.allocUnsafeSlow(pageBytes)
-    const page = { owner: this, firstOffset: offset, bytes, slots: 0, end: 0, liveBytes: 0 }
+    const page = { owner: this, firstOffset: offset, ...emptyPage(pageBytes) }
     this.#pages.push(page)
     this.#count(page)
     return page
@@ -178,11 +189,16 @@ export class PartitionValues {
   }
 }
 
+function emptyPage(length: number): Omit<Page, 'owner' | 'firstOffset'> {
+  const bytes = Buffer.allocUnsafeSlow(length)
+  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, length), slots: 0, end: 0, liveBytes: 0 }
+}
+
 /** Notes a record of `size` bytes that was written at the page's `end`. */
 function addSlot(page: Page, delta: number, size: number): void {
   const at = slotAt(page, page.slots)
-  page.bytes.writeUInt32LE(delta, at)
-  page.bytes.writeUInt32LE(page.end, at + 4)
+  page.view.setUint32(at, delta)
+  page.view.setUint32(at + 4, page.end)
   page.slots += 1
   page.end += size
   page.liveBytes += size + slotBytes
@@ -197,7 +213,7 @@ function slotOf(page: Page, offset: number): number {
   const delta = offset - page.firstOffset
   for (let low = 0, high = page.slots - 1; low <= high; ) {
     const middle = (low + high) >> 1
-    const found = page.bytes.readUInt32LE(slotAt(page, middle))
+    const found = page.view.getUint32(slotAt(page, middle))
     if (found === delta) return middle
     if (found < delta) low = middle + 1
     else high = middle - 1
@@ -206,9 +222,9 @@ function slotOf(page: Page, offset: number): number {
 }
 
 function placeIn(page: Page, slot: number): number {
-  return slot < 0 ? released : page.bytes.readUInt32LE(slotAt(page, slot) + 4)
+  return slot < 0 ? released : page.view.getUint32(slotAt(page, slot) + 4)
 }
 
-function sizeAt(bytes: Buffer, place: number): number {
-  return headBytes + bytes.readUInt16LE(place + 12) + bytes.readUInt16LE(place + 14)
+function sizeAt({ view }: Page, place: number): number {
+  return headBytes + view.getUint16(place + 12) + view.getUint16(place + 14)
 }

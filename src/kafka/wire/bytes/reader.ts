@@ -111,6 +111,15 @@ export class Reader {
     return this.#buffer.toString('utf8', start, start + length)
   }
 
+  /** Reads so many bytes, and tells whether they are this ASCII text. That is cheaper than decoding them. */
+  isAscii(length: number, text: string): boolean {
+    const start = this.#take(length)
+    if (length !== text.length) return false
+    for (let index = 0; index < length; index++)
+      if (this.#buffer[start + index] !== text.charCodeAt(index)) return false
+    return true
+  }
+
   compactNullableString(): string | null {
     const length = this.unsignedVarint()
     return length === 0 ? null : this.utf8(length - 1)

@@ -40,9 +40,7 @@ export function readRecordWith(reader: Reader, baseOffset: bigint, end: number, 
   const value = readBytes(reader)
   let headers = noHeaders
   for (let left = reader.varint(); left > 0; left -= 1) {
-    const length = reader.varint()
-    if (length !== name.length) reader.skip(length)
-    if (length === name.length && reader.utf8(length) === name) headers = [[name, readBytes(reader)]]
+    if (reader.isAscii(reader.varint(), name)) headers = [[name, readBytes(reader)]]
     else reader.skip(Math.max(0, reader.varint()))
   }
   reader.skip(end - reader.offset)
