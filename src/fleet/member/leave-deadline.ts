@@ -8,7 +8,7 @@ const longestGraceMs = 5_000
 /** The last part of the timeout, kept for the last notes and for deleting the member's row. */
 const longestRemovalMs = 1_000
 /** The last part of a long timeout, kept for the handoffs after their preparation. */
-const afterPreparationMs = 10_000
+const afterPreparationMs = 5_000
 
 export class LeaveDeadline {
   readonly #services: Pick<Services, 'runtime' | 'diagnostics'>
