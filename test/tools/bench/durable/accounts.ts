@@ -81,12 +81,11 @@ export function oneOfEachPartition(partitions: number, nameOf: (index: number) =
 export async function accountsOn(
   stage: DurableStage,
   isDurable = true,
-  address?: string,
 ): Promise<{ readonly client: CoordinationClient; readonly fleet: Accounts }> {
   const client = clientOf(stage, await nameCoordinatedBy(stage.brokers, stage.nodeId, `${stage.fleet}/`))
   const { placement, idleMs, idMs, partitions, cacheBytes } = stage
   const durable = { initial: newAccount, idMs, partitions, cacheBytes }
-  const options = { client, name: stage.fleet, address, placement, idleMs }
+  const options = { client, name: stage.fleet, placement, idleMs }
   return { client, fleet: new Fleet<undefined, Account>(isDurable ? { ...options, durable } : options) }
 }
 

@@ -18,8 +18,8 @@ import { startAccountServer } from './server.js'
 /** What a request does with its entity. */
 export type Call = 'open' | 'send' | 'update'
 
-/** `http` is a durable member with a server. */
-export type MemberKind = 'stateless' | 'durable' | 'http'
+/** `server` is a durable member that takes requests. */
+export type MemberKind = 'stateless' | 'durable' | 'server'
 
 export interface TakeOver {
   readonly balances: readonly number[]
@@ -29,9 +29,8 @@ export interface TakeOver {
 
 const startedAt = performance.now()
 const { stage, kind }: { stage: DurableStage; kind: MemberKind } = JSON.parse(process.argv[2] ?? '')
-const server = kind === 'http' ? await startAccountServer(stage) : undefined
-const { client, fleet } = await accountsOn(stage, kind !== 'stateless', server?.address)
-server?.serve(fleet)
+const { client, fleet } = await accountsOn(stage, kind !== 'stateless')
+const server = kind === 'server' ? await startAccountServer(fleet, stage) : undefined
 
 const brokerSockets: Socket[] = []
 subscribe('net.client.socket', (message) => {
@@ -67,9 +66,11 @@ async function isOwn(name: string): Promise<boolean> {
 }
 
 const commands = {
-  async join(): Promise<{ readonly memberId: string; readonly address: string }> {
+  listen: async () => ({ memberId: client.memberId, port: server?.port ?? 0 }),
+
+  async join(): Promise<{ readonly memberId: string }> {
     await fleet.join()
-    return { memberId: client.memberId, address: server?.address ?? '' }
+    return { memberId: client.memberId }
   },
 
   close: (): Promise<void> => client.close(),
@@ -92,12 +93,14 @@ const commands = {
     }
   },
 
-  /** Waits until the fleet has so many members, and they share the partitions evenly. */
-  async settle(members: number): Promise<void> {
-    for (const givenUpAt = performance.now() + 60_000; ; await delay(50)) {
+  /** Waits until the fleet has so many members, and each has its share of the partitions. */
+  async settle(members: number, mayBeSaturated = false): Promise<void> {
+    // A saturated member has half the weight.
+    const least = stage.partitions / (mayBeSaturated ? 2 * members - 1 : members)
+    for (const givenUpAt = performance.now() + 60_000; ; await delay(250)) {
       const owned = (await fleet.members()).map((member) => member.owned)
-      const isEven = sumOf(owned) === stage.partitions && Math.max(...owned) - Math.min(...owned) <= 1
-      if (owned.length === members && (isEven || stage.placement !== 'partition')) return
+      const isShared = sumOf(owned) === stage.partitions && Math.min(...owned) >= Math.floor(least)
+      if (owned.length === members && (isShared || stage.placement !== 'partition')) return
       if (performance.now() > givenUpAt) throw new Error(`After a minute the members own [${owned}]`)
     }
   },

@@ -1,4 +1,4 @@
-/** What callers see of a rolling deploy. An old member stops as soon as its successor has joined. */
+/** What callers see of a rolling deploy. An old member stops when its successor has got its partitions. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { shrunk } from '../durable/accounts.js'
 import type { Stored } from '../durable/stored.js'
@@ -12,9 +12,10 @@ async function deploy(stored: Stored, bench: Bench): Promise<Record<'slowest' | 
   const replaceAll = async (): Promise<void> => {
     for (const old of deployment.pods) {
       await deployment.add()
+      await deployment.settle(true)
       await deployment.remove(old)
     }
-    await deployment.settle()
+    await deployment.settle(true)
     // The last member may still be reading its partitions.
     await delay(shrunk(bench, 1_000))
   }

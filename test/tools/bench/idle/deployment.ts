@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { deferred } from '../../../../src/base/deferred.js'
-import { ask } from '../../../fleet/routing/pods.js'
 import { accountName, countNotices, shrunk } from '../durable/accounts.js'
 import { Pod } from '../durable/pod.js'
+import { type Ask, connectTo } from '../durable/server.js'
 import type { Stored } from '../durable/stored.js'
 import { clientOf } from '../fleet/stage.js'
 import type { Bench } from '../measure.js'
@@ -12,8 +12,10 @@ import { checkStored } from './bank.js'
 import { withNewNotices } from './fleets.js'
 
 const requestsPerSecond = 1_000
-/** Each has a connection of its own. A machine that falls so far behind does not catch up. */
+/** A machine that falls so far behind does not catch up. */
 const maxInFlight = 10_000
+/** As many as `forward` makes. */
+const maxHops = 5
 
 export interface Outcome {
   /** From the instant at which the request was due, so a late caller hides no wait. */
@@ -26,8 +28,10 @@ const randomBelow = (limit: number): number => Math.floor(Math.random() * limit)
 export class Deployment {
   readonly #stored: Stored
   readonly #bench: Bench
-  /** The addresses that the load balancer uses. Oldest first. */
-  readonly #ready = new Map<Pod, string>()
+  /** The members that the load balancer picks from. Oldest first. */
+  readonly #ready = new Map<Pod, Ask>()
+  /** By member id. It includes those that are leaving. */
+  readonly #members = new Map<string | undefined, Ask>()
   #requests = 0
   #inFlight = 0
   #failures = 0
@@ -56,8 +60,12 @@ export class Deployment {
   }
 
   async add(): Promise<void> {
-    const pod = new Pod(this.#stored.stage, 'http')
-    this.#ready.set(pod, (await pod.ask('join')).address)
+    const pod = new Pod(this.#stored.stage, 'server')
+    const { memberId, port } = await pod.ask('listen')
+    const ask = connectTo(port)
+    this.#members.set(memberId, ask)
+    await pod.ask('join')
+    this.#ready.set(pod, ask)
   }
 
   async remove(pod: Pod): Promise<void> {
@@ -66,8 +74,8 @@ export class Deployment {
     await pod.child.kill()
   }
 
-  async settle(): Promise<void> {
-    await this.pods[0]?.ask('settle', this.#ready.size)
+  async settle(mayBeSaturated = false): Promise<void> {
+    await this.pods[0]?.ask('settle', this.#ready.size, mayBeSaturated)
   }
 
   /** Begins requests at a fixed rate until `work` has ended, whether or not earlier ones were answered. */
@@ -102,13 +110,17 @@ export class Deployment {
     }
   }
 
-  /** After any answer but 200 it is repeated once, at once, and with the same id. */
+  /** After a failure it is repeated once, at once, and with the same id. */
   async #request(dueAt: number): Promise<Outcome> {
     const [name, id] = [accountName(randomBelow(this.#stored.accounts)), randomUUID()]
     const attempt = async (): Promise<number | undefined> => {
-      const address = [...this.#ready.values()][randomBelow(this.#ready.size)] ?? ''
-      const answer = await ask(address, name, 'POST', id).catch(() => undefined)
-      return answer?.status === 200 ? Number(answer.body) : undefined
+      let ask = [...this.#ready.values()][randomBelow(this.#ready.size)]
+      for (let hops = 0; ask !== undefined && hops <= maxHops; hops++) {
+        const { balance, owner } = await ask(name, id)
+        if (balance !== undefined) return balance
+        ask = this.#members.get(owner)
+      }
+      return undefined
     }
     this.#requests += 1
     this.#inFlight += 1

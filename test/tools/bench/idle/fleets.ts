@@ -30,6 +30,12 @@ export const withoutCache: IdleFleet = {
   options: { placement: 'partition', cacheBytes: 0 },
 }
 
+export const withLargeCache: IdleFleet = {
+  name: 'mandate, by partition, cacheBytes: 512 MiB',
+  accounts: million,
+  options: { placement: 'partition', cacheBytes: 512 * 1024 * 1024 },
+}
+
 /** By partition comes first, because `--subject` cannot leave out the first row. */
 export const bothWays: readonly IdleFleet[] = [byPartition, byEntity]
 

@@ -6,7 +6,7 @@ import { many, updating } from '../durable/updates.js'
 import type { Measure, Subject } from '../measure.js'
 import { missingJava } from '../writes.js'
 import { bankOf, soleMemberOf } from './bank.js'
-import { byEntity, byPartition, type IdleFleet, million, storedFleet, withoutCache } from './fleets.js'
+import { byEntity, byPartition, type IdleFleet, million, storedFleet, withLargeCache, withoutCache } from './fleets.js'
 
 const load: Load = { ...many, entities: million, hasDefaults: true }
 
@@ -41,6 +41,6 @@ export const idleMany: Measure = {
   subjects: [
     inPostgresql(load, 'on'),
     updating('mandate, 1,000 served entities', { ...many, hasDefaults: true }),
-    ...[byEntity, byPartition, withoutCache, ...otherCounts].map(requesting),
+    ...[byEntity, byPartition, withLargeCache, withoutCache, ...otherCounts].map(requesting),
   ],
 }
