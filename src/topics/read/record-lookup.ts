@@ -2,7 +2,7 @@
  * Fetches single records of a topic by their offsets, at isolation 0.
  *
  * A Fetch has one offset for each partition. So each partition goes through its wanted offsets in rising order, and the
- * partitions of one broker share their requests.
+ * partitions of one broker share their requests. The offsets are divided among lanes, each with a Fetch in flight.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, retriableError } from '../../base/errors.js'
@@ -29,6 +29,7 @@ interface PendingLookup extends Deferred<FoundRecord | undefined> {
 }
 
 interface Lookups extends TopicPartition {
+  readonly lane: number
   /** Those of the running pass, highest offset first. */
   pass: PendingLookup[]
   /** Later ones wait for the next pass, so that new low offsets cannot starve high ones. */
@@ -51,11 +52,16 @@ const maxBytesInAll = 8 * maxBytes
 /** Reading so many bytes takes about as long as a further request. Records that lie closer together are scanned for. */
 const bytesPerRequest = 128 * 1024
 const maxOffsetsAtOnce = 128
+/** With one lane, a partition would give one scattered record in each round trip. All lanes share one connection. */
+const lanes = 8
+/** So many offsets in a row have the same lane, so that neighbours still share an answer. */
+const offsetsPerStripe = 4_096
 
 export class RecordLookup {
   readonly #cluster: Cluster
   readonly #topic: string
   readonly #signal: AbortSignal
+  /** By `keyOf`. */
   readonly #running = new Map<number, Lookups>()
   readonly #sizes = new Map<number, Sizes>()
   readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, AskedPartition>>()
@@ -74,13 +80,9 @@ export class RecordLookup {
    */
   find(partition: number, offset: bigint, expiresAt: number): Promise<FoundRecord | undefined> {
     const { promise, resolve, reject } = deferred<FoundRecord | undefined>()
-    const running = this.#running.get(partition)
-    const lookups = running ?? {
-      topic: this.#topic,
-      partition,
-      pass: [],
-      later: [],
-    }
+    const lane = Math.floor(Number(offset) / offsetsPerStripe) % lanes
+    const running = this.#running.get(keyOf({ partition, lane }))
+    const lookups = running ?? { topic: this.#topic, partition, lane, pass: [], later: [] }
     lookups.later.push({ offset, expiresAt, promise, resolve, reject })
     if (running === undefined) void this.#run(lookups)
     return promise
@@ -88,7 +90,7 @@ export class RecordLookup {
 
   async #run(lookups: Lookups): Promise<void> {
     const { runtime } = this.#cluster
-    this.#running.set(lookups.partition, lookups)
+    this.#running.set(keyOf(lookups), lookups)
     // Calls of the same tick can then share a pass.
     await Promise.resolve()
     try {
@@ -102,7 +104,7 @@ export class RecordLookup {
     } catch (error) {
       for (const { reject } of lookups.pass.concat(lookups.later)) reject(error)
     }
-    this.#running.delete(lookups.partition)
+    this.#running.delete(keyOf(lookups))
   }
 
   /** Rejects the next lookups while nobody waits for them any more. Returns how many are left in the pass. */
@@ -129,7 +131,7 @@ export class RecordLookup {
     const answer = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
       const offset = needs[0] ?? 0n
       const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs, maxBytes: bytes }
-      return this.#requestsTo(node).ask(untilAborted(undefined), asked)
+      return this.#requestsTo(node, lookups.lane).ask(untilAborted(undefined), asked)
     })
     checkCode(this.#cluster, lookups, 'Fetch', answer.errorCode)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
@@ -148,8 +150,8 @@ export class RecordLookup {
       sizes.leastBytes = Math.max(minBytes, Math.floor(0.9 * sizes.leastBytes))
   }
 
-  #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, AskedPartition> {
-    const key = `${node.id} ${node.host} ${node.port}`
+  #requestsTo(node: Node, lane: number): SharedRequests<ApiResponse<'Fetch'>, AskedPartition> {
+    const key = `${node.id} ${node.host} ${node.port} ${lane}`
     const requests =
       this.#brokers.get(key) ?? new SharedRequests(this.#cluster.runtime, (all) => this.#fetch(node, all))
     this.#brokers.set(key, requests)
@@ -161,6 +163,10 @@ export class RecordLookup {
     const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
     return this.#cluster.connection.request(node, 'lookup', request, this.#cluster.deadline(1))
   }
+}
+
+function keyOf({ partition, lane }: Pick<Lookups, 'partition' | 'lane'>): number {
+  return partition * lanes + lane
 }
 
 /** The size of an answer that reaches from the first of these rising offsets over all that follow it closely. */
