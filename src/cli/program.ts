@@ -93,7 +93,7 @@ const initFlags: FlagTable<InitFlags> = {
   fleet: given('make the fleet topic too'),
   notes: given('make the notes topic too'),
   durable: texts('<fleet>', 'make the state topic of this durable fleet too, and the fleet topic; may be repeated'),
-  statePartitions: wholeNumber('<count>', 'partitions to make state topics with (default: 16)'),
+  statePartitions: wholeNumber('<count>', 'partitions to make state topics with; 32 by partition (default: 16)'),
   placement: oneOf(
     ['partition'],
     'those fleets are owned by partition (default: a new state topic is owned by entity)',

@@ -10,7 +10,8 @@ import { stateRunbook } from './state-layout.js'
 
 /** Kafka's limit for names of topics. */
 const maxTopicCharacters = 249
-const defaultStatePartitions = 16
+/** Members share whole partitions, and 32 spread well over up to ten. */
+const defaultStatePartitions = (isByPartition: boolean): number => (isByPartition ? 32 : 16)
 
 /**
  * With `create` a missing topic is made, if the client's `createTopic` allows that.
@@ -31,14 +32,15 @@ export function stateTopicSpec(
   settings: Settings,
   fleet: FleetName,
   create: boolean,
-  partitions: number = defaultStatePartitions,
+  givenPartitions?: number,
   isByPartition = false,
 ): Required<TopicSpec> {
+  const partitions = givenPartitions ?? defaultStatePartitions(isByPartition)
   const spec = specBeside(settings, { of: 'state', topic: stateTopic(settings.topic, fleet), partitions, create })
   const command = [
     `mandate init --durable ${fleet}`,
     ...(isByPartition ? ['--placement partition'] : []),
-    ...(partitions === defaultStatePartitions ? [] : [`--state-partitions ${partitions}`]),
+    ...(partitions === defaultStatePartitions(isByPartition) ? [] : [`--state-partitions ${partitions}`]),
     ...(settings.topic === defaultTopic ? [] : [`--topic ${settings.topic}`]),
   ].join(' ')
   const remedies = { missing: `make it by \`${command}\``, misfit: stateRunbook }

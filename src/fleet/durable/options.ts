@@ -26,7 +26,7 @@ export interface DurableOptions<Stored> {
    * A load waits longer while the index of the state makes progress.
    */
   readonly timeoutMs?: number | undefined
-  /** The partitions of the state topic, if it has to be made. Default 16. */
+  /** The partitions of the state topic, if it has to be made. Default 32 with `placement: 'partition'`, and otherwise 16. */
   readonly partitions?: number | undefined
   /**
    * The most memory for stored values of idle entities, in bytes. An entity whose value is not among them costs a Fetch.

@@ -29,7 +29,7 @@ export interface PrepareTopicOptions extends AskOptions {
   readonly notes?: boolean | undefined
   /** Makes and checks the state topics of these durable fleets too, and the fleet topic. Default: none. */
   readonly durable?: readonly string[] | undefined
-  /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 16. */
+  /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 32 by partition, and otherwise 16. */
   readonly statePartitions?: number | undefined
   /**
    * The fleets of `durable` have `placement: 'partition'`, and a state topic that is owned by entity is refused. Default:

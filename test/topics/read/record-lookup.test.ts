@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
 import { RecordLookup } from '../../../src/topics/read/record-lookup.js'
-import { clock, cluster, newClient, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, durationOf, newClient, useCluster, withOrders } from '../../support/memory.js'
 
 useCluster(withOrders)
 
@@ -33,4 +33,12 @@ test('records that lie far apart are fetched one batch at a time', async () => {
 
 test('records that lie close together share requests', async () => {
   expect((await fetchedSizes(40)).length).toBeLessThan(25)
+})
+
+test('records of one partition that lie far apart share a round trip', async () => {
+  await fetchedSizes(8_000)
+  cluster.rule({ api: 'Fetch', times: 10_000 }, { do: 'delayAnswer', ms: 100 })
+  const lookup = new RecordLookup(internalsOf(newClient()).services.cluster, 'orders', new AbortController().signal)
+  const found = Promise.all([0n, 5_000n, 10_000n, 15_000n].map((offset) => lookup.find(0, offset, Infinity)))
+  expect(await durationOf(found)).toBeLessThan(200)
 })
