@@ -22,6 +22,19 @@ export interface FleetStats {
   /** These are absent unless the fleet is durable. */
   readonly indexedKeys?: number | undefined
   readonly cachedBytes?: number | undefined
+  /** Absent unless this process takes partitions. */
+  readonly messages?: MessageStats | undefined
+}
+
+/** The messages to the entities of a member's partitions. */
+export interface MessageStats {
+  /** It includes timers that are not due. */
+  readonly pending: number
+  /** For how long the oldest due message has been due, or 0. */
+  readonly overdueMs: number
+  /** The number of entities whose next message keeps failing, and the names of the first ten. */
+  readonly stuck: number
+  readonly stuckEntities: readonly string[]
 }
 
 /** Gets the time that it may take in ms, if the caller of `close` named one. It must not reject. */

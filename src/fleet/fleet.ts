@@ -9,12 +9,13 @@ import { checkValue, noOptions } from '../base/option-checks.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
-import type { AskOptions } from '../index.js'
+import type { AskOptions, GuardedRecord } from '../index.js'
 import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { Leftover } from './cleanup/leftover-rows.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity, WithUpdate } from './entities/handle.js'
 import { type LogSource, logSourceOf } from './log/log-source.js'
+import { type MessageOptions, messageRecord } from './messages/message-record.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
 import { ownersOverTime, type PastOwner } from './observe/history.js'
 import { type EntityFilter, type EntityPage, listEntities } from './observe/list.js'
@@ -39,9 +40,10 @@ import { type StoredEntity, type StoredOptions, storedEntities } from './stored-
  * Spreads entities over the processes of a service. An entity is a named unit of work, such as a tenant or an account.
  * Each has one owner at a time, and the broker refuses a former owner's writes.
  *
- * `State` is what `start` returns. `Stored` is the state that the option `durable` keeps in Kafka.
+ * `State` is what `start` returns. `Stored` is the state that the option `durable` keeps in Kafka. `Body` is the
+ * body of a message.
  */
-export class Fleet<State = undefined, Stored = never> implements AsyncDisposable {
+export class Fleet<State = undefined, Stored = never, Body = unknown> implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
   readonly #participation: Participation<State>
@@ -54,7 +56,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    *
    * @throws `CONFIG` for a bad option.
    */
-  constructor(options: FleetOptions<State, Stored>) {
+  constructor(options: FleetOptions<State, Stored, Body>) {
     this.#settings = fleetSettingsOf(options)
     this.#client = internalsOf(options.client)
     const { fleet, placement } = this.#settings
@@ -161,6 +163,27 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     return this.#participation.calls.open(entity, options.signal, async () =>
       (await this.#participation.entities(options.signal)).open(entity, options),
     ) as Promise<WithUpdate<OwnedEntity<State>, Stored>>
+  }
+
+  /**
+   * Makes the record of a message to an entity, whose owner passes it to `durable.receive`. It needs no membership, and
+   * sends nothing: give the record to the `send` of an update, a shard, a leader or a job. The message exists if and only
+   * if that write is committed. Each `send` of the record makes another message.
+   *
+   * That `send` rejects with `TOPIC` if the fleet has no state topic yet, or is not owned by partition.
+   *
+   * @example
+   * ```ts
+   * turn.send(accounts.message('bob', { kind: 'credit', amount: 5 }))
+   * turn.send(seats.message(turn.name, { kind: 'expire' }, { afterMs: 600_000 }))
+   * ```
+   *
+   * @throws `SCHEMA` for a body that JSON would not give back, or that has over 1,000,000 bytes; `CONFIG`.
+   */
+  message(entity: string, body: Body, options: MessageOptions = noOptions): GuardedRecord {
+    const { settings, diagnostics } = this.#client.services
+    checkOptionsOf.message(options, diagnostics)
+    return messageRecord(settings.topic, this.#settings, entity, body, options)
   }
 
   /** Deletes an entity, such as a removed tenant, with its note and its state. `finish` is not called. @throws what `open` throws */

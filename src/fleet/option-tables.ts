@@ -2,8 +2,10 @@
 import { type OptionChecks, optionChecker, toleratesAllButNull } from '../base/option-checks.js'
 import { aBoolean, aSignal, aString, ifOwn, msFromZero, rule, tolerated, unchecked } from '../base/option-rules.js'
 import { askTable } from '../client/internals.js'
+import { longestAfterMs } from '../format/fleet/message.js'
 import type { AskOptions } from '../index.js'
 import type { OpenOptions } from './entities/entities.js'
+import type { MessageOptions } from './messages/message-record.js'
 import type { EntityFilter } from './observe/list.js'
 import type { DrainOptions } from './operate/admission.js'
 import type { PruneOptions } from './operate/prune.js'
@@ -17,6 +19,7 @@ interface FleetCalls {
   /** Node.js takes these two, although its types may lack them. */
   readonly fetch: RequestInit & { readonly cache?: unknown; readonly priority?: unknown }
   readonly open: OpenOptions
+  readonly message: MessageOptions
   readonly forget: AskOptions
   readonly lead: SignalAlone
   readonly describe: AskOptions
@@ -69,6 +72,12 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
     toleratesAllButNull,
   ),
   open: optionChecker('fleet.open', { signal, exclusive: flag }),
+  message: optionChecker('fleet.message', {
+    afterMs: rule(
+      'milliseconds from 0 to a hundred years; for a time that may be past, use Math.max(0, time - Date.now())',
+      (value) => typeof value === 'number' && value >= 0 && value <= longestAfterMs,
+    ),
+  }),
   forget: optionChecker('fleet.forget', askTable),
   lead: optionChecker('fleet.lead', { signal }),
   describe: optionChecker('fleet.describe', askTable),

@@ -27,7 +27,7 @@ import type { Placement } from './placement/placement.js'
 import { originOf } from './routing/trail.js'
 
 /** Options of a `Fleet`. */
-export interface FleetOptions<State, Stored = never> {
+export interface FleetOptions<State, Stored = never, Body = unknown> {
   /** The client to use. If this process crashes, its entities wait for `leaseMs`. `client.close()` calls `leave`. */
   readonly client: CoordinationClient
   /** Processes that give the same name share their entities. A slash is not allowed. */
@@ -39,7 +39,7 @@ export interface FleetOptions<State, Stored = never> {
    *
    * Write it before `start` and `finish`, or TypeScript does not know the type of that state.
    */
-  readonly durable?: DurableOptions<Stored> | undefined
+  readonly durable?: DurableOptions<Stored, Body> | undefined
   /**
    * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last`
    * says how the previous term ended; it is undefined for a new entity and for one that was released without a note.
@@ -153,7 +153,7 @@ export interface FleetSettings<State> {
 
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
-export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stored>): FleetSettings<State> {
+export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State, Stored, Body>): FleetSettings<State> {
   checkOptions(options)
   const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
   const { load, cost, maxBytesPerSecond = Number.POSITIVE_INFINITY, maxHandles = Number.POSITIVE_INFINITY } = options
@@ -163,6 +163,9 @@ export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stor
   const durable =
     options.durable === undefined ? undefined : durableSettingsOf(options.durable, placement === 'partition')
   if (durable !== undefined) stateTopic(topic, fleet)
+  if (durable?.receive !== undefined && placement !== 'partition') {
+    throw badValueError('placement', placement, "'partition', because durable.receive is set")
+  }
   if (address !== undefined) checkAddress(address)
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
   return {

@@ -9,6 +9,7 @@ import { type Refusal, refusalsOf } from '../kafka/requests/transaction.js'
 import { Accumulator } from './accumulator.js'
 import type { Call } from './call.js'
 import type { Job } from './lane.js'
+import { placeMessages } from './message-places.js'
 import type { ProducerParts } from './parts.js'
 import { type CallFault, faultOf, refusedError } from './refusals.js'
 import { shareTransaction } from './share-transaction.js'
@@ -30,7 +31,11 @@ export class GroupCommit implements Job {
   }
 
   add(call: Call): void {
-    if (this.#waiting.length === 0 && call.wait === undefined) {
+    if (
+      this.#waiting.length === 0 &&
+      call.wait === undefined &&
+      placeMessages(call, this.#parts.topics.knownStoredCount)
+    ) {
       const encoded = this.#encoded ?? new Accumulator(this.#parts.topics.knownShape)
       const fits = encoded.calls.length === 0 || encoded.bytes + call.bytes <= this.#parts.size.bytes
       if (fits && encoded.canPlace(call)) {
@@ -65,7 +70,7 @@ export class GroupCommit implements Job {
 
   #share(calls: readonly Call[]): Promise<Accumulator> {
     const { topics, parked } = this.#parts
-    return shareTransaction(calls, (topic, atLeast) => topics.shapeOf(topic, atLeast), parked)
+    return shareTransaction(calls, topics, parked)
   }
 
   /** The encoded calls, if they may run as they are. Otherwise they are read back, and wait in front of the others. */

@@ -141,7 +141,7 @@ export class GuardedTransaction implements TransactionScope {
     const { services, topics, transactions } = this.#parts
     // A wait for a topic takes half of the time that is left, so that a missing one is reported before the time is up.
     const until = (services.runtime.monotonicNow() + this.#deadline.expiresAt) / 2
-    const shared = await shareTransaction(calls, (topic, atLeast) => topics.shapeWithin(topic, atLeast, until))
+    const shared = await shareTransaction(calls, topics.within(until))
     if (shared.calls.length === 0) return
     try {
       if (this.#failure !== undefined) throw this.#failure.error

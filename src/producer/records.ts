@@ -6,6 +6,7 @@
 
 import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type Runtime, wallNow } from '../base/runtime.js'
+import { messageIdBytes, withMessageId } from '../format/fleet/message.js'
 import type { WithJson } from '../format/json.js'
 import { stampNames } from '../format/stamp.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
@@ -33,6 +34,11 @@ export type HeaderValue = string | Uint8Array | null
 export interface GuardedRecord {
   readonly topic: string
   readonly messages: readonly GuardedMessage[]
+}
+
+/** A record of `Fleet.message`, or the tombstones of such messages. Only these may go to the sender's own state topic. */
+export interface MessageRecord extends GuardedRecord {
+  readonly isMessage: true
 }
 
 /**
@@ -72,6 +78,8 @@ export interface PreparedSend {
   readonly messages: readonly PreparedMessage[]
   /** The highest partition that a message names, plus one: the topic must have as many. */
   readonly partitionsNamed: number
+  /** Set for messages to entities until `message-places.ts` has given them their partitions. */
+  readonly isUnplaced?: boolean | undefined
 }
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
@@ -88,6 +96,7 @@ const consumedFields: ReadonlySet<string> = new Set([
   'leaderEpoch',
 ])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
+const markFields: ReadonlySet<string> = new Set(['isMessage'])
 const offsetsFields: ReadonlySet<string> = new Set(['consumerGroupId', 'topics'])
 const topicFields: ReadonlySet<string> = new Set(['topic', 'partitions'])
 const partitionFields: ReadonlySet<string> = new Set(['partition', 'offset', 'metadata'])
@@ -106,7 +115,7 @@ export function checkTopicName(topic: unknown): void {
 
 /** @throws `CONFIG` naming the field and its value. */
 export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime: Runtime): PreparedSend {
-  checkFields('record', record, recordFields)
+  checkFields('record', record, recordFields, markFields)
   const { topic, messages } = record
   checkTopicName(topic)
   // As with kafkajs, an empty list is no mistake. Its transaction carries the lease, so the broker checks the token all the same.
@@ -130,7 +139,17 @@ export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime:
       timestamp: timestamp === undefined ? now : timestampOf(`${nameOf(index)}.timestamp`, timestamp, now),
     }
   }
-  return { topic, messages: prepared, partitionsNamed }
+  if (!isMessageRecord(record) || partitionsNamed > 0) return { topic, messages: prepared, partitionsNamed }
+  // Each call draws its own ids, so a record that is sent twice makes two messages.
+  const withId = (one: PreparedMessage): PreparedMessage => ({
+    ...one,
+    key: one.key && withMessageId(one.key, runtime.randomBytes(messageIdBytes)),
+  })
+  return { topic, messages: prepared.map(withId), partitionsNamed, isUnplaced: true }
+}
+
+export function isMessageRecord(record: GuardedRecord): record is MessageRecord {
+  return (record as Partial<MessageRecord>).isMessage === true
 }
 
 /** @throws `CONFIG` naming the field and its value. */

@@ -2,24 +2,27 @@
 import { coordinationError } from '../base/errors.js'
 import { Accumulator } from './accumulator.js'
 import type { Call } from './call.js'
+import { placeMessages } from './message-places.js'
 import type { ParkedCalls } from './parked-calls.js'
 import type { PreparedSend } from './records.js'
-import { type TopicShape, TopicWait } from './topic-waits.js'
-
-/** @throws a `TopicWait` where the partitions are not known yet. */
-type AskShape = (topic: string, atLeast: number) => Promise<TopicShape>
+import { type TopicFacts, TopicWait } from './topic-waits.js'
 
 /** Encodes the calls whose partitions exist, and rejects the others. `parked` is offered each call in order, and keeps those that may not run yet. */
 export async function shareTransaction(
   calls: readonly Call[],
-  ask: AskShape,
+  topics: TopicFacts,
   parked?: ParkedCalls,
 ): Promise<Accumulator> {
-  const shapeOf = await shapesFor(calls, ask)
+  const sends = calls.flatMap(allSends)
+  const unplaced = sends.filter(({ isUnplaced }) => isUnplaced === true)
+  const countOf =
+    unplaced.length === 0 ? () => undefined : await askEach(unplaced, (topic) => topics.storedCountOf(topic))
+  const shapeOf = await askEach(sends, (topic, atLeast) => topics.shapeOf(topic, atLeast))
   const shared = new Accumulator(shapeOf)
   for (const call of calls) {
     if (parked?.holdBack(call) === true) continue
     try {
+      placeMessages(call, countOf)
       for (const send of allSends(call)) checkPartitions(send, shapeOf(send.topic).partitionCount)
     } catch (error) {
       if (error instanceof TopicWait && parked !== undefined) {
@@ -34,19 +37,20 @@ export async function shareTransaction(
 }
 
 /** Each topic is asked for once, also where the answer is an error. The result throws that error. */
-async function shapesFor(calls: readonly Call[], ask: AskShape): Promise<(topic: string) => TopicShape> {
+async function askEach<T>(
+  sends: readonly PreparedSend[],
+  ask: (topic: string, atLeast: number) => Promise<T>,
+): Promise<(topic: string) => T> {
   const named = new Map<string, number>()
-  for (const call of calls) {
-    for (const { topic, partitionsNamed } of allSends(call)) {
-      if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
-    }
+  for (const { topic, partitionsNamed } of sends) {
+    if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
   }
   const answers = await Promise.allSettled([...named].map(([topic, atLeast]) => ask(topic, atLeast)))
-  const shapes = new Map([...named.keys()].map((topic, index) => [topic, answers[index]]))
+  const byTopic = new Map([...named.keys()].map((topic, index) => [topic, answers[index]]))
   return (topic) => {
-    const shape = shapes.get(topic)
-    if (shape?.status !== 'fulfilled') throw shape?.reason
-    return shape.value
+    const answer = byTopic.get(topic)
+    if (answer?.status !== 'fulfilled') throw answer?.reason
+    return answer.value
   }
 }
 

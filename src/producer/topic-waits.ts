@@ -8,10 +8,13 @@ import { withSignal } from '../base/linked-signal.js'
 import { sleep } from '../base/runtime.js'
 import { notesTopic } from '../format/notes/topic.js'
 import { withinTime } from '../kafka/requests/deadline.js'
+import { isUnknownTopic } from '../kafka/requests/error-table.js'
 import { metadataLagMs } from '../kafka/requests/metadata.js'
 import { askPartitionCount, missingTopicError, partitionCountOf } from '../kafka/requests/partition-count.js'
+import { topicIdOf } from '../kafka/requests/source.js'
 import { maxBatchBytes } from '../kafka/requests/transaction.js'
 import type { Services } from '../services/services.js'
+import { countForMessages, unjoinedError } from '../topics/state-layout.js'
 import type { TermView } from './term-view.js'
 
 /** Thrown in place of a partition count that is not known yet. */
@@ -39,14 +42,22 @@ export interface TopicShape {
   readonly maxBatchBytes: number
 }
 
+/** Both methods may reject with a `TopicWait`. */
+export interface TopicFacts {
+  shapeOf(topic: string, atLeast: number): Promise<TopicShape>
+  /** The partition count by which a state topic places messages to entities. */
+  storedCountOf(topic: string): Promise<number>
+}
+
 const shortestPauseMs = 20
 
-export class TopicWaits {
+export class TopicWaits implements TopicFacts {
   readonly #services: Services
   readonly #term: TermView
   readonly #notesTopic: string
   readonly #onWaitEnded: () => void
   readonly #pending = new Map<string, TopicWait>()
+  readonly #storedCounts = new Map<string, { readonly topicId: string | undefined; readonly partitions: number }>()
   #areNotesOpen = false
 
   constructor(services: Services, term: TermView, onWaitEnded: () => void) {
@@ -81,22 +92,24 @@ export class TopicWaits {
     }
   }
 
-  /**
-   * As `shapeOf`, for a caller that cannot leave the lane. It waits until the monotonic instant `until`, and then
-   * believes the last answer.
-   */
-  async shapeWithin(topic: string, atLeast: number, until: number): Promise<TopicShape> {
-    const { runtime, metadata } = this.#services.cluster
-    try {
-      return await this.shapeOf(topic, atLeast)
-    } catch (wait) {
-      if (!(wait instanceof TopicWait)) throw wait
-      await withinTime(runtime, wait.ended, { expiresAt: until }).catch(() => {
-        const isAbsent = topic !== this.#notesTopic && metadata.latestLookup(topic)?.found === 'absent'
-        throw isAbsent ? missingTopicError(topic) : retriableError(wait.message)
-      })
-      if (wait.failure !== undefined) throw wait.failure.error
-      return await this.shapeWithin(topic, atLeast, until)
+  /** The count by which a state topic places messages, if this term has read it. */
+  readonly knownStoredCount = (topic: string): number | undefined => {
+    const stored = this.#storedCounts.get(topic)
+    return stored?.topicId === topicIdOf(this.#services.cluster, topic) ? stored?.partitions : undefined
+  }
+
+  /** @throws a `TopicWait` */
+  async storedCountOf(topic: string): Promise<number> {
+    const known = this.knownStoredCount(topic)
+    if (known === undefined) throw this.#wait(topic, () => this.#readStoredCount(topic), `layout of ${topic}`)
+    return known
+  }
+
+  /** For a caller that cannot leave the lane. It waits until the monotonic instant `until`, and then believes the last answer. */
+  within(until: number): TopicFacts {
+    return {
+      shapeOf: (topic, atLeast) => this.#askWithin(topic, until, () => this.shapeOf(topic, atLeast)),
+      storedCountOf: (topic) => this.#askWithin(topic, until, () => this.storedCountOf(topic)),
     }
   }
 
@@ -120,16 +133,47 @@ export class TopicWaits {
     return { wait, since }
   }
 
+  async #askWithin<T>(topic: string, until: number, ask: () => Promise<T>): Promise<T> {
+    const { runtime, metadata } = this.#services.cluster
+    try {
+      return await ask()
+    } catch (wait) {
+      if (!(wait instanceof TopicWait)) throw wait
+      await withinTime(runtime, wait.ended, { expiresAt: until }).catch(() => {
+        const isAbsent = topic !== this.#notesTopic && metadata.latestLookup(topic)?.found === 'absent'
+        throw isAbsent ? missingTopicError(topic) : retriableError(wait.message)
+      })
+      if (wait.failure !== undefined) throw wait.failure.error
+      return await this.#askWithin(topic, until, ask)
+    }
+  }
+
+  async #readStoredCount(topic: string): Promise<void> {
+    const { cluster } = this.#services
+    const partitionCount = await this.#find(topic, 0).catch((error: unknown) => {
+      throw isCoordinationError(error, 'REFUSED') && isUnknownTopic(error.kafkaCode)
+        ? unjoinedError(topic, error)
+        : error
+    })
+    const topicId = topicIdOf(cluster, topic)
+    const partitions = await countForMessages(
+      cluster,
+      { topic, partitionCount },
+      cluster.deadline(2, this.#term.signal),
+    )
+    this.#storedCounts.set(topic, { topicId, partitions })
+  }
+
   #shape(topic: string, partitionCount: number): TopicShape {
     return { partitionCount, maxBatchBytes: maxBatchBytes(this.#term.won.epoch, topic) }
   }
 
-  #wait(topic: string, find: () => Promise<unknown>): TopicWait {
-    const pending = this.#pending.get(topic)
+  #wait(topic: string, find: () => Promise<unknown>, key: string = topic): TopicWait {
+    const pending = this.#pending.get(key)
     if (pending !== undefined) return pending
-    const found = withSignal(find(), this.#term.signal).finally(() => this.#pending.delete(topic))
+    const found = withSignal(find(), this.#term.signal).finally(() => this.#pending.delete(key))
     const wait = new TopicWait(topic, found)
-    this.#pending.set(topic, wait)
+    this.#pending.set(key, wait)
     void wait.ended.then(this.#onWaitEnded)
     return wait
   }

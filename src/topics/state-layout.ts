@@ -93,6 +93,26 @@ export async function readLayout(
   return stored
 }
 
+/** The count by which messages to entities are placed. Throws as `ensureLayout`, and for a topic that takes none. */
+export async function countForMessages(cluster: Cluster, found: FoundTopic, deadline: Deadline): Promise<number> {
+  const { topic } = found
+  const layout = await readLayout(cluster, found, deadline)
+  if (layout === undefined) throw unjoinedError(topic)
+  if (layout.isByPartition) return layout.partitions
+  const message = `A message was not sent, because the state in topic '${topic}' is owned by entity. Only a fleet with placement: 'partition' takes messages; see docs/guides/durable.md#change-the-way-of-owning`
+  throw coordinationError('TOPIC', message, { topic, setting: 'placement', found: 'entity', wanted: 'partition' })
+}
+
+export function unjoinedError(topic: string, cause?: Error): Error {
+  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and let a member with placement: 'partition' join first`
+  return coordinationError(
+    'TOPIC',
+    message,
+    { topic, setting: 'existence', found: 'missing', wanted: 'present' },
+    { cause },
+  )
+}
+
 /**
  * Checks the newest records of a topic that is owned by partition. They differ from the first ones if somebody has
  * overwritten them, and a durable member of 0.3.0 may then accept the topic.

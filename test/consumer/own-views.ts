@@ -132,7 +132,11 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
     key: (_, name) => Buffer.from(`e${name}`),
     value: (serial) => `${serial}`,
     open: (services, follower) => {
-      const store = new StateStore(services, follower, partitionCount, { timeoutMs: 60_000, cacheBytes: 0 })
+      const store = new StateStore(services, parseFleetName('any'), follower, partitionCount, {
+        timeoutMs: 60_000,
+        cacheBytes: 0,
+        receive: undefined,
+      })
       return (partition) => async (name, deadline) => {
         const value = (await store.newest(partition, Buffer.from(`e${name}`), deadline))?.value
         return value ? Number(Buffer.from(value)) : undefined

@@ -1,6 +1,7 @@
 /** What the durable entities of one member share. */
 import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
+import type { Sendable } from '../../index.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { EntityUpdates, type UpdatesContext } from './entity-updates.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
@@ -26,6 +27,10 @@ export class Durables {
     return this.#context.store
   }
 
+  get settings(): DurableSettings {
+    return this.#context.settings
+  }
+
   get problem(): string | undefined {
     return this.#context.store.ended?.message ?? this.#context.failures.problem
   }
@@ -33,6 +38,12 @@ export class Durables {
   /** The result is valid for that term only, because another owner may change the state before the next. */
   updatesOf({ name, term, shard }: EntityTerm): EntityUpdates {
     return new EntityUpdates(this.#context, new MemberStorage(this.#context, { name, term, shard }))
+  }
+
+  /** Commits records beside the updates of the term. It loads nothing. */
+  commit(term: EntityTerm, records: Sendable): Promise<unknown> {
+    const storage = new MemberStorage(this.#context, term)
+    return storage.commit([], storage.prepare(records))
   }
 
   /** Deletes the entity's state. No update of the term may write any more. */

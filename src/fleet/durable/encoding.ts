@@ -18,6 +18,21 @@ export interface EntityNames {
 const maxBytes = 1_000_000
 const maxPathLength = 200
 
+/** The words of a refusal, for each kind of value. */
+const refusals = {
+  state: {
+    subject: 'An update of',
+    ifNoJson: 'store text or a number, or set durable.codec',
+    ifLarge: 'split it over several entities',
+  },
+  answer: { subject: 'An update of', ifNoJson: 'return text or a number', ifLarge: 'return less' },
+  body: {
+    subject: 'A message to',
+    ifNoJson: 'send text or a number',
+    ifLarge: 'store the data elsewhere, and send its key',
+  },
+}
+
 export function named({ fleet, entity }: EntityNames): string {
   return `'${entity}' of '${fleet}'`
 }
@@ -38,6 +53,11 @@ export function encodeInitial(settings: DurableSettings, names: EntityNames): En
 /** @throws `SCHEMA` */
 export function encodeAnswer(names: EntityNames, answer: unknown): string | undefined {
   return answer === undefined ? undefined : withinLimit(names, 'answer', jsonOf(names, 'answer', answer))
+}
+
+/** @throws `SCHEMA` */
+export function encodeBody(names: EntityNames, body: unknown): string {
+  return withinLimit(names, 'body', jsonOf(names, 'body', body))
 }
 
 /** A record's value in the form that `encodeState` gives, so that the two can be compared. It is a copy. */
@@ -109,20 +129,20 @@ export function undecodable(names: EntityNames, cause: unknown, what = 'state'):
   return coordinationError('SCHEMA', message, names, { cause })
 }
 
-function jsonOf(names: EntityNames, root: 'state' | 'answer', value: unknown): string {
+function jsonOf(names: EntityNames, root: keyof typeof refusals, value: unknown): string {
   const fault = jsonFaultIn(value)
   if (fault === undefined) return JSON.stringify(value)
   const path = (root + fault.path).slice(0, maxPathLength)
-  const remedy = root === 'state' ? 'store text or a number, or set durable.codec' : 'return text or a number'
-  const message = `An update of ${named(names)} was refused: ${path} is ${fault.found}, which JSON would not give back; ${remedy}`
+  const { subject, ifNoJson: remedy } = refusals[root]
+  const message = `${subject} ${named(names)} was refused: ${path} is ${fault.found}, which JSON would not give back; ${remedy}`
   throw coordinationError('SCHEMA', message, { ...names, path })
 }
 
-function withinLimit<T extends Encoded>(names: EntityNames, root: 'state' | 'answer', encoded: T): T {
+function withinLimit<T extends Encoded>(names: EntityNames, root: keyof typeof refusals, encoded: T): T {
   const bytes = 3 * encoded.length <= maxBytes ? 0 : Buffer.byteLength(encoded)
   if (bytes <= maxBytes) return encoded
-  const remedy = root === 'state' ? 'split it over several entities' : 'return less'
-  const message = `An update of ${named(names)} was refused: its ${root} has ${bytes} bytes, and the limit is ${maxBytes}; ${remedy}`
+  const { subject, ifLarge: remedy } = refusals[root]
+  const message = `${subject} ${named(names)} was refused: its ${root} has ${bytes} bytes, and the limit is ${maxBytes}; ${remedy}`
   throw coordinationError('SCHEMA', message, { ...names, path: root })
 }
 

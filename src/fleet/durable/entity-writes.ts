@@ -250,6 +250,11 @@ function blameFor<P extends Part>(error: unknown, parts: readonly P[]): Blame<P>
   if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
     return { blamed: parts.filter(({ kind }) => kind === 'wrote' || kind === 'repeat'), suspects: 0 }
   }
+  if (isCoordinationError(error, 'TOPIC') || isCoordinationError(error, 'UNAUTHORIZED')) {
+    // The state topic of a message's fleet may be missing, or may not be read.
+    const senders = parts.filter(({ sends }) => sends.some(({ isUnplaced }) => isUnplaced === true))
+    if (senders.length > 0) return { blamed: senders, suspects: 0 }
+  }
   if (!isCoordinationError(error, 'REFUSED')) return { blamed: parts, suspects: 0 }
   const writers = parts.filter(({ kind }) => kind === 'wrote')
   const senders = writers.filter(({ sends }) => sends.some(({ topic }) => topic === error.topic))

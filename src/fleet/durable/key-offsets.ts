@@ -27,13 +27,13 @@ export class KeyOffsets {
   }
 
   get(key: Uint8Array): number | undefined {
-    const slot = this.#slotOf(key, this.#hashOf(key))
+    const slot = this.#slotOf(key, this.hashOf(key))
     return this.#placeAt(slot) === empty ? undefined : this.#offsets[slot]
   }
 
   /** Returns the number that the key had before. */
   set(key: Uint8Array, offset: number): number | undefined {
-    const hash = this.#hashOf(key)
+    const hash = this.hashOf(key)
     const slot = this.#slotOf(key, hash)
     const before = this.#offsets[slot]
     this.#offsets[slot] = offset
@@ -47,7 +47,7 @@ export class KeyOffsets {
 
   delete(key: Uint8Array): void {
     const mask = this.#offsets.length - 1
-    let hole = this.#slotOf(key, this.#hashOf(key))
+    let hole = this.#slotOf(key, this.hashOf(key))
     if (this.#placeAt(hole) === empty) return
     // A search ends at an empty slot, so later keys that have passed this slot move up.
     for (let slot = (hole + 1) & mask; this.#placeAt(slot) !== empty; slot = (slot + 1) & mask) {
@@ -62,12 +62,30 @@ export class KeyOffsets {
     this.#deletedBytes += lengthBytes + key.length
   }
 
+  /** The key with this `hashOf` and this number, if the map has one. Its bytes never change. */
+  keyWith(hash: number, offset: number): Uint8Array | undefined {
+    const mask = this.#offsets.length - 1
+    for (let slot = hash & mask; this.#placeAt(slot) !== empty; slot = (slot + 1) & mask) {
+      if (this.#slots[2 * slot] === hash && this.#offsets[slot] === offset) return this.#keyAt(this.#placeAt(slot))
+    }
+    return undefined
+  }
+
+  hashOf(key: Uint8Array): number {
+    let hash = this.#seed
+    for (let index = 0; index < key.length; index++) {
+      hash = Math.imul(hash ^ (key[index] ?? 0), 0x85ebca6b)
+      hash ^= hash >>> 15
+    }
+    return hash >>> 0
+  }
+
   /** Lists the keys whose number is below `limit`. If the map changes meanwhile, a key may be missed or come twice. */
   *keysBelow(limit: number): Generator<Uint8Array> {
     for (let slot = 0; this.size > 0 && slot < this.#offsets.length; slot++) {
       const place = this.#placeAt(slot)
       if (place === empty || (this.#offsets[slot] ?? limit) >= limit) continue
-      yield this.#keys.subarray(place + lengthBytes, place + lengthBytes + this.#keys.readUInt32LE(place))
+      yield this.#keyAt(place)
     }
   }
 
@@ -91,13 +109,8 @@ export class KeyOffsets {
     return true
   }
 
-  #hashOf(key: Uint8Array): number {
-    let hash = this.#seed
-    for (let index = 0; index < key.length; index++) {
-      hash = Math.imul(hash ^ (key[index] ?? 0), 0x85ebca6b)
-      hash ^= hash >>> 15
-    }
-    return hash >>> 0
+  #keyAt(place: number): Uint8Array {
+    return this.#keys.subarray(place + lengthBytes, place + lengthBytes + this.#keys.readUInt32LE(place))
   }
 
   #append(key: Uint8Array): number {

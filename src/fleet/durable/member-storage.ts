@@ -14,7 +14,7 @@ import {
   type WriteClocks,
 } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
-import type { Sendable } from '../../index.js'
+import type { RecordPosition, Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { keyText } from '../../topics/table/judge.js'
@@ -24,6 +24,7 @@ import { type EntityNames, named, undecodable } from './encoding.js'
 import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
 import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
+import type { SoleWriter } from './sole-writer.js'
 import { type StatePlace, statePlace, stateSend } from './state-records.js'
 import type { StateStore } from './state-store.js'
 import type { EntityStorage, LoadedEntity, StateRecord } from './storage.js'
@@ -71,10 +72,14 @@ export class MemberStorage implements EntityStorage {
     if (store.ended !== undefined) return Promise.reject(store.ended)
     const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime)), ...sends]
     const sent = uncharged(() => membership.sendPrepared(all, this.#term))
-    const writer = state.length === 0 ? undefined : store.soleWriterOf(this.#place.partition)
+    const deletesMessages = sends.some((send) => this.#isDeletion(send))
+    const writer = state.length > 0 || deletesMessages ? store.soleWriterOf(this.#place.partition) : undefined
     if (writer === undefined) return sent
     return sent.then(
-      (positions) => writer.committed(keyText(this.#place.key), Number(positions[state.length - 1]?.offset)),
+      (positions) => {
+        if (state.length > 0) writer.committed(keyText(this.#place.key), Number(positions[state.length - 1]?.offset))
+        if (deletesMessages) this.#markDeleted(writer, sends, positions.slice(state.length))
+      },
       (error: unknown) => {
         writer.doubt()
         throw error
@@ -100,6 +105,22 @@ export class MemberStorage implements EntityStorage {
       if (!isCoordinationError(error, 'FORMAT')) throw error
     }
     await this.commit(tombstones, [])
+  }
+
+  /** Whether the send deletes messages. Only those name partitions of the own state topic. */
+  #isDeletion({ topic, isUnplaced }: PreparedSend): boolean {
+    return topic === this.#place.topic && isUnplaced !== true
+  }
+
+  /** A deleted message must not be received again while the index lacks its tombstone. */
+  #markDeleted(writer: SoleWriter, sends: readonly PreparedSend[], positions: readonly RecordPosition[]): void {
+    let first = 0
+    for (const send of sends) {
+      for (const [index, { key }] of this.#isDeletion(send) ? send.messages.entries() : []) {
+        if (key !== null) writer.committed(keyText(key), Number(positions[first + index]?.offset))
+      }
+      first += send.messages.length
+    }
   }
 
   /** Spares most loads their timer and their span. Null if the entity has no state; undefined if it has to be read. */

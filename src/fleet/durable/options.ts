@@ -12,9 +12,17 @@ export interface StateCodec<Stored> extends Codec<Stored> {
 }
 
 /** Gives each entity of a fleet state that is kept in Kafka. Use the same values in all processes. */
-export interface DurableOptions<Stored> {
+export interface DurableOptions<Stored, Body = unknown> {
   /** Returns the state of an entity that has none: an object or a list. It is stored with the entity's first change. */
   readonly initial: (name: string) => Stored
+  /**
+   * Receives a message of `Fleet.message`, as an update of the entity `turn.name`. It needs `placement: 'partition'`.
+   *
+   * The new state, the records of `turn.send` and the deletion of the message are committed in one transaction. It may be
+   * called again for the same message, but only one call takes effect. If it throws, it is called again after a pause,
+   * and the entity's later messages wait.
+   */
+  readonly receive?: ((state: Stored, body: Body, turn: Turn) => void | PromiseLike<void>) | undefined
   /** Default: JSON, which refuses values that would not come back as they were. */
   readonly codec?: StateCodec<Stored> | undefined
   /** For how long the `id` of an update is remembered, in ms. Default 600000. */
@@ -37,6 +45,8 @@ export interface DurableOptions<Stored> {
 
 /** What the function of an update can do besides changing the state. */
 export interface Turn {
+  /** The name of the entity. */
+  readonly name: string
   /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
   send<Value>(records: Sendable<Value>): void
   /** Aborts when the update is given up while its function runs, as when its handle ends. Pass it to whatever the function awaits. */
@@ -61,6 +71,7 @@ export interface UpdateOptions {
 
 export interface DurableSettings {
   readonly initial: (name: string) => unknown
+  readonly receive: ((state: never, body: never, turn: Turn) => unknown) | undefined
   readonly codec: StateCodec<unknown> | undefined
   readonly idMs: number
   readonly maxIds: number
@@ -77,6 +88,7 @@ const checkDurable = optionChecker<DurableOptions<unknown>>(
   'durable',
   {
     initial: required(ofType('function', 'a function, such as () => ({ balance: 0 })')),
+    receive: ofType('function', 'a function, such as (state, body, turn) => {}'),
     codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
     idMs: someMs,
     maxIds: wholeNumber(1, 5_000_000),
@@ -98,11 +110,14 @@ const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
 })
 
 /** @throws `CONFIG` */
-export function durableSettingsOf<Stored>(options: DurableOptions<Stored>, isByPartition = false): DurableSettings {
+export function durableSettingsOf<Stored, Body>(
+  options: DurableOptions<Stored, Body>,
+  isByPartition = false,
+): DurableSettings {
   checkDurable(options)
-  const { initial, codec, idMs = 600_000, maxIds = 500_000, timeoutMs = 30_000, partitions } = options
+  const { initial, receive, codec, idMs = 600_000, maxIds = 500_000, timeoutMs = 30_000, partitions } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
-  return { initial, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+  return { initial, receive, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
 }
 
 /** @throws `CONFIG` */

@@ -1,6 +1,8 @@
 /** Maps each key of one partition of a state topic to the offset of its newest committed record. */
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
-import type { Runtime } from '../../base/runtime.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
+import { mayBeMessageKey } from '../../format/fleet/message.js'
+import type { FleetName } from '../../format/fleet/names.js'
 import { mayBeIdsKey, mayBeLayoutKey } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
@@ -8,12 +10,17 @@ import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import { keyText } from '../../topics/table/judge.js'
 import { KeyOffsets } from './key-offsets.js'
+import { PendingMessages } from './pending-messages.js'
 import type { SoleWriter } from './sole-writer.js'
 import type { PartitionValues } from './value-cache.js'
 
 export interface IndexOptions {
   readonly follower: Follower
+  readonly fleet: FleetName
   readonly partition: number
+  readonly partitionCount: number
+  /** Whether the fleet has `receive`. */
+  readonly receives: boolean
   readonly runtime: Runtime
   readonly values: PartitionValues | undefined
   /** Gives the deadline of one read to the end. */
@@ -32,6 +39,7 @@ const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
 export class StateIndex {
   /** Set while this member owns the partition. */
   soleWriter: SoleWriter | undefined
+  readonly messages: PendingMessages
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
   /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
@@ -49,6 +57,12 @@ export class StateIndex {
   constructor(options: IndexOptions) {
     this.#options = options
     this.#ends = new SharedRequests(options.runtime, () => this.#readToEnd())
+    this.messages = new PendingMessages({
+      ...options,
+      offsets: () => this.#offsets,
+      openBatches: () => [...options.follower.openTransactions(options.partition).values()].flat(),
+      settled: (record) => this.#settled(record),
+    })
     options.follower.follow(options.partition, {
       started: () => {
         this.#isComplete = false
@@ -59,18 +73,20 @@ export class StateIndex {
         this.#highest = -1
         this.#undecodable = undefined
         this.soleWriter?.doubt()
+        this.messages.clear()
         options.values?.clear()
       },
       records: (records, settledBelow) => this.#take(records, Number(settledBelow)),
       caughtUp: () => {
         this.#isComplete = true
         options.completed()
+        this.messages.onChange?.()
       },
       topicChanged: options.ended,
       undecodable: (offset, reason) => {
         this.#undecodable = { offset, reason }
       },
-      isPatient: () => true,
+      isPatient: () => !options.receives,
     })
   }
 
@@ -161,6 +177,14 @@ export class StateIndex {
     return open
   }
 
+  async #settled({ offset, producerId }: SettledRecord): Promise<void> {
+    const { follower, partition, deadline, runtime } = this.#options
+    // A wait that fails at once must not be repeated at once.
+    await follower
+      .readTo(partition, offset, deadline(), producerId)
+      .catch(() => (this.#isClosed ? undefined : sleep(runtime, 100)))
+  }
+
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
     const { values, layoutChanged } = this.#options
@@ -175,7 +199,8 @@ export class StateIndex {
       else if (this.#isComplete && mayBeLayoutKey(key)) layoutChanged()
       const replaced = record.value === null ? this.#delete(key, offset) : offsets.set(key, offset)
       if (replaced !== undefined) values?.release(replaced)
-      values?.add(offset, record)
+      if (mayBeMessageKey(key)) this.messages.take(key, record, replaced !== undefined)
+      else values?.add(offset, record)
     }
     this.soleWriter?.indexedBelow(settledBelow)
     for (const [key, offset] of this.#tombstones) if (offset < settledBelow) this.#tombstones.delete(key)

@@ -33,7 +33,7 @@ export async function openStateStore(
   )
   try {
     const layout = await ensureLayout(services.cluster, follower, { partitions, isByPartition }, deadline)
-    const store = new StateStore(services, follower, layout.partitions, settings)
+    const store = new StateStore(services, fleet, follower, layout.partitions, settings)
     if (isByPartition) await withSignal(store.watchLayout(), deadline.signal)
     return store
   } catch (error) {
@@ -48,6 +48,8 @@ export class StateStore {
   /** Called whenever the index of a partition becomes complete. */
   onIndexed: (() => void) | undefined
   readonly #services: Services
+  readonly #fleet: FleetName
+  readonly #receives: boolean
   readonly #follower: Follower
   readonly #timeoutMs: number
   readonly #indexes = new Map<number, StateIndex>()
@@ -59,13 +61,16 @@ export class StateStore {
 
   constructor(
     services: Services,
+    fleet: FleetName,
     follower: Follower,
     partitionCount: number,
-    { timeoutMs, cacheBytes }: Pick<DurableSettings, 'timeoutMs' | 'cacheBytes'>,
+    { timeoutMs, cacheBytes, receive }: Pick<DurableSettings, 'timeoutMs' | 'cacheBytes' | 'receive'>,
   ) {
     this.topic = follower.topic
     this.partitionCount = partitionCount
     this.#services = services
+    this.#fleet = fleet
+    this.#receives = receive !== undefined
     this.#follower = follower
     this.#timeoutMs = timeoutMs
     this.#budget = new ValueBudget(cacheBytes)
@@ -96,6 +101,10 @@ export class StateStore {
 
   idRecordDatesOf(partition: number): StateIndex['idRecordDates'] {
     return this.#indexes.get(partition)?.idRecordDates
+  }
+
+  messagesOf(partition: number): StateIndex['messages'] | undefined {
+    return this.#indexes.get(partition)?.messages
   }
 
   isIndexed(partition: number): boolean {
@@ -217,7 +226,10 @@ export class StateStore {
     if (known !== undefined) return known
     const index = new StateIndex({
       follower: this.#follower,
+      fleet: this.#fleet,
       partition,
+      partitionCount: this.partitionCount,
+      receives: this.#receives,
       runtime: this.#services.runtime,
       values: this.#budget.limit > 0 ? new PartitionValues(this.#budget) : undefined,
       deadline: () => this.loadDeadline(),

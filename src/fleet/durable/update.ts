@@ -73,7 +73,7 @@ export class Update {
       }
       for (const one of storage.prepare(records)) this.sends.push(one)
     }
-    return new UpdateTurn(this, send)
+    return new UpdateTurn(this, storage.names.entity, send)
   }
 
   /** From here on the caller's signal no longer cancels the update. */
@@ -117,10 +117,12 @@ export class Update {
 
 /** A class, so that the signal is made only if the function asks for it. */
 class UpdateTurn implements Turn {
+  readonly name: string
   readonly send: Turn['send']
   readonly #update: Update
 
-  constructor(update: Update, send: Turn['send']) {
+  constructor(update: Update, name: string, send: Turn['send']) {
+    this.name = name
     this.#update = update
     this.send = send
   }

@@ -3,6 +3,7 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
+import type { FleetStats } from '../../client/internals.js'
 import { type EntityName, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { IdSweeper, SweeperHooks } from '../durable/id-sweeper.js'
@@ -78,7 +79,7 @@ export abstract class Entities<State> {
     return this.options.durables?.problem
   }
 
-  get stats(): { readonly indexedKeys: number | undefined; readonly cachedBytes: number | undefined } {
+  get stats(): Pick<FleetStats, 'indexedKeys' | 'cachedBytes' | 'messages'> {
     const store = this.options.durables?.store
     return { indexedKeys: store?.indexedKeys, cachedBytes: store?.cachedBytes }
   }

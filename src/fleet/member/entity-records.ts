@@ -6,6 +6,7 @@ import {
   checkNotOwn,
   checkWriteOptions,
   encodeStamp,
+  isMessageRecord,
   noStamp,
   ownTopics,
   type PreparedSend,
@@ -54,7 +55,7 @@ export class EntityRecords {
 
   readonly #prepareSend = (record: GuardedRecord, stamp: Stamp): PreparedSend => {
     const prepared = prepareSend(record, stamp, this.#services.runtime)
-    if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)
+    if (!this.#checkedTopics.has(prepared.topic) && !isMessageRecord(record)) this.#checkTopic(prepared.topic)
     return prepared
   }
 

@@ -207,6 +207,14 @@ export class Member implements Membership {
     return this.#inSession((roleTerm) => this.#commit(roleTerm, rows))
   }
 
+  brokerNow(): number {
+    const lease = this.#terms.current?.newestLease
+    // The fleet's log may be silent for days, in which the clocks drift apart.
+    const aheadMs =
+      lease?.appendTime === undefined ? this.log.view.brokerClockAheadMs : Number(lease.appendTime) - lease.receivedAt
+    return this.#client.services.runtime.monotonicNow() + aheadMs
+  }
+
   termOf(entity: EntityName): bigint | undefined {
     const owner = this.log.ownerOf(entity)
     return owner?.member === this.member && owner.session === this.session ? owner.term : undefined

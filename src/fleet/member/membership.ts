@@ -102,5 +102,7 @@ export interface Membership {
   isExpired(member: MemberId): boolean
   /** For how long this member may still act as the owner of its entities, in ms. */
   remainingMs(): number
+  /** The broker's time in ms since 1970. It is too low by the delay of a record, and never too high. */
+  brokerNow(): number
   listen(listener: MembershipListener): () => void
 }

@@ -1,11 +1,14 @@
 /** The entities of a fleet with `placement: 'partition'`. Each belongs to the owner of its partition, and has no row. */
 import { type EntityName, isShard, parseEntityName, partitionShard } from '../../format/fleet/names.js'
+import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { Durables } from '../durable/durables.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
+import type { DurableEntity } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
 import { partitionOf } from '../log/partitions.js'
+import { Receiver } from '../messages/receiver.js'
 import { joinedIn } from '../placement/placement.js'
 import { Partitions } from './partitions.js'
 
@@ -19,15 +22,23 @@ export class PartitionedEntities<State> extends Entities<State> {
   readonly partitions: Partitions<State>
   /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
   readonly #strays: ServedEntities<void>
+  readonly #receiver: Receiver
   readonly #unlisten: readonly (() => void)[]
   #isLeaving = false
 
   constructor(options: PartitionedOptions<State>) {
     super({ ...options, hooks: withoutNotes(options) }, { includes: () => false })
     const { membership, runtime, durables, isBare, warn } = options
-    const partitions = new Partitions({ membership, runtime, store: durables.store, terms: this.served, isBare, warn })
+    const { store, settings } = durables
+    const receiver = new Receiver({
+      ...{ membership, runtime, store, warn, receive: settings.receive },
+      open: (entity) => this.open(entity, {}) as Promise<DurableEntity<never, State>>,
+      commit: (entity, records) => this.#commit(entity, records),
+    })
+    const partitions = new Partitions({ membership, runtime, store, terms: this.served, receiver, isBare, warn })
     const hooks = { start: () => undefined, finish: () => undefined }
     this.partitions = partitions
+    this.#receiver = receiver
     this.#strays = new ServedEntities<void>({
       membership,
       runtime,
@@ -47,6 +58,14 @@ export class PartitionedEntities<State> extends Entities<State> {
       owns: (entity) => partitions.open(this.#partitionOf(entity)) !== undefined,
       deleteOwn: (entity) => this.#deleteExpiredIds(entity),
     })
+  }
+
+  override get problem(): string | undefined {
+    return this.options.durables?.store.ended?.message ?? this.#receiver.problem ?? super.problem
+  }
+
+  override get stats(): Entities<State>['stats'] {
+    return { ...super.stats, messages: this.#receiver.stats }
   }
 
   protected get isLeaving(): boolean {
@@ -74,6 +93,7 @@ export class PartitionedEntities<State> extends Entities<State> {
   }
 
   override close(): void {
+    this.#receiver.close()
     super.close()
     this.#strays.close()
     for (const unlisten of this.#unlisten) unlisten()
@@ -117,6 +137,13 @@ export class PartitionedEntities<State> extends Entities<State> {
     const wait = waitWithin<void>(this.options.runtime, deadline, late)
     void this.partitions.changes.wait().then(wait.resolve)
     await wait.ended
+  }
+
+  async #commit(entity: EntityName, records: Sendable): Promise<void> {
+    const served = this.served.get(entity) ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
+    // The end of a term awaits only the writes that have begun before it.
+    if (served === undefined || served.isEnding) throw this.notOwner(entity, 'moving')
+    await this.options.durables?.commit(served, records).finally(() => served.beIdle())
   }
 
   async #deleteExpiredIds(entity: EntityName): Promise<void> {

@@ -12,6 +12,7 @@ import type { StateStore } from '../durable/state-store.js'
 import type { Ownership } from '../entities/handle.js'
 import type { ServedEntities } from '../entities/served-entities.js'
 import type { Membership } from '../member/membership.js'
+import type { Receiver } from '../messages/receiver.js'
 import type { MoveRules, SetDefinition, ShardStart } from '../shards/shard-set.js'
 import { ServedPartition } from './served-partition.js'
 
@@ -20,6 +21,7 @@ export interface PartitionsOptions<State> {
   readonly runtime: Runtime
   readonly store: StateStore
   readonly terms: ServedEntities<State>
+  readonly receiver: Pick<Receiver, 'start' | 'stop'>
   readonly isBare: boolean
   warn(entity: EntityName, error: unknown, message: string): void
 }
@@ -60,11 +62,15 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   }
 
   start(ownership: Ownership, { number, replan }: ShardStart): ServedPartition<State> {
-    const { runtime, terms, isBare, warn, store } = this.#options
-    const closed = (): void => this.changes.notify()
+    const { runtime, terms, isBare, warn, store, receiver } = this.#options
+    const closed = (): void => {
+      receiver.stop(number)
+      this.changes.notify()
+    }
     const served = new ServedPartition({ runtime, terms, ownership, isBare, warn, closed, idleFinished: replan })
     store.own(number)
     this.#served.set(number, served)
+    if (served.isOpen) receiver.start(number)
     this.#unwantedSince.delete(number)
     void served.settled.then(() => {
       this.#served.delete(number)

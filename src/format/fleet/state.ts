@@ -163,12 +163,13 @@ function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): str
   return `"ids":[${text}]${digests}${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
 }
 
-interface Document {
+export interface Document {
   readonly fields: Readonly<Record<string, unknown>>
   refusal(field: string, why: string): Error
 }
 
-function documentIn(thing: string, bytes: Uint8Array, newestVersion: number = formatVersion): Document {
+/** The JSON object of a value. @throws `FORMAT` */
+export function documentIn(thing: string, bytes: Uint8Array, newestVersion: number = formatVersion): Document {
   const refusal = (field: string, why: string): Error => formatError(byteReader(thing, bytes), field, 0, why)
   let fields: Document['fields'] | null
   try {

@@ -6,6 +6,7 @@
 import { withCallerLines } from '../../base/caller-lines.js'
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { Stalls } from '../../consumer/stalls.js'
+import type { Receipt } from '../../election/receipt.js'
 import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import type { ProducerPair } from '../../kafka/requests/mint.js'
@@ -99,6 +100,11 @@ export class Term {
 
   get signal(): AbortSignal {
     return this.#work.signal
+  }
+
+  /** The role's newest lease record that this process has read. */
+  get newestLease(): Receipt | undefined {
+    return this.#won.log.stateOf(this.role)?.lease
   }
 
   remainingMs(): number {

@@ -1,0 +1,199 @@
+/**
+ * The pending messages of one partition of a state topic, and the requests to discard some. It is a part of the
+ * partition's index, which has their keys. Their bodies stay in Kafka.
+ */
+import { type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import { keyPartition } from '../../format/partition.js'
+import type { OpenBatch, SettledRecord } from '../../topics/read/markers.js'
+import type { KeyOffsets } from './key-offsets.js'
+import { MessageQueue, type MessageRef, rankOf } from './message-queue.js'
+
+export interface PendingOptions {
+  readonly fleet: FleetName
+  readonly partition: number
+  readonly partitionCount: number
+  offsets(): KeyOffsets
+  /** The batches of transactions whose markers were not read yet. */
+  openBatches(): readonly OpenBatch[]
+  /** Resolves when the record's marker was read, or the wait has failed. */
+  settled(record: SettledRecord): Promise<void>
+}
+
+export interface PendingMessage extends MessageKey {
+  readonly ref: MessageRef
+  readonly key: Uint8Array
+}
+
+/** The first message of its kind and entity in an open transaction. */
+interface OpenMessage {
+  readonly rank: number
+  readonly record: SettledRecord
+}
+
+/** References to deleted messages stay in the queue until they outnumber the pending ones by so many. */
+const maxSpareRefs = 1_024
+
+export class PendingMessages {
+  count = 0
+  /** Set while this member receives the partition's messages. It is called when one may have become due. */
+  onChange: (() => void) | undefined
+  /** The requests that `takeDiscards` has not returned, by the id of their message. */
+  readonly #discards = new Map<string, MessageKey>()
+  readonly #options: PendingOptions
+  #queue = new MessageQueue()
+  /** By `laneOf`, the due messages that wait for the marker of an earlier one. */
+  readonly #held = new Map<string, { readonly behind: SettledRecord; readonly queue: MessageQueue }>()
+  readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
+  #isTurnOfTimers = false
+
+  constructor(options: PendingOptions) {
+    this.#options = options
+  }
+
+  /** When the next timer is due. Infinite if there is none. */
+  get nextTimerAt(): number {
+    return this.#queue.timers.firstDueAt
+  }
+
+  /** When the earliest message is due that `due` has not yielded. Infinite if there is none. */
+  get earliestDueAt(): number {
+    const queue = this.#queue
+    while (queue.earliest.first !== undefined && !this.#isPending(queue.earliest.first)) queue.earliest.take()
+    return [...this.#held.values()].reduce(
+      (at, held) => Math.min(at, held.queue.earliest.firstDueAt),
+      queue.earliest.firstDueAt,
+    )
+  }
+
+  /** Call it when the partition is read again. No earlier reference finds its message afterwards. */
+  clear(): void {
+    this.count = 0
+    this.#queue = new MessageQueue()
+    this.#held.clear()
+    this.#discards.clear()
+  }
+
+  /** Call it when the index has taken a record whose key `mayBeMessageKey`. */
+  take(key: Uint8Array, record: SettledRecord, wasIndexed: boolean): void {
+    const message = this.#parse(key)
+    if (message === undefined) return
+    const isDeleted = record.value === null
+    if (!message.isDiscard) {
+      this.count += Number(!isDeleted) - Number(wasIndexed)
+      if (isDeleted) this.#dropSpareRefs()
+      else this.#queue.add({ ...timingOf(message, record), hash: this.#options.offsets().hashOf(key) })
+    } else if (isDeleted) this.#discards.delete(message.id)
+    else this.#discards.set(message.id, message)
+    if (!isDeleted) this.onChange?.()
+  }
+
+  /** Undefined if the index shows that the message is deleted. */
+  find(ref: MessageRef): PendingMessage | undefined {
+    const key = this.#options.offsets().keyWith(ref.hash, ref.offset)
+    const message = key && parseMessageKey(this.#options.fleet, key)
+    return message && { afterMs: message.afterMs, id: message.id, entity: message.entity, ref, key }
+  }
+
+  /**
+   * Takes out the messages that are due at `now`, one for each step. A step may yield nothing, so that the caller can
+   * limit its work. Timers and undelayed messages take turns, so a flood of one kind does not stop the other.
+   * The caller must not await anything between two steps.
+   */
+  *due(now: number): Generator<PendingMessage | undefined> {
+    if (this.#queue.undelayed.size + this.#held.size === 0 && this.nextTimerAt > now) return
+    const open = this.#openMessages()
+    for (const [lane, { behind, queue }] of this.#held) {
+      if (open.get(lane)?.record === behind) continue
+      this.#held.delete(lane)
+      this.giveBack(queue.drain(), [])
+    }
+    for (let ref = this.#takeDue(now); ref !== undefined; ref = this.#takeDue(now)) {
+      const message = this.find(ref)
+      yield message === undefined || this.#holdBack(message, open) ? undefined : message
+    }
+  }
+
+  takeDiscards(): readonly MessageKey[] {
+    const discards = [...this.#discards.values()]
+    this.#discards.clear()
+    return discards
+  }
+
+  /** Takes back what was not carried out, because this member may own the partition again. */
+  giveBack(refs: Iterable<MessageRef>, discards: Iterable<MessageKey>): void {
+    for (const ref of refs) this.#queue.add(ref)
+    for (const discard of discards) this.#discards.set(discard.id, discard)
+  }
+
+  #takeDue(now: number): MessageRef | undefined {
+    const { timers, undelayed } = this.#queue
+    this.#isTurnOfTimers = !this.#isTurnOfTimers
+    return timers.firstDueAt <= now && (this.#isTurnOfTimers || undelayed.size === 0) ? timers.take() : undelayed.take()
+  }
+
+  // EndTxn is answered before the marker is written. So a sender that has moved to another member may commit a message
+  // while its earlier one still looks open here.
+  #holdBack(message: PendingMessage, open: ReadonlyMap<string, OpenMessage>): boolean {
+    if (open.size === 0) return false
+    const lane = laneOf(message)
+    const earlier = open.get(lane)
+    if (earlier === undefined || earlier.rank >= rankOf(message.ref)) return false
+    if (!this.#held.has(lane)) {
+      const held = { behind: earlier.record, queue: new MessageQueue() }
+      this.#held.set(lane, held)
+      void this.#options.settled(earlier.record).then(() => {
+        if (this.#held.get(lane) === held) this.#held.delete(lane)
+        this.giveBack(held.queue.drain(), [])
+        this.onChange?.()
+      })
+    }
+    this.#held.get(lane)?.queue.add(message.ref)
+    return true
+  }
+
+  #openMessages(): ReadonlyMap<string, OpenMessage> {
+    const first = new Map<string, OpenMessage>()
+    for (const batch of this.#options.openBatches()) {
+      const messages = this.#openIn.get(batch) ?? batch.records.flatMap((record) => this.#asOpen(record))
+      this.#openIn.set(batch, messages)
+      for (const [lane, message] of messages) {
+        if (message.rank < (first.get(lane)?.rank ?? Number.POSITIVE_INFINITY)) first.set(lane, message)
+      }
+    }
+    return first
+  }
+
+  #asOpen(record: SettledRecord): readonly (readonly [string, OpenMessage])[] {
+    const { key, value } = record
+    const message = key !== null && value !== null && mayBeMessageKey(key) ? this.#parse(key) : undefined
+    return message?.isDiscard === false ? [[laneOf(message), { rank: rankOf(timingOf(message, record)), record }]] : []
+  }
+
+  /** Undefined for a record that another producer has put into the wrong partition, too. */
+  #parse(key: Uint8Array): ReturnType<typeof parseMessageKey> {
+    const { fleet, partition, partitionCount } = this.#options
+    const message = parseMessageKey(fleet, key)
+    return message && keyPartition(Buffer.from(message.entity), partitionCount) === partition ? message : undefined
+  }
+
+  #isPending({ hash, offset }: MessageRef): boolean {
+    return this.#options.offsets().keyWith(hash, offset) !== undefined
+  }
+
+  #dropSpareRefs(): void {
+    const { size, timers, undelayed } = this.#queue
+    if (size <= 2 * this.count + maxSpareRefs) return
+    for (const heap of [timers, undelayed]) heap.keepOnly((ref) => this.#isPending(ref))
+  }
+}
+
+/** The messages of one lane are received in order. */
+function laneOf({ afterMs, entity }: MessageKey): string {
+  return afterMs === 0 ? entity : `/${entity}`
+}
+
+/** A state topic always has the broker's append times, because members refuse any other. */
+function timingOf({ afterMs }: MessageKey, { offset, appendTime = 0n }: SettledRecord): Omit<MessageRef, 'hash'> {
+  return { isTimer: afterMs > 0, dueAt: Number(appendTime) + afterMs, offset: Number(offset) }
+}

@@ -1,0 +1,39 @@
+/** Makes the records that send a message to an entity, and those that delete one. */
+import { coordinationError } from '../../base/errors.js'
+import type { MessageRecord } from '../../client/internals.js'
+import { encodeMessageKey, encodeMessageValue } from '../../format/fleet/message.js'
+import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
+import { stateTopic } from '../../format/fleet/state.js'
+import { encodeBody } from '../durable/encoding.js'
+import type { DurableSettings } from '../durable/options.js'
+
+/** Options of `message`. */
+export interface MessageOptions {
+  /**
+   * Makes the message a timer: it is received no earlier than this many ms after the broker has appended it. It cannot be
+   * cancelled. Default 0.
+   */
+  readonly afterMs?: number | undefined
+}
+
+/** @throws `CONFIG`, `SCHEMA` */
+export function messageRecord(
+  coordinationTopic: string,
+  { fleet, durable }: { readonly fleet: FleetName; readonly durable: DurableSettings | undefined },
+  name: string,
+  body: unknown,
+  { afterMs = 0 }: MessageOptions,
+): MessageRecord {
+  if (durable?.isByPartition === false) {
+    const message = `Only the entities of a fleet with placement: 'partition' take messages, and '${fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
+    throw coordinationError('CONFIG', message, { option: 'placement' })
+  }
+  const entity = parseEntityName(fleet, name)
+  const key = encodeMessageKey({ afterMs: Math.ceil(afterMs), id: '', entity })
+  const value = encodeMessageValue(encodeBody({ fleet, entity }, body))
+  return { topic: stateTopic(coordinationTopic, fleet), messages: [{ key, value }], isMessage: true }
+}
+
+export function deletionOf(topic: string, partition: number, keys: readonly (string | Uint8Array)[]): MessageRecord {
+  return { topic, messages: keys.map((key) => ({ key, value: null, partition })), isMessage: true }
+}

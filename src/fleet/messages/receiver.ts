@@ -1,0 +1,202 @@
+/** Hands the due messages of a member's partitions to the mailboxes of their entities, a bounded number at a time. */
+import { thrownMessage } from '../../base/errors.js'
+import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
+import type { MessageStats } from '../../client/internals.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { DurableSettings } from '../durable/options.js'
+import type { StateStore } from '../durable/state-store.js'
+import type { Membership } from '../member/membership.js'
+import { Mailbox, type MailboxContext, type MailboxFailure, type Recipients } from './mailbox.js'
+
+export interface ReceiverOptions extends Recipients {
+  readonly membership: Pick<Membership, 'brokerNow'>
+  readonly runtime: Runtime
+  readonly store: StateStore
+  readonly receive: DurableSettings['receive']
+  warn(entity: EntityName, error: unknown, message: string): void
+}
+
+interface OwnedPartition extends MailboxContext {
+  readonly mailboxes: Map<EntityName, Mailbox>
+}
+
+/** So many entities receive at a time, and share about so many messages. An `update` waits for no more than these. */
+const maxReceiving = 512
+/** Further entities with a failing message count as receiving, so that memory stays bounded if all fail. */
+const maxFailing = 10_000
+/** Messages that lie together in a partition share their Fetch and their transaction marker. */
+const stepsPerPartition = 128
+const stepsPerTurn = 4_096
+/** A wait for a timer is cut into these, because the broker's clock may be set meanwhile. */
+const longestSleepMs = 10_000
+/** Fewer failures are usually those of Kafka, and pass. */
+const attemptsUntilReport = 3
+const maxNamed = 10
+
+export class Receiver {
+  readonly #options: ReceiverOptions
+  /** The partition that has waited longest for its turn comes first. */
+  readonly #partitions = new Map<number, OwnedPartition>()
+  /** In the order of their first failures. */
+  readonly #failing = new Set<Mailbox>()
+  #mailboxes = 0
+  #timer: Timer | undefined
+  #isRoundQueued = false
+
+  constructor(options: ReceiverOptions) {
+    this.#options = options
+  }
+
+  get problem(): string | undefined {
+    const [stuck] = this.#stuck
+    if (stuck?.failure !== undefined) return this.#explain(stuck.entity, stuck.failure)
+    const pending = this.#options.receive === undefined ? this.#pending : 0
+    return pending === 0
+      ? undefined
+      : `Nobody receives the pending messages of this member's partitions (${pending}); set durable.receive`
+  }
+
+  get stats(): MessageStats {
+    let earliest = Number.POSITIVE_INFINITY
+    for (const { pending, mailboxes } of this.#indexed) {
+      earliest = Math.min(earliest, pending.earliestDueAt)
+      for (const { earliestDueAt } of mailboxes.values()) earliest = Math.min(earliest, earliestDueAt)
+    }
+    const stuck = this.#stuck
+    return {
+      pending: this.#pending,
+      overdueMs: Math.max(0, this.#options.membership.brokerNow() - earliest),
+      stuck: stuck.length,
+      stuckEntities: stuck.slice(0, maxNamed).map(({ entity }) => entity),
+    }
+  }
+
+  /** Call it when the entities of the partition can be opened. */
+  start(partition: number): void {
+    const { runtime, store, receive, open, commit } = this.#options
+    const pending = store.messagesOf(partition)
+    if (pending === undefined) return
+    const mailboxes = new Map<EntityName, Mailbox>()
+    this.#partitions.set(partition, {
+      ...{ runtime, store, receive, open, commit, partition, pending, mailboxes },
+      batchLimit: () => Math.ceil(maxReceiving / Math.max(1, this.#receiving)),
+      failureChanged: (mailbox) => this.#noteFailure(mailbox),
+      emptied: (mailbox) => {
+        mailboxes.delete(mailbox.entity)
+        this.#forget(mailbox)
+      },
+    })
+    pending.onChange = () => this.wake()
+    this.wake()
+  }
+
+  stop(partition: number): void {
+    const owned = this.#partitions.get(partition)
+    if (owned === undefined) return
+    this.#partitions.delete(partition)
+    owned.pending.onChange = undefined
+    for (const mailbox of owned.mailboxes.values()) {
+      mailbox.stop()
+      this.#forget(mailbox)
+    }
+    if (this.#partitions.size === 0) this.#timer?.cancel()
+  }
+
+  close(): void {
+    for (const partition of this.#partitions.keys()) this.stop(partition)
+  }
+
+  /** Looks for due messages in the next turn of the event loop. */
+  wake(): void {
+    if (this.#isRoundQueued || this.#partitions.size === 0) return
+    const { runtime } = this.#options
+    this.#isRoundQueued = true
+    void (runtime.nextTurn?.() ?? sleep(runtime, 0)).then(() => {
+      this.#isRoundQueued = false
+      this.#round()
+    })
+  }
+
+  get #receiving(): number {
+    return this.#mailboxes - Math.min(this.#failing.size, maxFailing)
+  }
+
+  /** While a partition is read from its start, a message's tombstone may be yet to come. */
+  get #indexed(): readonly OwnedPartition[] {
+    return [...this.#partitions.values()].filter(({ store, partition }) => store.isIndexed(partition))
+  }
+
+  get #pending(): number {
+    return this.#indexed.reduce((sum, { pending }) => sum + pending.count, 0)
+  }
+
+  get #stuck(): readonly Mailbox[] {
+    return [...this.#failing].filter(({ failure }) => (failure?.attempts ?? 0) >= attemptsUntilReport)
+  }
+
+  #round(): void {
+    const { membership, runtime, receive } = this.#options
+    this.#timer?.cancel()
+    for (const owned of this.#indexed) {
+      for (const message of owned.pending.takeDiscards()) this.#mailboxOf(owned, message.entity).discard(message)
+    }
+    if (receive === undefined) return
+    const now = membership.brokerNow()
+    let steps = 0
+    for (const owned of this.#indexed) {
+      // The next mailbox that empties or fails begins another round.
+      if (this.#receiving >= maxReceiving) return
+      const taken = this.#handOut(owned, now)
+      steps += taken
+      if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
+      if (steps >= stepsPerTurn) return
+    }
+    const nextAt = this.#indexed.reduce(
+      (at, { pending }) => Math.min(at, pending.nextTimerAt),
+      Number.POSITIVE_INFINITY,
+    )
+    if (nextAt === Number.POSITIVE_INFINITY || nextAt <= now) return
+    this.#timer = runtime.setTimer(Math.min(nextAt - now, longestSleepMs), () => this.#round())
+  }
+
+  /** Gives the partition its turn. Returns the number of steps that it took. */
+  #handOut(owned: OwnedPartition, now: number): number {
+    let steps = 0
+    this.#partitions.delete(owned.partition)
+    this.#partitions.set(owned.partition, owned)
+    for (const message of owned.pending.due(now)) {
+      if (message !== undefined) this.#mailboxOf(owned, message.entity).add(message.ref)
+      if (++steps === stepsPerPartition || this.#receiving >= maxReceiving) break
+    }
+    return steps
+  }
+
+  #mailboxOf(owned: OwnedPartition, entity: EntityName): Mailbox {
+    const known = owned.mailboxes.get(entity)
+    if (known !== undefined) return known
+    const mailbox = new Mailbox(owned, entity)
+    owned.mailboxes.set(entity, mailbox)
+    this.#mailboxes += 1
+    return mailbox
+  }
+
+  #forget(mailbox: Mailbox): void {
+    this.#mailboxes -= 1
+    this.#failing.delete(mailbox)
+    this.wake()
+  }
+
+  #noteFailure(mailbox: Mailbox): void {
+    const { entity, failure } = mailbox
+    if (failure === undefined) return void this.#failing.delete(mailbox)
+    this.#failing.add(mailbox)
+    this.wake()
+    const isNews = Number.isInteger(Math.log2(failure.attempts)) && this.#failing.size <= maxNamed
+    if (isNews) this.#options.warn(entity, failure.error, this.#explain(entity, failure))
+  }
+
+  #explain(entity: EntityName, { id, attempts, error }: MailboxFailure): string {
+    const times = attempts === 1 ? 'once' : `${attempts} times`
+    return `The message ${id} to '${entity}' has failed ${times}: ${thrownMessage(error)}. It is tried again, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
+  }
+}

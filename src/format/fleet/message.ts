@@ -1,0 +1,88 @@
+/**
+ * Messages to entities, and requests to discard them. `golden-vectors/messages.md` describes them.
+ *
+ * Both lie in the state partition of their entity. The key has all that an owner needs until the message is due.
+ */
+import { utf8, utf8Text } from '../bytes.js'
+import { formatVersion } from '../version.js'
+import { type EntityName, type FleetName, parseEntityName } from './names.js'
+import { documentIn } from './state.js'
+
+export interface MessageKey {
+  /** The message is due this long after its append. A timer has more than 0. */
+  readonly afterMs: number
+  /** Random. It is empty in a record that has not been sent yet. */
+  readonly id: string
+  readonly entity: EntityName
+}
+
+/** A hundred years. */
+export const longestAfterMs: number = 36_525 * 86_400_000
+export const messageIdBytes = 16
+
+const slash = 0x2f
+const idCharacters = utf8('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz')
+
+export function encodeMessageKey({ afterMs, id, entity }: MessageKey): string {
+  return `/m/${afterMs}/${id}/${entity}`
+}
+
+/** The key of the request to discard this message. */
+export function encodeDiscardKey({ afterMs, id, entity }: MessageKey): string {
+  return `/d/${afterMs}/${id}/${entity}`
+}
+
+/** The value of a request to discard. Readers only ask whether its key has a value. */
+export const discardValue: string = `{"version":${formatVersion}}`
+
+/** A quick test for keys that `parseMessageKey` may accept. */
+export function mayBeMessageKey(key: Uint8Array): boolean {
+  return key[0] === slash && (key[1] === 0x6d || key[1] === 0x64)
+}
+
+/** Undefined for any key that neither `encodeMessageKey` nor `encodeDiscardKey` makes. */
+export function parseMessageKey(
+  fleet: FleetName,
+  key: Uint8Array,
+): (MessageKey & { readonly isDiscard: boolean }) | undefined {
+  const [, kind, after, id = '', name] =
+    /^\/([md])\/(0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
+  const afterMs = Number(after)
+  if (name === undefined || afterMs > longestAfterMs) return undefined
+  try {
+    return { afterMs, id, entity: parseEntityName(fleet, name), isDiscard: kind === 'd' }
+  } catch {
+    return undefined
+  }
+}
+
+/** Gives an id to a key that has none. The id has only letters and digits, so that no command line takes it for a flag. */
+export function withMessageId(key: Uint8Array, random: Uint8Array): Uint8Array {
+  const at = entityAt(key) - 1
+  const whole = new Uint8Array(key.length + random.length)
+  whole.set(key.subarray(0, at))
+  for (const [index, byte] of random.entries()) whole[at + index] = idCharacters[byte % idCharacters.length] ?? 0
+  whole.set(key.subarray(at), at + random.length)
+  return whole
+}
+
+/** The entity's name in a key, by which the record is placed. */
+export function entityBytesOf(key: Uint8Array): Uint8Array {
+  return key.subarray(entityAt(key))
+}
+
+function entityAt(key: Uint8Array): number {
+  return key.indexOf(slash, key.indexOf(slash, 3) + 1) + 1
+}
+
+/** `body` is JSON. */
+export function encodeMessageValue(body: string): string {
+  return `{"version":${formatVersion},"body":${body}}`
+}
+
+/** The body. @throws `FORMAT` */
+export function decodeMessageValue(bytes: Uint8Array): unknown {
+  const { fields, refusal } = documentIn('message', bytes)
+  if (fields.body === undefined) throw refusal('body', 'it is missing')
+  return fields.body
+}
