@@ -7,7 +7,7 @@
 export { batchesOf } from '../consumer/batches.js'
 export { Commits } from '../consumer/commits.js'
 export { isOtherTopic } from '../consumer/fetch/log-change.js'
-export { messageOf } from '../consumer/messages.js'
+export { messageOf, stampOf } from '../consumer/messages.js'
 export { readPlanOf } from '../consumer/options.js'
 export { type ReadOwner, warnOnce } from '../consumer/owner.js'
 export { type PassOptions, passOver } from '../consumer/partition-pass.js'

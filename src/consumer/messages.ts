@@ -1,5 +1,6 @@
 /** The messages and batches that users get, in kafkajs's shape. */
 
+import { readStamp, type Stamp } from '../format/stamp.js'
 import type { GuardedOffsets } from '../producer/records.js'
 import type { FeedRecord } from './fetch/feed.js'
 
@@ -44,6 +45,12 @@ export function messageOf({ key, value, headers, offset, timestamp }: FeedRecord
     timestamp: timestamp.toString(),
     attributes: 0,
   }
+}
+
+export function stampOf({ headers }: ReadMessage): Stamp | undefined {
+  return readStamp(
+    Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const)),
+  )
 }
 
 // Uses a `Map`, because on a plain object the header names `constructor` and `__proto__` would hit inherited values.

@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { badValueError } from '../base/config-errors.js'
 import { checkValue, noOptions } from '../base/option-checks.js'
+import { aString } from '../base/option-rules.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
@@ -20,7 +21,9 @@ import { describeEntity, describeMembers, parseObservedName } from './observe/de
 import { ownersOverTime, type PastOwner } from './observe/history.js'
 import { type EntityFilter, type EntityPage, listEntities } from './observe/list.js'
 import type { EntityStatus, MemberStatus } from './observe/status.js'
+import { earliestMessages, type MessageList, statusOfMessage } from './observe/stored-messages.js'
 import { EntityWatch } from './observe/watch.js'
+import { requestDiscard } from './operate/discard.js'
 import { Operator } from './operate/operator.js'
 import { listLeftovers, type PruneOptions, prune } from './operate/prune.js'
 import { checkOptionsOf } from './option-tables.js'
@@ -184,6 +187,37 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
     const { settings, diagnostics } = this.#client.services
     checkOptionsOf.message(options, diagnostics)
     return messageRecord(settings.topic, this.#settings, entity, body, options)
+  }
+
+  /**
+   * Lists the committed messages that the entity has not received, also timers that are not due. It needs no membership.
+   * It reads the entity's whole partition and waits for open transactions, so a large partition needs a longer `timeoutMs`.
+   *
+   * @throws the signal's reason; `TRANSPORT` at the deadline; `TOPIC` if the fleet has no state topic; `CONFIG`,
+   * `UNAUTHORIZED`, `CLOSED`.
+   */
+  async messages(entity: string, options: AskOptions = {}): Promise<MessageList<Body>> {
+    const { fleet } = this.#settings
+    const name = parseEntityName(fleet, entity)
+    checkOptionsOf.messages(options, this.#client.services.diagnostics)
+    const { total, messages } = await this.#client.ask(options, `messages('${entity}')`, ({ signal }) =>
+      earliestMessages(this.#client, fleet, name, { signal, timeoutMs: options.timeoutMs }),
+    )
+    return { total, messages: messages.map(statusOfMessage) } as MessageList<Body>
+  }
+
+  /**
+   * Asks the entity's owner to delete a pending message without receiving it. Resolves when the request is written;
+   * `messages` shows the progress. The message may still be received before the owner has read the request.
+   *
+   * @throws `CONFIG` if the message is not pending; as `messages`.
+   */
+  async discard(entity: string, id: string, options: AskOptions = {}): Promise<void> {
+    const { fleet } = this.#settings
+    const name = parseEntityName(fleet, entity)
+    checkValue('id', id, aString)
+    checkOptionsOf.discard(options, this.#client.services.diagnostics)
+    await requestDiscard(this.#client, fleet, { entity: name, id }, options)
   }
 
   /** Deletes an entity, such as a removed tenant, with its note and its state. `finish` is not called. @throws what `open` throws */

@@ -20,6 +20,8 @@ interface FleetCalls {
   readonly fetch: RequestInit & { readonly cache?: unknown; readonly priority?: unknown }
   readonly open: OpenOptions
   readonly message: MessageOptions
+  readonly messages: AskOptions
+  readonly discard: AskOptions
   readonly forget: AskOptions
   readonly lead: SignalAlone
   readonly describe: AskOptions
@@ -78,6 +80,8 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
       (value) => typeof value === 'number' && value >= 0 && value <= longestAfterMs,
     ),
   }),
+  messages: optionChecker('fleet.messages', askTable),
+  discard: optionChecker('fleet.discard', askTable),
   forget: optionChecker('fleet.forget', askTable),
   lead: optionChecker('fleet.lead', { signal }),
   describe: optionChecker('fleet.describe', askTable),

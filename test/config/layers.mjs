@@ -16,7 +16,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/names.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/stored-state.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ format/fleet/names.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/stored-{messages,state}.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,tls,tty}'
 
 const layers = {
@@ -70,7 +70,7 @@ const layers = {
   'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/handle.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
-  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/describe.ts`,
+  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,stored-messages}.ts`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
   'leases/table/': sendsRequests,

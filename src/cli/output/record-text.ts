@@ -1,6 +1,6 @@
 /** A record of a user's topic as a line for people, and as JSON from which its bytes can be restored. */
 import { isUtf8 } from 'node:buffer'
-import { readStamp, type Stamp } from '../../format/stamp.js'
+import { stampOf } from '../../client/internals.js'
 import type { ReadMessage } from '../../index.js'
 import { printable } from './printable.js'
 
@@ -28,12 +28,6 @@ export function recordLine({ partition, message }: TopicRecord): string {
   const stamp = stampOf(message)
   const writer = stamp === undefined ? 'unstamped' : `${printable(stamp.role)} term ${stamp.term}`
   return [`${partition}:${message.offset}`, writer, bytesText(message.key), bytesText(message.value)].join('\t')
-}
-
-export function stampOf({ headers }: ReadMessage): Stamp | undefined {
-  return readStamp(
-    Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const)),
-  )
 }
 
 export function bytesJson(field: 'key' | 'value' | 'state', bytes: Buffer | null): object {

@@ -37,6 +37,15 @@ export interface StoredRecord extends StoredState {
 
 type StateMessage = ReadMessage & { readonly value: Buffer }
 
+/** The keys that `selectedRecords` looks for. */
+export interface Selection {
+  /** Limits the search to the partition of this entity. */
+  readonly entity?: EntityName | undefined
+  isWanted(key: Uint8Array): boolean
+  /** The name of the entity to which a wanted key belongs. */
+  nameIn(key: Uint8Array): Uint8Array
+}
+
 interface StateTopic extends Pick<PassOptions, 'topic' | 'subject'> {
   readonly topicId: string | undefined
   /** The count by which keys are placed. */
@@ -69,16 +78,29 @@ export async function storedState(
   })
 }
 
+/** Yields the record of each entity that has state, as `selectedRecords` does. */
+export function storedRecords(
+  client: ClientInternals,
+  fleetName: string,
+  { prefix = '', ...options }: AskOptions & { readonly prefix?: string | undefined },
+): AsyncGenerator<readonly StoredRecord[]> {
+  const start = Buffer.from(prefix)
+  const isWanted = (key: Uint8Array): boolean => key[0] !== slash && start.every((byte, index) => key[index] === byte)
+  return selectedRecords(client, fleetName, { isWanted, nameIn: (key) => key }, options)
+}
+
 /**
- * Yields, in batches, one record for each entity that has state throughout the listing. It is at least as new as the first
- * `next`. `timeoutMs` limits each wait for Kafka, and not the listing. Without it only the search for the topic has a deadline.
+ * Yields, in batches, one record for each wanted key that has a value throughout the listing. It is at least as new as the
+ * first `next`. The wanted keys of one partition are in memory at a time, without their values.
  *
+ * `timeoutMs` limits each wait for Kafka, and not the listing. Without it only the search for the topic has a deadline.
  * Throws as `storedState`.
  */
-export async function* storedRecords(
+export async function* selectedRecords(
   { services, ask, closing }: ClientInternals,
   fleetName: string,
-  { prefix = '', signal: callers, timeoutMs }: AskOptions & { readonly prefix?: string | undefined },
+  selection: Selection,
+  { signal: callers, timeoutMs }: AskOptions,
 ): AsyncGenerator<readonly StoredRecord[]> {
   const fleet = parseFleetName(fleetName)
   const what = readOf(stateTopicSpec(services.settings, fleet, false).topic)
@@ -92,9 +114,10 @@ export async function* storedRecords(
       return ask({ timeoutMs }, what, () => wait)
     }
     const pass = { ...found, signal, limit }
-    for (let partition = 0; partition < found.partitions; partition++) {
-      const pending = await newestOffsets(services, partition, pass, Buffer.from(prefix))
-      if (pending.size > 0) yield* pendingRecords(services, fleet, partition, pass, pending)
+    const only = selection.entity && keyPartition(Buffer.from(selection.entity), found.partitions)
+    for (const partition of typeof only === 'number' ? [only] : Array(found.partitions).keys()) {
+      const pending = await newestOffsets(services, partition, pass, selection)
+      if (pending.size > 0) yield* pendingRecords(services, fleet, partition, pass, pending, selection)
     }
     // A pass notices a new topic only if that replaces the one that it has begun to read.
     const { topicId } = await limit(withSignal(findStateTopic(services, fleet, untilAborted(signal)), signal))
@@ -110,12 +133,12 @@ async function newestOffsets(
   services: Services,
   partition: number,
   pass: PassOptions,
-  prefix: Uint8Array,
+  { isWanted }: Selection,
 ): Promise<KeyOffsets> {
   const offsets = new KeyOffsets(Math.floor(services.runtime.random() * 2 ** 31))
   for await (const records of passOver(services, partition, pass)) {
     for (const { key, value, offset } of records) {
-      if (key === null || key[0] === slash || !prefix.every((byte, index) => key[index] === byte)) continue
+      if (key === null || !isWanted(key)) continue
       if (value === null) offsets.delete(key)
       else offsets.set(key, Number(offset))
     }
@@ -133,6 +156,7 @@ async function* pendingRecords(
   partition: number,
   pass: PassOptions & StateTopic,
   pending: KeyOffsets,
+  { nameIn }: Selection,
 ): AsyncGenerator<readonly StoredRecord[]> {
   for await (const records of passOver(services, partition, pass)) {
     const settled: StoredRecord[] = []
@@ -140,8 +164,9 @@ async function* pendingRecords(
       const { key, offset } = record
       if (key === null || offset < (pending.get(key) ?? Number.POSITIVE_INFINITY)) continue
       pending.delete(key)
+      const name = nameIn(key)
       // No member loads a record that another producer has put into the wrong partition.
-      const entity = keyPartition(key, pass.partitions) === partition ? entityOf(fleet, key) : undefined
+      const entity = keyPartition(name, pass.partitions) === partition ? entityOf(fleet, name) : undefined
       const message = messageOf(record, true)
       if (entity !== undefined && hasState(message)) settled.push({ entity, topic: pass.topic, partition, message })
     }
