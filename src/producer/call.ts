@@ -115,6 +115,11 @@ export class Call {
     })
   }
 
+  /** The entity or shard that has made the call, if any. Calls of different senders may overtake each other. */
+  get sender(): string {
+    return ''
+  }
+
   /** About the memory of the call while it waits: its bytes, and its objects on the heap. */
   get memory(): number {
     return this.bytes + 1_024 + 256 * this.messageCount

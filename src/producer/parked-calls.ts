@@ -1,6 +1,6 @@
 /**
  * Calls of `send` that wait outside the lane for a topic, and the later calls that must not overtake them: those that
- * write to the same topic, commit the same offset of a group, or both store a note.
+ * write to the same topic for the same sender, commit the same offset of a group, or both store a note.
  */
 import { isCoordinationError } from '../base/errors.js'
 import type { Call } from './call.js'
@@ -71,9 +71,9 @@ function rejectIfFailed(call: Call): boolean {
   return true
 }
 
-/** No name of a topic has a blank, so the three kinds of targets cannot be confused. */
-function targetsOf({ sends, offsets, hasNote }: Call): readonly string[] {
-  const targets = sends.map(({ topic }) => topic)
+/** No name of a topic has a blank or a slash, so the three kinds of targets cannot be confused. */
+function targetsOf({ sends, sender, offsets, hasNote }: Call): readonly string[] {
+  const targets = sends.map(({ topic }) => `${topic}/${sender}`)
   if (hasNote) targets.push(' note')
   for (const { topic, partitions } of offsets?.topics ?? []) {
     for (const { partition } of partitions) targets.push(`${topic} ${partition} ${offsets?.consumerGroupId}`)

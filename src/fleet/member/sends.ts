@@ -60,6 +60,10 @@ class EntityCall extends Call {
     this.term = term
     this.signal = signal
   }
+
+  override get sender(): string {
+    return this.term.name
+  }
 }
 
 export class Sends {
