@@ -157,7 +157,11 @@ export function retriableError(message: string, cause?: unknown): CoordinationEr
 
 /** The message of a thrown value, which need not be an `Error`. */
 export function thrownMessage(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown)
+  try {
+    return String(thrown instanceof Error ? thrown.message : thrown)
+  } catch {
+    return 'no Error was thrown'
+  }
 }
 
 /** Whether `error` is a `CoordinationError`. It works across two copies of the package, where `instanceof` does not. */
