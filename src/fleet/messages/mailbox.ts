@@ -62,6 +62,8 @@ export class Mailbox {
   /** The messages of the running update. */
   #batch: readonly PendingMessage[] = []
   #batchSize = firstBatchSize
+  /** The id of the message whose `receive` has not settled. If that hangs, the earlier messages fail through it. */
+  #unsettled: string | undefined
   #discards: readonly MessageKey[] = []
   #pause: Timer | undefined
   #isRunning = false
@@ -137,7 +139,7 @@ export class Mailbox {
       this.#requeue(batch)
       // Any of the messages may be at fault. Those before it must not wait for it.
       this.#batchSize = 1
-      if (batch.length === 1) this.#pauseAfter(first.id, error)
+      if (batch.length === 1) this.#pauseAfter(this.#unsettled ?? first.id, error)
     }
   }
 
@@ -200,12 +202,21 @@ export class Mailbox {
         if (next.value === undefined) continue
         keys.push(next.key)
         result = receive?.(state, decodeMessageValue(next.value) as never, turn)
-        if (isThenable(result)) return Promise.resolve(result).then(goOn)
+        if (isThenable(result)) return this.#settled(next, result).then(goOn)
       }
       turn.send(deletionOf(store.topic, partition, keys))
       return result
     }
     return goOn(undefined)
+  }
+
+  async #settled({ id }: PendingMessage, result: unknown): Promise<unknown> {
+    this.#unsettled = id
+    try {
+      return await result
+    } finally {
+      if (this.#unsettled === id) this.#unsettled = undefined
+    }
   }
 
   #pauseAfter(id: string, error: unknown): void {
