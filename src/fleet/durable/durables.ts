@@ -3,7 +3,7 @@ import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Sendable } from '../../index.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
-import { EntityUpdates, type UpdatesContext } from './entity-updates.js'
+import { EntityUpdates, isAsyncFunction, type UpdatesContext } from './entity-updates.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext } from './member-storage.js'
 import type { DurableSettings } from './options.js'
@@ -20,7 +20,8 @@ export class Durables {
     warn: UpdatesContext['warn'],
   ) {
     const failures = new FailingCalls(runtime, membership.leaseMs)
-    this.#context = { membership, store, runtime, settings, failures, warn }
+    const hasSeenPromise = isAsyncFunction(settings.receive)
+    this.#context = { membership, store, runtime, settings, failures, warn, hasSeenPromise }
   }
 
   get store(): StateStore {

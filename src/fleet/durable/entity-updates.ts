@@ -28,7 +28,7 @@ export interface UpdatesContext {
   readonly failures: FailingCalls
   warn(fields: { readonly fleet: string }, message: string): void
   hasWarnedOfNewState?: boolean
-  /** Set once a function has returned a promise. */
+  /** Set once a function has returned a promise, and from the start if `receive` is async. */
   hasSeenPromise?: boolean
   gathering?: Promise<void> | undefined
 }
@@ -229,9 +229,7 @@ export class EntityUpdates {
   // A function must run in the async context of its own call, whoever runs it. Following that context past an `await`
   // slows down every promise of the process, so it is done only for functions that may need it.
   #bound(change: Update['change']): Update['change'] {
-    const mayAwait =
-      this.#context.hasSeenPromise === true || Reflect.get(change, Symbol.toStringTag) === 'AsyncFunction'
-    if (mayAwait) return this.#followed(change)
+    if (this.#context.hasSeenPromise === true || isAsyncFunction(change)) return this.#followed(change)
     return inCallersContext((state, turn) => {
       if (this.#context.hasSeenPromise === true) return this.#followed(change)(state, turn)
       const answer = change(state, turn)
@@ -442,6 +440,10 @@ export class EntityUpdates {
   #noteFailure(error: unknown, beganAt?: number): void {
     if (!isCallersDoing(error)) this.#context.failures.failed(this.#subject, error, beganAt)
   }
+}
+
+export function isAsyncFunction(given: object | undefined): boolean {
+  return given !== undefined && Reflect.get(given, Symbol.toStringTag) === 'AsyncFunction'
 }
 
 /** A caller that repeats at once then does not block the event loop. */
