@@ -105,6 +105,10 @@ export abstract class Entities<State> {
     this.options.durables?.close()
   }
 
+  protected openForMailbox(entity: EntityName): Promise<OwnedEntity<State>> {
+    return this.#open(entity, 'mailbox', undefined)
+  }
+
   protected sweepIds(hooks: Omit<SweeperHooks, 'warn'>): void {
     this.#sweeper = this.options.durables?.sweepIds({ ...hooks, warn: this.options.warn })
   }
@@ -120,7 +124,7 @@ export abstract class Entities<State> {
 
   protected isFullFor(served: ServedEntity<State> | undefined, kind: HandleKind): boolean {
     const { membership, maxHandles = Number.POSITIVE_INFINITY } = this.options
-    return membership.traffic.handles >= maxHandles && served?.hasPlaceFor(kind) !== true
+    return membership.traffic.handles >= maxHandles && kind !== 'mailbox' && served?.hasPlaceFor(kind) !== true
   }
 
   protected fullError(entity: EntityName): CoordinationError {

@@ -77,8 +77,9 @@ export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' |
 /**
  * `shared` and `exclusive` handles come from `Fleet.open`. The HTTP router opens a `hold` handle around each request.
  * While that is open, the request handler's own `open` succeeds even if a handoff of the entity has begun.
+ * A `mailbox` handle receives messages. Those have a limit of their own, so `maxHandles` ignores it.
  */
-export type HandleKind = 'shared' | 'exclusive' | 'hold'
+export type HandleKind = 'shared' | 'exclusive' | 'hold' | 'mailbox'
 
 /** What a term is waiting for: the user's `start`, open handles to close, the user's `finish`, or a Kafka write. */
 export type TermStall = 'start' | 'handles' | 'finish' | 'kafka'
@@ -116,6 +117,7 @@ export class ServedEntity<State> implements HandleTools {
   #finishing: Handle<State> | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
   #holds = 0
+  #mailboxes = 0
   /** The newest exclusive handle. If set, the term ends as soon as its last handle closes, without idle time. */
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<OpenWaiter> | undefined
@@ -239,7 +241,7 @@ export class ServedEntity<State> implements HandleTools {
 
   /** The open handles. A routed request and its handler's own `open` count as one. */
   get handles(): number {
-    return Math.max(this.#holds, (this.#handles?.size ?? 0) - this.#holds)
+    return Math.max(this.#holds, (this.#handles?.size ?? 0) - this.#holds - this.#mailboxes)
   }
 
   get started(): { readonly state: State } | undefined {
@@ -327,6 +329,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#handles ??= new Map()
     this.#handles.set(handle, kind)
     if (kind === 'hold') this.#holds += 1
+    if (kind === 'mailbox') this.#mailboxes += 1
     this.#keeper.membership.traffic.handles += this.handles - before
     this.#keeper.membership.traffic.count(this.name, 0, 0)
     this.#keeper.used(this)
@@ -443,6 +446,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#updates?.noteEnded(handle)
     const before = this.handles
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
+    if (this.#handles?.get(handle) === 'mailbox') this.#mailboxes -= 1
     if (this.#handles?.delete(handle) !== true) return
     this.#keeper.membership.traffic.handles += this.handles - before
     if (this.#handles.size > 0) return

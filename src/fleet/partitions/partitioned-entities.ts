@@ -32,7 +32,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const { store, settings } = durables
     const receiver = new Receiver({
       ...{ membership, runtime, store, warn, receive: settings.receive },
-      open: (entity) => this.open(entity, {}) as Promise<DurableEntity<never, State>>,
+      open: (entity) => this.openForMailbox(entity) as Promise<DurableEntity<never, State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })
     const partitions = new Partitions({ membership, runtime, store, terms: this.served, receiver, isBare, warn })
