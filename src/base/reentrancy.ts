@@ -39,6 +39,9 @@ export function inCallersContext<A extends unknown[], R>(callback: (...given: A)
   return (...given) => resource.runInAsyncScope(callback, undefined, ...given)
 }
 
+/** Runs background work in the async context in which the library was loaded, and not in that of the call that caused it. */
+export const inNoCallersContext: (work: () => void) => void = inCallersContext((work: () => void) => work())
+
 /** Whether the running code was called from a callback of `owner` that has not ended. */
 export function isCalledWithin(owner: object): boolean {
   for (let tracked = callbacks.getStore(); tracked !== undefined; tracked = tracked.outer) {

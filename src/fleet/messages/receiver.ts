@@ -1,5 +1,6 @@
 /** Hands the due messages of a member's partitions to the mailboxes of their entities, a bounded number at a time. */
 import { thrownMessage } from '../../base/errors.js'
+import { inNoCallersContext } from '../../base/reentrancy.js'
 import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -113,7 +114,8 @@ export class Receiver {
     this.#isRoundQueued = true
     void (runtime.nextTurn?.() ?? sleep(runtime, 0)).then(() => {
       this.#isRoundQueued = false
-      this.#round()
+      // The reader of the log has the context of whoever has joined, which may be a request.
+      inNoCallersContext(() => this.#round())
     })
   }
 
