@@ -5,8 +5,10 @@
  */
 
 import { badValueError, unknownNameError } from '../base/config-errors.js'
+import { coordinationError } from '../base/errors.js'
 import { type Runtime, wallNow } from '../base/runtime.js'
-import { messageIdBytes, withMessageId } from '../format/fleet/message.js'
+import { isUnsentMessageKey, messageIdBytes, withMessageId } from '../format/fleet/message.js'
+import { stateTopicPrefix } from '../format/fleet/state.js'
 import type { WithJson } from '../format/json.js'
 import { stampNames } from '../format/stamp.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
@@ -139,13 +141,26 @@ export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime:
       timestamp: timestamp === undefined ? now : timestampOf(`${nameOf(index)}.timestamp`, timestamp, now),
     }
   }
-  if (!isMessageRecord(record) || partitionsNamed > 0) return { topic, messages: prepared, partitionsNamed }
+  if (!isMessageRecord(record)) {
+    if (isUnsentMessageKey(prepared[0]?.key ?? null) && topic.includes(stateTopicPrefix('')))
+      throw changedMessageError()
+    return { topic, messages: prepared, partitionsNamed }
+  }
+  if (partitionsNamed > 0 && prepared.every(({ value }) => value === null))
+    return { topic, messages: prepared, partitionsNamed }
   // Each call draws its own ids, so a record that is sent twice makes two messages.
-  const withId = (one: PreparedMessage): PreparedMessage => ({
-    ...one,
-    key: one.key && withMessageId(one.key, runtime.randomBytes(messageIdBytes)),
-  })
+  const withId = (one: PreparedMessage): PreparedMessage => {
+    if (!isUnsentMessageKey(one.key) || one.value === null || one.partition !== undefined) throw changedMessageError()
+    return { ...one, key: withMessageId(one.key, runtime.randomBytes(messageIdBytes)) }
+  }
   return { topic, messages: prepared.map(withId), partitionsNamed, isUnplaced: true }
+}
+
+/** The owner would ignore such a record, so its message would be lost. */
+function changedMessageError(): Error {
+  const message =
+    'A record of fleet.message() was changed or built anew; send it as it is, and several messages as a list of records'
+  return coordinationError('CONFIG', message, { option: 'messages' })
 }
 
 export function isMessageRecord(record: GuardedRecord): record is MessageRecord {

@@ -56,6 +56,13 @@ export function parseMessageKey(
   }
 }
 
+/** Whether the key is that of a message which has no id yet. */
+export function isUnsentMessageKey(key: Uint8Array | null): key is Uint8Array {
+  if (key?.[0] !== slash || key[1] !== 0x6d || key[2] !== slash) return false
+  const idAt = key.indexOf(slash, 3) + 1
+  return idAt > 0 && key[idAt] === slash
+}
+
 /** Gives an id to a key that has none. The id has only letters and digits, so that no command line takes it for a flag. */
 export function withMessageId(key: Uint8Array, random: Uint8Array): Uint8Array {
   const at = entityAt(key) - 1
