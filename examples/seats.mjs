@@ -1,0 +1,49 @@
+// Seats that a customer holds, and may buy until the hold expires. Every request is safe to repeat after a 5xx.
+//
+//   KAFKA_BROKERS=localhost:9092 PORT=3000 HOLD_MS=10000 node examples/seats.mjs
+//   curl -X POST localhost:3000/seats/14c/hold/ann    # or .../buy/ann; GET /seats/14c gives the status
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import express from 'express'
+import { CoordinationClient } from 'mandate'
+import { Fleet } from 'mandate/fleet'
+
+const { KAFKA_BROKERS = 'localhost:9092', POD_NAME, POD_IP = '127.0.0.1', PORT = 3000, HOLD_MS = 600_000 } = process.env
+const logger = { ...console, debug() {} } // It gets the errors of `receive`.
+const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
+const durable = { initial: () => ({ status: 'free' }), receive: expire }
+const seats = new Fleet({ client, name: 'seats', address: `http://${POD_IP}:${PORT}`, placement: 'partition', durable })
+
+function hold(seat, turn, customer) {
+  if (seat.status === 'sold' || (seat.status === 'held' && seat.customer !== customer)) return false
+  Object.assign(seat, { status: 'held', customer, holdId: randomUUID() })
+  turn.send(seats.message(turn.name, { holdId: seat.holdId }, { afterMs: Number(HOLD_MS) }))
+  return true
+}
+function buy(seat, _turn, customer) {
+  if (seat.customer === customer) Object.assign(seat, { status: 'sold', holdId: undefined })
+  return seat.customer === customer
+}
+// A timer cannot be cancelled. It names its hold, and so does nothing to a seat that was bought or held anew.
+function expire(seat, { holdId }) {
+  if (seat.holdId === holdId) Object.assign(seat, { status: 'free', customer: undefined, holdId: undefined })
+}
+
+const route = (change) => async (request, response) => {
+  const { name, customer } = request.params
+  if (await seats.forward(name, request, response)) return
+  const seat = await seats.open(name)
+  const run = (state, turn) => [change(state, turn, customer), state.status]
+  const [isAllowed, status] = await seat.update(run).finally(() => seat.close())
+  response.status(isAllowed ? 200 : 409).json({ status })
+}
+const look = () => true
+const app = express().get('/seats/:name', route(look))
+app.post('/seats/:name/hold/:customer', route(hold)).post('/seats/:name/buy/:customer', route(buy))
+
+const server = app.listen(Number(PORT), POD_IP)
+await once(server, 'listening')
+await seats.join()
+// This cuts the requests that are running. docs/guides/routing.md#stop lets them end.
+const stop = () => client.close().then(() => server.close().closeAllConnections())
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void stop())
