@@ -62,3 +62,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Shards of {{ $labels.fleet }} cannot read: {{ $labels.reason }}. The fleet's health() has details."
+      - alert: MandateMessageFailing
+        # Without the instance, the alert goes on when the entity's partition moves.
+        expr: max by (job, fleet, entity) (mandate_fleet_stuck_entity) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A message to {{ $labels.entity }} of {{ $labels.fleet }} keeps failing. Run mandate fleet messages."
+      - alert: MandateMessagesOverdue
+        expr: max by (job, fleet) (mandate_fleet_oldest_due_message_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages of {{ $labels.fleet }} are over a minute late. Run mandate fleet messages."

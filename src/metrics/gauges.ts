@@ -107,13 +107,49 @@ const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
     aggregator: 'sum',
     read: ({ cachedBytes }) => cachedBytes,
   },
+  {
+    name: 'mandate_fleet_pending_messages',
+    help: 'Messages and timers that are pending in the partitions of this process.',
+    aggregator: 'sum',
+    read: ({ messages }) => messages?.pending,
+  },
+  {
+    name: 'mandate_fleet_oldest_due_message_seconds',
+    help: 'The longest time for which a pending message in the partitions of this process has been due.',
+    aggregator: 'max',
+    read: ({ messages }) => messages && messages.overdueMs / 1_000,
+  },
+  {
+    name: 'mandate_fleet_stuck_entities',
+    help: 'Entities of this process whose next message keeps failing.',
+    aggregator: 'sum',
+    read: ({ messages }) => messages?.stuck,
+  },
 ]
 
 export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unknown, GaugeSource>): void {
   for (const gauge of ofRoles)
     register(registry, gauge, 'role', () => [...sources.values()].flatMap((source) => source.roles()))
-  for (const gauge of ofFleets)
-    register(registry, gauge, 'fleet', () => [...sources.values()].flatMap((source) => source.fleets()))
+  const fleets: GaugeSource['fleets'] = () => [...sources.values()].flatMap((source) => source.fleets())
+  for (const gauge of ofFleets) register(registry, gauge, 'fleet', fleets)
+  registerStuckNames(registry, fleets)
+}
+
+/** The only metric with names of entities. A member gives at most ten, so the series stay few. */
+function registerStuckNames(registry: AnyRegistry, fleets: GaugeSource['fleets']): void {
+  new Gauge({
+    name: 'mandate_fleet_stuck_entity',
+    help: '1 for each of the first ten entities of this process whose next message keeps failing.',
+    aggregator: 'max',
+    labelNames: ['fleet', 'entity'],
+    registers: [registry as Registry],
+    collect() {
+      this.reset()
+      for (const [fleet, { messages }] of fleets()) {
+        for (const entity of messages?.stuckEntities ?? []) this.set({ fleet, entity }, 1)
+      }
+    },
+  })
 }
 
 function register<Item>(

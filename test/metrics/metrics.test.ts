@@ -6,6 +6,7 @@ import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/wallets.js'
 import { join, open } from '../fleet/members.js'
+import { receiving, sender } from '../fleet/messages/inboxes.js'
 import { add, nameIn, partitionPod } from '../fleet/partitions/pods.js'
 import { copy, lead } from '../fleet/shards/leaders.js'
 import { createTopics, openTransaction } from '../support/input-topic.js'
@@ -171,10 +172,10 @@ test('a member that was decommissioned is no longer saturated', async () => {
 })
 
 test('a fleet shows its entities and the oldest unserved one, and names neither them nor its member', async () => {
-  const pod = await join('pod-7', { start: ({ name }) => (name === 'stuck' ? new Promise(() => {}) : { owner: '' }) })
+  const pod = await join('pod-7', { start: ({ name }) => (name === 'hung' ? new Promise(() => {}) : { owner: '' }) })
   collectMetrics({ client: pod.client, registry })
   await clock.settle((await open(pod, 'acme')).send(record('1')))
-  void pod.fleet.open('stuck').catch(() => undefined)
+  void pod.fleet.open('hung').catch(() => undefined)
   await clock.advance(5_000)
   expect(await scrape(registry)).toMatchObject({
     'mandate_fleet_healthy{fleet="tenants"}': 1,
@@ -184,7 +185,7 @@ test('a fleet shows its entities and the oldest unserved one, and names neither 
     'mandate_entity_steps_total{fleet="tenants",step="start",outcome="done"}': 1,
     'mandate_guarded_writes_total{role="tenants/*",outcome="committed"}': 1,
   })
-  expect(await registry.metrics()).not.toMatch(/pod-7|acme|stuck/)
+  expect(await registry.metrics()).not.toMatch(/pod-7|acme|hung/)
   await clock.advance(30_000)
   expect(await scrape(registry)).toMatchObject({
     'mandate_fleet_healthy{fleet="tenants"}': 0,
@@ -232,9 +233,38 @@ test('a durable fleet counts its loads, its updates and its indexed keys, and an
   expect(after['mandate_entity_step_duration_seconds_sum{fleet="wallets",step="update"}']).toBeGreaterThanOrEqual(0.2)
   expect(
     Object.keys(after).filter((series) =>
-      /tenants.*"(load|update)"|(indexed|cached).*tenants|fleet_partitions/.test(series),
+      /tenants.*"(load|update)"|(indexed|cached).*tenants|fleet_partitions|_message|_stuck_/.test(series),
     ),
   ).toEqual([])
+})
+
+test('messages are counted, and ten stuck entities are named until they recover', async () => {
+  let isBroken = true
+  const receive = (): void => {
+    if (isBroken) throw new Error('Broken')
+  }
+  const [a, leader] = [await receiving('a', { receive }), await sender()]
+  collectMetrics({ client: a.client, registry })
+  const names = Array.from({ length: 12 }, (_, index) => `e${index}`)
+  const timer = a.fleet.message('later', 1, { afterMs: 3_600_000 })
+  await clock.settle(leader.send([timer, ...names.map((name) => a.fleet.message(name, 1))]))
+  async function gaugesAfter(ms: number): Promise<object> {
+    await clock.advance(ms)
+    const page = await scrape(registry)
+    const [pending, seconds, stuck] = ['pending_messages', 'oldest_due_message_seconds', 'stuck_entities'].map(
+      (name) => page[`mandate_fleet_${name}{fleet="wallets"}`],
+    )
+    const named = Object.keys(page).filter((series) => series.startsWith('mandate_fleet_stuck_entity{'))
+    return { pending, seconds, stuck, named }
+  }
+  expect(await gaugesAfter(5_000)).toEqual({
+    pending: 13,
+    seconds: expect.closeTo(5, 0),
+    stuck: 12,
+    named: Array(10).fill(expect.stringMatching(/\{fleet="wallets",entity="e\d+"\}$/)),
+  })
+  isBroken = false
+  expect(await gaugesAfter(15_000)).toEqual({ pending: 1, seconds: 0, stuck: 0, named: [] })
 })
 
 test('a fleet that is owned by partition shows the partitions, keys and cached values of this member alone', async () => {

@@ -48,6 +48,13 @@ const alerts = [
     '0x10 1x9',
     '0x10 1x2 0x6',
   ],
+  ['MandateMessageFailing', 'mandate_fleet_stuck_entity{fleet="wallets",entity="acme"}', '_x15 1x5', '_x15 1 1 stale'],
+  [
+    'MandateMessagesOverdue',
+    'mandate_fleet_oldest_due_message_seconds{fleet="wallets"}',
+    '0x10 30+60x9',
+    '0x10 90 150 30x7',
+  ],
 ] as const
 
 useCluster(withOrders)
@@ -60,7 +67,9 @@ async function busyRegistry(): Promise<Registry> {
   await clock.settle((await open(pod)).send(record('1')))
   for (const role of ['r', 'a "quoted" \\ rôle'])
     await clock.settle((await clock.settle(pod.client.acquire(role))).renew())
-  collectMetrics({ client: (await member('durable')).client, registry })
+  const durable = await member('durable', { receive: () => Promise.reject(new Error('Broken')) })
+  collectMetrics({ client: durable.client, registry })
+  await clock.settle((await open(pod)).send(durable.fleet.message('acme', 1)))
   createTopics(1)
   await openTransaction('other', { partition: 0, values: ['1'] })
   collectMetrics({ client: lead('reader', 1, copy).client, registry })
