@@ -10,7 +10,7 @@ import { Audit, serve } from './audit.js'
 import { documentedUsers, grantOf, type Right, rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
 import type { SecuredBroker } from './secured-broker.js'
-import { countOnce, record, uses } from './uses.js'
+import { countOnce, emptyInbox, record, uses } from './uses.js'
 
 const isSameResource = (a: Right, b: Right): boolean => a.type === b.type && a.name === b.name
 const includesDescribe = ({ operation }: Right): boolean => operation === 'READ' || operation === 'WRITE'
@@ -44,8 +44,9 @@ function expectedError(who: string, missing: Right, { names }: Audit): object {
   const resource = `${type}[^']* '${resourceName}${resourceName.endsWith('/') ? '' : "'"}`
   const message = expect.stringMatching(`${operation} on (all )?${resource}`)
   const unauthorized = { code: 'UNAUTHORIZED', operation, resource: expect.stringMatching(resource), message }
-  const isOfUpdate = who === 'durable member' && missing.who === who && missing.operation === 'WRITE'
-  const isOfRecord = isOfUpdate || resourceName === names.output || (resourceName === names.input && who === 'consumer')
+  const writesState = who === 'durable member' || who === 'message sender'
+  const isOfState = writesState && missing.who === who && missing.operation === 'WRITE'
+  const isOfRecord = isOfState || resourceName === names.output || (resourceName === names.input && who === 'consumer')
   return isOfRecord ? { code: 'REFUSED', topic: resourceName, message, cause: unauthorized } : unauthorized
 }
 
@@ -107,6 +108,30 @@ export function aclCases(broker: () => SecuredBroker): void {
     await member.leave()
     expect(placesOf(['AUTHORIZATION_FAILED'], audit.emitted)).toEqual([])
   })
+
+  test.each(['READ', 'WRITE', 'READ, WRITE'])(
+    'a sender without %s on the state topic writes nothing',
+    async (lacks) => {
+      const audit = new Audit(broker())
+      const { role, fleet, output } = audit.names
+      const inbox = await emptyInbox(audit)
+      const rights = rightsOf('message sender').filter(
+        ({ who, operation }) => who === 'member' || !lacks.includes(operation),
+      )
+      const leadership = await audit.client(await audit.userWith(rights)).acquire(role)
+      const order = (value: string) => ({ topic: output, messages: [{ key: role, value }] })
+      const error = await audit.failure(leadership.send([order('refused'), inbox.message('acme', 'hello')]))
+      const named = new RegExp(`(${lacks.replace(', ', '|')}) on topic '__coordination_fleet-${fleet}'`, 'i')
+      expect(error).toMatchObject({ message: expect.stringMatching(named) })
+      await leadership.send(order('later'))
+      expect(await inbox.messages('acme')).toEqual({ total: 0, messages: [] })
+      const written: string[] = []
+      for await (const { messages } of audit.client().read(output, { until: 'end' })) {
+        written.push(...messages.filter(({ key }) => String(key) === role).map(({ value }) => String(value)))
+      }
+      expect(written).toEqual(['later'])
+    },
+  )
 
   test('doctor checks a state topic with READ and DESCRIBE_CONFIGS, and does not see it without any', async () => {
     const audit = new Audit(broker(), { topic: freshName('state') })

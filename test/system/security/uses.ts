@@ -56,6 +56,13 @@ export async function countOnce(
   return fleet
 }
 
+/** A fleet that is owned by partition and has no member, so that its messages stay pending. */
+export async function emptyInbox(audit: Audit): Promise<Fleet> {
+  const client = audit.client()
+  await client.prepareTopic({ durable: [audit.names.fleet], statePartitions: 1, placement: 'partition' })
+  return audit.fleet(client)
+}
+
 export const uses: Readonly<Record<string, Use>> = {
   member: lead,
 
@@ -145,6 +152,23 @@ export const uses: Readonly<Record<string, Use>> = {
   async 'state reader'(client, audit) {
     await countOnce(audit.client(), audit)
     expect(String((await storedState(client, audit.names.fleet, 'acme')).message?.value)).toBe('{"count":1}')
+    expect(await audit.fleet(client).messages('acme')).toEqual({ total: 0, messages: [] })
+  },
+
+  async 'message sender'(client, audit) {
+    const inbox = await emptyInbox(audit)
+    const leadership = await client.acquire(audit.names.role)
+    await leadership.send([record, audit.fleet(client).message('acme', 'hello')])
+    const { messages } = await inbox.messages('acme')
+    expect(messages).toMatchObject([{ body: 'hello', sender: audit.names.role }])
+  },
+
+  async 'message operator'(client, audit) {
+    const inbox = await emptyInbox(audit)
+    await (await leaderOf(audit)).send(inbox.message('acme', 'hello'))
+    const [message] = (await inbox.messages('acme')).messages
+    await audit.fleet(client).discard('acme', message?.id ?? '')
+    expect((await inbox.messages('acme')).messages).toEqual([{ ...message, isDiscardRequested: true }])
   },
 
   async gateway(client, audit) {
