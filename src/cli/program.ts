@@ -277,6 +277,26 @@ export function programOf(
       return await (entity === undefined ? listStates(name, flags) : showState(name, entity, flags))
     },
   })
+  add<FleetShowFlags>(fleet, 'messages', {
+    summary: 'list the pending messages of an entity, or the most overdue of the fleet',
+    description:
+      'Lists up to 100 pending messages of an entity, the earliest due first. Without an entity it lists the first message of each of the 100 entities that are most overdue. --timeout-ms limits each wait for Kafka.',
+    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for the whole fleet' },
+    flags: fleetFlags,
+    example: 'mandate fleet messages accounts acme',
+    act: async ([name = '', entity], flags) =>
+      (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
+  })
+  add<FleetShowFlags>(fleet, 'discard', {
+    summary: 'have a pending message deleted',
+    description:
+      "Asks an entity's owner to delete a message without receiving it. What its sender has committed stays. Ends with 2 if the message is not pending.",
+    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '<id>': 'the id from fleet messages' },
+    flags: fleetFlags,
+    example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
+    act: async ([name = '', entity = '', id = ''], flags) =>
+      (await import('./subcommands/fleet-messages.js')).discardMessage(name, entity, id, flags),
+  })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',
     description: 'Prints the state of the named entities, or of all that have an owner, and then each change.',

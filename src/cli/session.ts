@@ -46,6 +46,9 @@ export interface SessionOptions {
 /** How long to wait for the cluster's first answer if the subcommand does not wait longer. */
 const answerWithinMs = 5_000
 
+/** The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets. */
+export const fleetSession = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true } as const
+
 export async function withSession<T>(
   flags: ClusterFlags,
   options: SessionOptions,

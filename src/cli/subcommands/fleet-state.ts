@@ -10,7 +10,7 @@ import { bytesJson, bytesText } from '../output/record-text.js'
 import { openOutput, streamUntilUnread, tableText } from '../output/results.js'
 import { outputWritten } from '../output/standard-output.js'
 import { localTime } from '../output/status-text.js'
-import { withSession } from '../session.js'
+import { fleetSession, withSession } from '../session.js'
 import type { FleetShowFlags } from './fleet.js'
 
 export interface StateFlags extends FleetShowFlags {
@@ -18,14 +18,13 @@ export interface StateFlags extends FleetShowFlags {
 }
 
 const columns = ['ENTITY', 'PARTITION', 'OFFSET', 'WRITTEN', 'TERM', 'ID RECORDS', 'HEADER IDS']
-const session = { client: { createTopic: false }, takesAnyTopic: true }
 
 /** Ends with 3 if the entity has no state. */
 export async function showState(fleet: string, entity: string, flags: StateFlags): Promise<number> {
   if (flags.prefix !== undefined)
     throw usageError('--prefix selects from all entities; leave out the entity or --prefix')
   const output = openOutput(flags.output, 'json')
-  return await withSession(flags, session, async ({ client }) => {
+  return await withSession(flags, fleetSession, async ({ client }) => {
     const { topic, partition, message } = await storedState(client, fleet, entity, { timeoutMs: flags.timeoutMs })
     if (message === undefined) {
       printMessage(`The entity ${JSON.stringify(entity)} has no state: it was never changed, or it was forgotten`)
@@ -47,7 +46,7 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
 /** Ends with 0 also if there is no entity, or when nobody reads its output any more. */
 export async function listStates(fleet: string, flags: StateFlags): Promise<number> {
   const output = openOutput(flags.output, 'ndjson')
-  return await withSession(flags, session, async ({ client }) => {
+  return await withSession(flags, fleetSession, async ({ client }) => {
     await streamUntilUnread(
       (signal) => recordsOf(client, fleet, flags, signal),
       (record) =>

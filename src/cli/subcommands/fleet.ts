@@ -4,7 +4,7 @@ import { exitCodes } from '../exit-codes.js'
 import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
-import { type ClusterFlags, withSession } from '../session.js'
+import { type ClusterFlags, fleetSession, withSession } from '../session.js'
 import type { WatchFlags } from './watch.js'
 
 export interface FleetShowFlags extends WatchFlags {
@@ -57,7 +57,5 @@ function noMemberHint(name: string): string {
 }
 
 export function withFleet(name: string, flags: ClusterFlags, use: (fleet: Fleet) => Promise<number>): Promise<number> {
-  // The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets.
-  const options = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true }
-  return withSession(flags, options, ({ client }) => use(new Fleet({ client, name })))
+  return withSession(flags, fleetSession, ({ client }) => use(new Fleet({ client, name })))
 }

@@ -34,6 +34,8 @@ const questions = [
   'fleet show tenants tenant-1 -o json',
   'fleet state accounts acme -o json',
   'fleet state accounts -o ndjson',
+  'fleet messages seats -o json',
+  'fleet messages seats a1 -o ndjson',
   'fleet plan tenants -o json',
   'fleet plan tenants -o ndjson',
 ]
@@ -41,6 +43,7 @@ const watches = ['watch orders -o ndjson', 'fleet watch tenants tenant-1 -o ndjs
 const changes = [
   'init --durable wallets -o json',
   'depose billing --yes -o json',
+  'fleet discard seats a1 first -o json',
   'fleet weight tenants pod-1 2 -o json',
   'fleet move tenants tenant-1 pod-2 --wait-ms 300000 -o json',
   'fleet move tenants tenant-0 pod-2 --wait-ms 0 -o json',

@@ -84,6 +84,10 @@ export class Showcase {
     await accounts.join()
     await using account = await accounts.open('acme')
     await account.update((state) => ++state.balance)
+    await first.prepareTopic({ durable: ['seats'], statePartitions: 1, placement: 'partition' })
+    // The fleet has no member, so the message stays pending. Its key is written out, because `message` draws the id.
+    const message = { key: '/m/0/first/a1', value: '{"version":0,"body":"hold"}' }
+    await leadership.send({ topic: '__coordination_fleet-seats', messages: [message] })
     for await (const { roster } of first.watch('orders')) if (roster.length > 0) break
     return { token: leadership.token.toString() }
   }
