@@ -61,7 +61,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        flags: [--wallets-only, --eager-cleaner]
+        flags: [--wallets-only, --eager-cleaner, --transfers]
     container:
       image: node:24-trixie
       options: --init

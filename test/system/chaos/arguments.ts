@@ -13,15 +13,16 @@ const walletsLeaseMs = 5_000
 const maxSeed = 2 ** 32 - 1
 
 export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2] [--eager-cleaner]
-                        [--placement count|partition] [--wallets-only]
+                        [--placement count|partition] [--wallets-only] [--transfers]
        npm run chaos -- --check FOLDER
   --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
-  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs}, or ${walletsLeaseMs} with --wallets-only)
+  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs}, or ${walletsLeaseMs} with --wallets-only or --transfers)
   --transaction-version  level of the feature transaction.version (default 2; before Kafka 4.0 there is only 0)
   --eager-cleaner        compacts the coordination topic and the fleet topic within seconds, like the state topic
   --placement            how the wallets are owned: each by itself (count, the default), or by partition
   --wallets-only         runs no roles, shards or plain entities, and makes the faults of pods more often
+  --transfers            as --placement partition --wallets-only, but messages and timers move money between the wallets
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
 
@@ -37,21 +38,16 @@ export function readArguments(args: string[]): Request {
       'transaction-version': { type: 'string', default: isKafkaBefore('4.0') ? '0' : '2' },
       'lease-ms': { type: 'string' },
       'eager-cleaner': { type: 'boolean', default: false },
-      placement: { type: 'string', default: 'count' },
+      placement: { type: 'string' },
       'wallets-only': { type: 'boolean', default: false },
+      transfers: { type: 'boolean', default: false },
       check: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
-  const {
-    minutes,
-    seed,
-    'transaction-version': version,
-    placement,
-    'wallets-only': hasOnlyWallets,
-    check,
-    help,
-  } = values
+  const { minutes, seed, 'transaction-version': version, transfers: hasTransfers, check, help } = values
+  const { placement = hasTransfers ? 'partition' : 'count' } = values
+  const hasOnlyWallets = values['wallets-only'] || hasTransfers
   const lease = values['lease-ms'] ?? String(hasOnlyWallets ? walletsLeaseMs : longestLeaseMs)
   if (help) return 'help'
   if (check !== undefined) return { check }
@@ -66,6 +62,7 @@ export function readArguments(args: string[]): Request {
     throw new Error(`Kafka ${chosenKafkaVersion} has no transaction version 2; leave --transaction-version out`)
   if (placement !== 'count' && placement !== 'partition')
     throw new Error(`--placement takes count or partition, not "${placement}"`)
+  if (hasTransfers && placement === 'count') throw new Error('--transfers needs --placement partition, not "count"')
   return {
     minutes: Number(minutes),
     seed: Number(seed),
@@ -74,5 +71,6 @@ export function readArguments(args: string[]): Request {
     hasEagerCleaner: values['eager-cleaner'],
     placement,
     hasOnlyWallets,
+    hasTransfers,
   }
 }

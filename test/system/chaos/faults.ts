@@ -11,8 +11,9 @@ import type { KafkaCluster } from '../../tools/brokers/cluster.js'
 import type { Target } from './checker/evidence.js'
 import type { Pod } from './pod.js'
 import { type Fault, pick } from './schedule.js'
+import { outageMs } from './transfers/workload.js'
 import { type KillPoint, killInWrite } from './wallets/kill-in-write.js'
-import { hotWalletOf, partitionShards, walletFleet, walletsOf, walletTopics } from './wallets/workload.js'
+import { hotWalletOf, partitionShards, walletFleet, walletsOf } from './wallets/workload.js'
 import { busyEntities, fleetName, roles, topics } from './workload.js'
 
 export interface Stage {
@@ -20,7 +21,9 @@ export interface Stage {
   readonly members: readonly Pod[]
   /** Undefined if only the wallets run. Then the roles, the plain fleet and their topics are missing too. */
   readonly watcher: Pod | undefined
-  readonly callers: Pod
+  /** The topics whose leaders move, besides those of the coordinators. */
+  readonly topics: readonly string[]
+  readonly hasGroups: boolean
   readonly leaseMs: number
   /** These reach the brokers without a proxy, as an operator does. */
   readonly kafka: Kafka
@@ -41,6 +44,7 @@ const healingMs = 120_000
 const moveMs = 10_000
 /** A forced move waits 5 s, so what hangs returns on a member that has lost the partition and still has a valid token. */
 const hangMs = 7_000
+const backlogMs = 3_000
 const answerMs = 30_000
 /** Others take over and answer in this time, so a frozen pod wakes with stale state. */
 const beyondLeaseMs = 8_000
@@ -109,23 +113,17 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
         () => node.start(),
       )
     case 'move leaders':
-      return {
-        run: () =>
-          moveLeaders(cluster, [
-            topics.coordination,
-            topics.fleet,
-            ...unlessAlone(topics.events, topics.results),
-            ...Object.values(walletTopics),
-          ]),
-      }
+      return { run: () => moveLeaders(cluster, stage.topics) }
     case 'move coordinators':
-      return { run: () => moveLeaders(cluster, [transactionState, ...unlessAlone(topics.offsets)]) }
+      return { run: () => moveLeaders(cluster, [transactionState, ...(stage.hasGroups ? [topics.offsets] : [])]) }
     case 'kill member':
       return replace('SIGKILL', forMs)
     case 'kill before EndTxn':
       return killAt('before EndTxn')
     case 'kill after EndTxn':
       return killAt('after EndTxn')
+    case 'kill all members':
+      return { run: (aim) => killAll(members, variant, aim) }
     case 'freeze member':
       return { member, run: () => pause(pod, stage.leaseMs + beyondLeaseMs) }
     case 'deploy':
@@ -196,6 +194,17 @@ function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: 
     if (!hasArrived) throw new Error(`${shard} did not get from ${owner} to ${to} within ${moveMs} ms`)
   }
   return { streams: [shard], run }
+}
+
+/** The hot wallet hangs first, so that undelayed messages are pending too. */
+async function killAll(pods: readonly Pod[], variant: number, aim: (target: Target) => void): Promise<void> {
+  for (const pod of pods) pod.send({ do: 'hang', wallet: hotWalletOf(walletsOf('partition')), forMs: hangMs })
+  await delay(backlogMs)
+  await Promise.all(pods.map((pod) => pod.end('SIGKILL')))
+  const from = Date.now()
+  await delay(outageMs)
+  aim({ allDown: { from, until: Date.now() } })
+  await Promise.all(pods.map((pod, index) => pod.startAgain(pick(['same id', 'new id'] as const, variant + index))))
 }
 
 async function pause({ child }: Pod, ms: number): Promise<void> {

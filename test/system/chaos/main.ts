@@ -18,7 +18,7 @@ async function run(options: RunOptions): Promise<string> {
   const brokers = brokersAvailability()
   if (!brokers.available) throw new Error(`Cannot start a Kafka here: ${brokers.missing}`)
   // A judge that cannot run must not be noticed only after the faults.
-  await porcupineViolations({})
+  if (!options.hasTransfers) await porcupineViolations({})
   mkdirSync(projectPath('build', 'chaos'), { recursive: true })
   const folder = mkdtempSync(projectPath('build', 'chaos', `seed-${options.seed}-`))
   console.log(`evidence: ${folder}`)
@@ -33,7 +33,8 @@ async function main(request: Request): Promise<number> {
   }
   const folder = 'check' in request ? request.check : await run(request)
   const history = historyOf(await loadEvidence(folder))
-  const violations = [...(await porcupineViolations(operationsOf(history))), ...violationsOf(history)]
+  const ofPorcupine = history.hasTransfers ? [] : await porcupineViolations(operationsOf(history))
+  const violations = [...ofPorcupine, ...violationsOf(history)]
   console.log(reportOf(history, violations))
   writeFileSync(join(folder, 'failovers.tsv'), failoverTable(history))
   return violations.length === 0 ? 0 : 1

@@ -6,14 +6,14 @@ import type { Command, Task } from './programs/setup.js'
 import { countProfile, idMs, type Profile } from './wallets/workload.js'
 
 export interface PodOptions {
-  readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod'
+  readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod' | 'transfer-pod'
   readonly name: string
   readonly proxy: FrameProxy
   readonly folder: string
   readonly note: Journal
   readonly leaseMs: number
   /** Default: that of the chaos run. */
-  readonly idMs?: number
+  readonly idMs?: number | undefined
   readonly profile?: Profile | undefined
   readonly port?: number
   readonly podPorts?: readonly number[]

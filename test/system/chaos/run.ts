@@ -1,6 +1,5 @@
 /** One run: starts brokers and processes, makes the faults, lets everything recover, and collects the evidence. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { type Kafka, Partitioners } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
@@ -20,10 +19,13 @@ import { servedSince, violationsOf } from './checker/rules.js'
 import { unservedWallets } from './checker/wallet-rules.js'
 import { saveEvidence } from './evidence-file.js'
 import { injectionOf, type Stage } from './faults.js'
+import { feed, type Input } from './feed.js'
 import { type Journal, openJournal, readJournals } from './journal.js'
 import { LogCopy } from './log-copy.js'
 import { Pod, type PodOptions } from './pod.js'
-import { type Fault, faultsOf, lanesOf } from './schedule.js'
+import { faultsOf, type Lane, lanesOf } from './schedule.js'
+import { hasTransferredAll, hasTransferredSince, orders } from './transfers/orders.js'
+import { feedPartitions, feedTopic, transfersIdMs } from './transfers/workload.js'
 import { makeWalletTopics, stateSampler } from './wallets/state-topic.js'
 import {
   compactedTopics,
@@ -38,9 +40,16 @@ import { allTopics, consumingRoles, fleetName, longestLeaseMs, shardCount, strea
 
 const recoveryMs = 8 * longestLeaseMs
 const restingMs = 3 * longestLeaseMs
-const feedPauseMs = 2_000
 const samplePauseMs = 10_000
 const stateSegmentMs = 5_000
+
+/** A lane that owes a kind of fault tries it so often after the run's time. */
+const spareDecks = 3
+
+const rolesInput: Input = {
+  pauseMs: 2_000,
+  next: () => consumingRoles.map((topic) => ({ topic, messages: [{ value: 'one' }, { value: 'two' }] })),
+}
 
 const brokerSettings = {
   'min.insync.replicas': '2',
@@ -81,7 +90,7 @@ export async function runChaos(options: RunOptions, folder: string): Promise<voi
 
 async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
   const { bootstrap } = cluster
-  const { leaseMs, hasEagerCleaner, hasOnlyWallets, placement } = options
+  const { leaseMs, hasEagerCleaner, hasOnlyWallets, hasTransfers, placement } = options
   const isByPartition = placement === 'partition'
   const workload = { streams: hasOnlyWallets ? [] : streams, wallets: walletsOf(placement) }
   const kafka = kafkaAt(bootstrap)
@@ -100,26 +109,40 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
       { topic: topics.results, numPartitions: cluster.nodes.length },
       ...consumingRoles.map((topic) => ({ topic, numPartitions: 1 })),
     ])
+  if (hasTransfers) await makeTopics(bootstrap, [{ topic: feedTopic, numPartitions: feedPartitions }])
+  const ofWallets = [...Object.values(walletTopics), ...(hasTransfers ? [feedTopic] : [])]
   await using copy = await LogCopy.of(bootstrap, hasEagerCleaner ? judged : [])
-  using follower = isByPartition ? await followByJava(bootstrap, Object.values(walletTopics)) : undefined
+  using follower = isByPartition ? await followByJava(bootstrap, ofWallets) : undefined
   const note = openJournal(folder, 'run')
   const podPorts = await freePorts(3)
+  const idMs = hasTransfers ? transfersIdMs : undefined
   const start = async (program: PodOptions['program'], name: string, number = 0): Promise<Pod> => {
     const own = { port: podPorts[number] ?? 0, profile: isByPartition ? partitionProfiles[number] : undefined }
-    return new Pod({ program, name, folder, note, leaseMs, podPorts, ...own, proxy: await startFrameProxy(bootstrap) })
+    return new Pod({
+      program,
+      name,
+      folder,
+      note,
+      leaseMs,
+      idMs,
+      podPorts,
+      ...own,
+      proxy: await startFrameProxy(bootstrap),
+    })
   }
-  const member = hasOnlyWallets ? 'wallet-pod' : 'member'
+  const member = hasTransfers ? 'transfer-pod' : hasOnlyWallets ? 'wallet-pod' : 'member'
   await using watcher = hasOnlyWallets ? undefined : await start('watcher', 'watcher')
   await using a = await start(member, 'a', 0)
   await using b = await start(member, 'b', 1)
   await using c = await start(member, 'c', 2)
-  await using callers = await start('callers', 'callers')
+  await using callers = hasTransfers ? undefined : await start('callers', 'callers')
   const stage = {
     cluster,
     kafka,
     client,
     watcher,
-    callers,
+    topics: [...judged, ...(hasOnlyWallets ? [] : [topics.events, topics.results]), ...ofWallets],
+    hasGroups: hasTransfers || !hasOnlyWallets,
     leaseMs,
     members: [a, b, c],
     fleet: new Fleet({ client, name: fleetName }),
@@ -130,9 +153,11 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
   if (hasEagerCleaner) await noteCleaned(copy, folder, note)
 
   progress('reading the logs')
-  for (const pod of [...stage.members, callers]) pod.send({ do: 'rest' })
+  for (const pod of [...stage.members, callers]) pod?.send({ do: 'rest' })
   // The last calls, their repeats and the final reads may each take their full time.
-  await callers.child.next('rested', 4 * repeatMs)
+  await callers?.child.next('rested', 4 * repeatMs)
+  // A wallet that was hot may have a long backlog if the machine is busy.
+  if (hasTransfers) await holdsWithin(3 * recoveryMs, () => hasTransferredAll(bootstrap).catch(() => false))
   const followed = (await follower?.finish()) ?? []
   // Consumers and the watcher may lag. Logs and journals only grow, so a later reading hides no wrong record.
   await holdsWithin(restingMs, async () => {
@@ -162,10 +187,13 @@ async function disturb(
   note: Journal,
 ): Promise<number> {
   const { minutes, seed, streams, wallets } = run
-  await using _input = run.hasOnlyWallets ? undefined : feed(stage.kafka, note)
+  const input = run.hasTransfers ? orders : run.hasOnlyWallets ? undefined : rolesInput
+  await using _input = input && feed(stage.kafka, note, input)
   await using _samples = sample(stage.cluster.bootstrap, note)
   const allServed = (since: number): Promise<boolean> => {
     progress('waiting for a write of every stream')
+    if (run.hasTransfers)
+      return holdsWithin(recoveryMs, () => hasTransferredSince(stage.cluster.bootstrap, since).catch(() => false))
     // The callers visit the wallets in turn, which takes long if they are many and the machine is busy.
     return holdsWithin(run.placement === 'partition' ? 3 * recoveryMs : recoveryMs, () => {
       const journal = readJournals(folder)
@@ -178,49 +206,36 @@ async function disturb(
     throw new Error(`Some streams or wallets were not served before any fault; see the journals in ${folder}`)
   const over = AbortSignal.timeout(Math.round(minutes * 60_000))
   const seeds = seededRandom(seed)
-  const schedules = lanesOf(run).map((lane) => faultsOf(lane, seededRandom(seeds() * 2 ** 32)))
-  await Promise.all(schedules.map((faults) => runLane(stage, faults, note, over)))
+  await Promise.all(lanesOf(run).map((lane) => runLane(stage, lane, seededRandom(seeds() * 2 ** 32), note, over)))
   const healedAt = Date.now()
   await allServed(healedAt)
   return healedAt
 }
 
-async function runLane(stage: Stage, faults: Iterable<Fault>, note: Journal, over: AbortSignal): Promise<void> {
-  for (const fault of faults) {
-    await delay(fault.afterMs, undefined, { signal: over }).catch(() => {})
-    if (over.aborted) return
+async function runLane(
+  stage: Stage,
+  lane: Lane,
+  random: () => number,
+  note: Journal,
+  over: AbortSignal,
+): Promise<void> {
+  const owed = new Set(lane.minutes === 0 ? lane.kinds : [])
+  let spare = spareDecks * lane.kinds.length
+  for (const fault of faultsOf(lane, random)) {
+    await delay(fault.afterMs, undefined, owed.has(fault.kind) ? {} : { signal: over }).catch(() => {})
+    if (over.aborted && (owed.size === 0 || spare-- === 0)) return
+    if (over.aborted && !owed.has(fault.kind)) continue
     const { run, ...target } = injectionOf(stage, fault)
     const entry = { event: 'fault', kind: fault.kind, beganAt: Date.now(), ...target } as const
     progress([fault.kind, ...Object.values(target)].join(': '))
     try {
       await run((found) => Object.assign(entry, found))
       note(entry)
+      owed.delete(fault.kind)
     } catch (error) {
       note({ ...entry, failure: String(error) })
       progress(`could not ${fault.kind}: ${error}`)
     }
-  }
-}
-
-/** Writes the input of the consuming roles. The checker takes the input from the log, so a lost or doubled message does no harm. */
-function feed(kafka: Kafka, note: Journal): AsyncDisposable {
-  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
-  const topicMessages = consumingRoles.map((topic) => ({ topic, messages: [{ value: 'one' }, { value: 'two' }] }))
-  let isOver = false
-  const feeding = (async () => {
-    for (; !isOver; await delay(feedPauseMs)) {
-      await producer
-        .connect()
-        .then(() => producer.sendBatch({ topicMessages }))
-        .catch((error: unknown) => note({ event: 'logged', message: `no input was written: ${error}` }))
-    }
-    await producer.disconnect()
-  })()
-  return {
-    [Symbol.asyncDispose]: () => {
-      isOver = true
-      return feeding
-    },
   }
 }
 

@@ -27,7 +27,7 @@ test.each([true, false])(
   'operators move only wallets that are owned by partition (wallets alone: %s)',
   (hasOnlyWallets) => {
     const kindsOf = (placement: 'count' | 'partition') =>
-      lanesOf({ placement, hasOnlyWallets, leaseMs: 5_000 }).flatMap(({ kinds }) => kinds)
+      lanesOf({ placement, hasOnlyWallets, hasTransfers: false, leaseMs: 5_000 }).flatMap(({ kinds }) => kinds)
     expect(kindsOf('partition')).toEqual([...kindsOf('count'), 'move wallet', 'force wallet'])
     expect(kindsOf('count')).toEqual(expect.arrayContaining([...movingWallets]))
   },
@@ -37,6 +37,18 @@ test('the wallets alone get a short lease, unless one is given', () => {
   expect(readArguments([])).toMatchObject({ placement: 'count', hasOnlyWallets: false, leaseMs: 15_000 })
   expect(readArguments(['--wallets-only'])).toMatchObject({ hasOnlyWallets: true, leaseMs: 5_000 })
   expect(readArguments(['--wallets-only', '--lease-ms', '9000'])).toMatchObject({ leaseMs: 9_000 })
+})
+
+test('transfers run alone and by partition', () => {
+  expect(readArguments([])).toMatchObject({ hasTransfers: false })
+  expect(readArguments(['--transfers'])).toMatchObject({
+    hasTransfers: true,
+    hasOnlyWallets: true,
+    placement: 'partition',
+  })
+  expect(() => readArguments(['--transfers', '--placement', 'count'])).toThrow(
+    '--transfers needs --placement partition',
+  )
 })
 
 test.each([

@@ -18,6 +18,7 @@ const kinds = {
   ],
   calls: ['step clock', 'resign', 'hand off', 'depose role', 'depose member'],
   watcher: ['pause watcher', 'silence watcher'],
+  outage: ['kill all members'],
   moves: ['move wallet', 'force wallet'],
 } as const
 
@@ -38,7 +39,7 @@ export interface Lane {
   readonly meanGapMs: number
   /** The lease that two of three lasting faults outlast. Default: the longest. */
   readonly leaseMs?: number
-  /** A run of this length has to meet each kind. */
+  /** A run of this length has to meet each kind. With 0 the lane goes on beyond the run's time until it has. */
   readonly minutes: number
 }
 
@@ -46,12 +47,16 @@ export interface Lane {
 export function lanesOf({
   placement,
   hasOnlyWallets,
+  hasTransfers,
   leaseMs,
-}: Pick<RunOptions, 'placement' | 'hasOnlyWallets' | 'leaseMs'>): readonly Lane[] {
+}: Pick<RunOptions, 'placement' | 'hasOnlyWallets' | 'hasTransfers' | 'leaseMs'>): readonly Lane[] {
+  const ofPods = hasTransfers
+    ? { kinds: [...movingWallets, ...kinds.outage], minutes: 0 }
+    : { kinds: movingWallets, minutes: 5 }
   const lanes: readonly Lane[] = hasOnlyWallets
     ? [
         { kinds: kinds.brokers, meanGapMs: 40_000, minutes: 10 },
-        { kinds: movingWallets, meanGapMs: 3_000, leaseMs, minutes: 5 },
+        { ...ofPods, meanGapMs: 3_000, leaseMs },
         {
           kinds: ['silence requests', 'silence answers', 'depose member', 'step clock'],
           meanGapMs: 15_000,

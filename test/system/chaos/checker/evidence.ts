@@ -13,6 +13,8 @@ export interface RunOptions {
   /** That of the wallets. */
   readonly placement: Placement
   readonly hasOnlyWallets: boolean
+  /** Whether messages and timers change the wallets, instead of calls over HTTP. The wallets then run alone, by partition. */
+  readonly hasTransfers: boolean
 }
 
 export interface Evidence extends RunOptions {
@@ -66,6 +68,8 @@ export interface Target {
   readonly member?: string
   readonly streams?: readonly string[]
   readonly detail?: string
+  /** When no pod ran. */
+  readonly allDown?: { readonly from: number; readonly until: number }
 }
 
 export type Note =

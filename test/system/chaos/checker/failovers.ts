@@ -32,6 +32,7 @@ export function failoversOf({ streams, terms, writes, journal, members, leaseMs 
         near.findLast(
           (one) =>
             one.kind === 'deploy' ||
+            one.kind === 'kill all members' ||
             (one.member === old.owner && (one.kind !== 'drain' || isHandoff)) ||
             (one.streams?.includes(name) && one.beganAt >= old.grant.at),
         ) ?? near.findLast((one) => !isHandoff && outages.includes(one.kind))

@@ -3,6 +3,7 @@ import { WireReader } from '../../../support/wire.js'
 import { walletFleet } from '../wallets/workload.js'
 import { fleetName, type Payload, topics } from '../workload.js'
 import { type Evidence, groupBy, type LogRecord } from './evidence.js'
+import { type TransferHistory, transferHistoryOf } from './transfer-history.js'
 import { type WalletHistory, walletHistoryOf } from './wallet-history.js'
 
 export interface Term {
@@ -21,7 +22,7 @@ export interface Write extends Payload, LogRecord {
   readonly term: number
 }
 
-export interface History extends Evidence, WalletHistory {
+export interface History extends Evidence, WalletHistory, TransferHistory {
   /** By stream, in the order of the log. The members' own roles and the wallets' partitions are among the streams. */
   readonly terms: ReadonlyMap<string, readonly Term[]>
   /** The committed writes by stream, in the order of the log. */
@@ -50,6 +51,7 @@ export function historyOf(evidence: Evidence): History {
   return {
     ...evidence,
     ...walletHistoryOf(evidence),
+    ...transferHistoryOf(evidence.hasTransfers ? evidence : { followed: [] }),
     terms: groupBy([...ofRoles, ...ofFleets], ({ stream }) => stream),
     writes: groupBy(writes, ({ key }) => key),
     commits: groupBy(committed(topics.offsets).flatMap(commitOf), ({ key }) => key),

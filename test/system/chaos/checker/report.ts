@@ -9,7 +9,7 @@ import { coverageOf, linearizable, rulesFor, type Violation } from './rules.js'
 const shownPerRule = 10
 
 export function reportOf(history: History, violations: readonly Violation[]): string {
-  const { minutes, seed, leaseMs, transactionVersion, journal, records, streams, writes } = history
+  const { minutes, seed, leaseMs, transactionVersion, journal, records, streams, writes, hasTransfers } = history
   const faults = entriesOf(journal, 'fault')
   const committed = streams.flatMap(({ name, kind }) =>
     (writes.get(name) ?? []).map(({ inputs }) => ({ kind, inputs })),
@@ -40,8 +40,15 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     ),
     `reports of the watcher: ${entriesOf(journal, 'watched').length}`,
   ]
+  const ofCalls = [
+    tally(
+      'attempts on wallets',
+      entriesOf(journal, 'answered').map((one) => ('reason' in one ? `${one.result} by ${one.reason}` : one.result)),
+    ),
+    `bookings that Java's consumer read: ${[...history.bookings.values()].flat().length}`,
+  ]
   return [
-    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}, placement ${history.placement}${history.hasOnlyWallets ? ', wallets only' : ''}`,
+    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}, placement ${history.placement}${history.hasOnlyWallets ? ', wallets only' : ''}${hasTransfers ? ', transfers' : ''}`,
     tally(
       'faults',
       faults.flatMap(({ kind, failure }) => (failure === undefined ? kind : [])),
@@ -57,13 +64,9 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     ),
     ...entriesOf(journal, 'cleaned').map(({ topic, removed }) => `records cleaned from ${topic}: ${removed}`),
     '',
-    tally(
-      'attempts on wallets',
-      entriesOf(journal, 'answered').map((one) => ('reason' in one ? `${one.result} by ${one.reason}` : one.result)),
-    ),
-    `bookings that Java's consumer read: ${[...history.bookings.values()].flat().length}`,
+    ...(hasTransfers ? [] : ofCalls),
     ...Object.entries(coverageOf(history)).map(([name, count]) => `${name}: ${count}`),
-    ...(history.placement === 'partition'
+    ...(history.placement === 'partition' && !hasTransfers
       ? [`commits whose state record was removed before Java's consumer read it: ${missedStates(history)}`]
       : []),
     '',
@@ -74,7 +77,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       return row(name, [runs, min, median, p99, times.reduce((a, b) => Math.max(a, b))])
     }).sort(),
     '',
-    ...[linearizable, ...Object.keys(rulesFor(history))].flatMap((name) => {
+    ...[...(hasTransfers ? [] : [linearizable]), ...Object.keys(rulesFor(history))].flatMap((name) => {
       const found = violations.filter(({ rule }) => rule === name).map(({ message }) => `  ${message}`)
       return [`${name}: ${found.length === 0 ? 'holds' : `FAILED (${found.length})`}`, ...found.slice(0, shownPerRule)]
     }),

@@ -6,6 +6,15 @@ import { type Entry, entriesOf, groupBy, type LogRecord, neighbours, type RunOpt
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded, isOwnersToken, isVisible, termOf } from './history.js'
 import { partitionCoverage, uncompactedState, writesOfOthers } from './partition-rules.js'
+import {
+  changedMoney,
+  earlyTimers,
+  overtakenMessages,
+  pendingMessages,
+  transferCoverage,
+  trivialWork,
+  wrongDeliveries,
+} from './transfer-rules.js'
 import { changedAnswers, unservedWallets, walletCoverage, wrongBookings, wrongSums } from './wallet-rules.js'
 
 export interface Violation {
@@ -39,18 +48,33 @@ const always: Rules = {
   recovery: failedRecoveries,
 }
 
+const ofTransfers: Rules = {
+  'money is constant': changedMoney,
+  'received once': wrongDeliveries,
+  'received in order': overtakenMessages,
+  'no early timer': earlyTimers,
+  'nothing pending': pendingMessages,
+  'state matches ledger': wrongSums,
+  'no crash': crashes,
+  'state was compacted': uncompactedState,
+  'enough work': trivialWork,
+}
+
 /** The rule that Porcupine judges, in a process of its own. */
 export const linearizable = 'linearizable'
 
 /** A short run may end before each fault has had its turn, so it need not cover them. */
 export function rulesFor(options: RunOptions): Rules {
-  const { minutes, hasEagerCleaner, hasOnlyWallets } = options
+  const { minutes, hasEagerCleaner, hasOnlyWallets, hasTransfers } = options
   const isByPartition = options.placement === 'partition'
-  return {
+  const ofCalls = {
     ...(!hasOnlyWallets && ofStreams),
     ...((!hasOnlyWallets || isByPartition) && ofTerms),
     ...(isByPartition && ofPartitions),
     ...always,
+  }
+  return {
+    ...(hasTransfers ? ofTransfers : ofCalls),
     ...(hasEagerCleaner && { 'cleaner ran': uncleanedTopics }),
     ...(lanesOf(options).some((lane) => minutes >= lane.minutes) && { coverage: omissions }),
   }
@@ -58,6 +82,7 @@ export function rulesFor(options: RunOptions): Rules {
 
 /** The counts that must not be 0. */
 export function coverageOf(history: History): Readonly<Record<string, number>> {
+  if (history.hasTransfers) return transferCoverage(history)
   return { ...walletCoverage(history), ...(history.placement === 'partition' && partitionCoverage(history)) }
 }
 
@@ -189,8 +214,12 @@ export function servedSince(journal: readonly Entry[], since: number): ReadonlyS
   )
 }
 
+function crashes({ journal }: Pick<History, 'journal'>): Iterable<string> {
+  return entriesOf(journal, 'crashed').map(({ message }) => message)
+}
+
 function* failedRecoveries({ streams, wallets, journal, records, healedAt, readAt }: History): Iterable<string> {
-  for (const { message } of entriesOf(journal, 'crashed')) yield message
+  yield* crashes({ journal })
   const served = servedSince(journal, healedAt)
   for (const { name } of streams) if (!served.has(name)) yield `${name} was not served after the last fault`
   for (const name of unservedWallets(wallets, journal, healedAt)) yield `${name} was not served after the last fault`

@@ -111,6 +111,7 @@ export const sampleRun: Evidence = {
   hasEagerCleaner: false,
   placement: 'count',
   hasOnlyWallets: false,
+  hasTransfers: false,
   followed: [],
   healedAt: 25,
   readAt: 100_000,

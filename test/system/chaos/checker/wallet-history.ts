@@ -42,6 +42,8 @@ export function walletHistoryOf({ journal, consumed }: Pick<Evidence, 'journal' 
   const bookings = consumed
     .filter(({ topic }) => topic === walletTopics.ledger)
     .map(({ key, value }): Booking & { wallet: string } => ({ ...JSON.parse(value), wallet: key }))
+    // The refusal of a transfer is in the ledger too.
+    .filter((one) => 'change' in one)
   const states = consumed.filter(({ topic, key }) => topic === walletTopics.state && !key.startsWith('/'))
   return {
     calls: groupBy([...exchanges.values()], ({ id }) => id),

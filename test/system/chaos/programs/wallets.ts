@@ -2,26 +2,11 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { setTimeout as delay } from 'node:timers/promises'
 import { Fleet, type Turn } from '../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../src/index.js'
-import {
-  type Answer,
-  type Attempt,
-  type Booking,
-  cacheBytes,
-  initialWallet,
-  type Verdict,
-  walletFleet,
-  walletTopics,
-} from '../wallets/workload.js'
-import { client } from './client.js'
-import { note, onCommand, task } from './setup.js'
-
-interface State {
-  balance: number
-  version: number
-}
+import { type Answer, type Attempt, type Booking, type Verdict, walletTopics } from '../wallets/workload.js'
+import { note, task } from './setup.js'
+import { briefly, durableOptions, fleetOptions, hangOf, type State } from './wallet-fleet.js'
 
 class Refusal extends Error {
   readonly verdict: Verdict
@@ -45,29 +30,7 @@ const expectedCodes: readonly string[] = [
   'NOT_OWNER',
 ]
 
-const { placement, idleMs, cache, hasHooks } = task.profile
-const briefly = (): Promise<undefined> => delay(Math.random() * 10, undefined)
-let hanging: { readonly wallet: string; readonly over: Promise<undefined> } | undefined
-
-onCommand((command) => {
-  if (command.do === 'hang') hanging = { wallet: command.wallet, over: delay(command.forMs, undefined) }
-})
-
-async function finish(): Promise<void> {
-  await briefly()
-  await hanging?.over
-}
-
-const fleet = new Fleet({
-  client,
-  name: walletFleet,
-  address: `http://127.0.0.1:${task.port}`,
-  version: task.version,
-  placement,
-  idleMs,
-  ...(hasHooks && { start: briefly, finish }),
-  durable: { initial: (): State => ({ ...initialWallet }), idMs: task.idMs, cacheBytes: cache && cacheBytes[cache] },
-})
+const fleet = new Fleet({ ...fleetOptions, address: `http://127.0.0.1:${task.port}`, durable: durableOptions })
 
 function book(state: State, turn: Turn, { id, attempt, wallet, kind, amount, refusal }: Attempt): Verdict {
   if (kind === 'read') return { result: 'done', ...state }
@@ -97,7 +60,7 @@ async function update(attempt: Attempt): Promise<Answer> {
   }
   const slowly = async (state: State, turn: Turn): Promise<Verdict> => {
     await briefly()
-    if (hanging?.wallet === attempt.wallet) await hanging.over
+    await hangOf(attempt.wallet)
     const verdict = change(state, turn)
     await briefly()
     return verdict
@@ -106,7 +69,7 @@ async function update(attempt: Attempt): Promise<Answer> {
   const verdict = await wallet
     .update<Verdict>(attempt.isAsync ? slowly : change, attempt.kind === 'read' ? {} : { id: attempt.id })
     .catch((error: unknown) => (error instanceof Refusal ? error.verdict : Promise.reject(error)))
-  return { ...verdict, hasRun, owner: task.memberId, ownerProcess: task.process, cache }
+  return { ...verdict, hasRun, owner: task.memberId, ownerProcess: task.process, cache: task.profile.cache }
 }
 
 function failureOf(error: unknown): Answer {

@@ -11,6 +11,8 @@ import { walletTopics } from './workload.js'
 export type KillPoint = 'before EndTxn' | 'after EndTxn'
 
 const patienceMs = 30_000
+/** Each state and each message has this field. A write of tombstones alone could not be found in the log. */
+const ofValue = '"version":'
 
 /**
  * Kills the first of the pods that writes state, and tells `killed` at once. Rejects if no pod writes, or if the
@@ -24,8 +26,11 @@ export async function killInWrite(
 ): Promise<void> {
   const signal = AbortSignal.timeout(patienceMs)
   const rules: Rule[] = []
-  const holdAnswer = (pod: Pod, api: 'Produce' | 'EndTxn', text: string): Promise<ProxiedRequest> => {
-    const rule = pod.proxy.rule({ api, when: (request) => request.mentions(text) }, { do: 'holdAnswer' })
+  const holdAnswer = (pod: Pod, api: 'Produce' | 'EndTxn', ...texts: string[]): Promise<ProxiedRequest> => {
+    const rule = pod.proxy.rule(
+      { api, when: (request) => texts.every((text) => request.mentions(text)) },
+      { do: 'holdAnswer' },
+    )
     rules.push(rule)
     return rule.hit()
   }
@@ -36,7 +41,10 @@ export async function killInWrite(
     }
   }
   try {
-    const hits = pods.map(async (pod) => ({ pod, produce: await holdAnswer(pod, 'Produce', walletTopics.state) }))
+    const hits = pods.map(async (pod) => ({
+      pod,
+      produce: await holdAnswer(pod, 'Produce', walletTopics.state, ofValue),
+    }))
     const { pod, produce } = await withSignal(Promise.race(hits), signal)
     lift(produce)
     await withSignal(produce.answered, signal)
