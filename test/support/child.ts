@@ -169,13 +169,14 @@ export class Child {
   }
 
   /** Sends a command with a number of its own, and resolves with the event `answer` that has the same number. */
-  async ask(command: object): Promise<ChildEvent> {
+  async ask(command: object, timeoutMs?: number): Promise<ChildEvent> {
     this.#lastId += 1
     const id = this.#lastId
     this.send({ id, ...command })
     return await this.nextWhere(
       (event) => event.event === 'answer' && event.id === id,
       `answer to ${JSON.stringify(command)}`,
+      timeoutMs,
     )
   }
 

@@ -17,3 +17,9 @@ export async function oncePerRun<T>({ shared }: Bench, name: string, work: () =>
   if ('failed' in outcome) throw new Error(outcome.failed)
   return outcome.value
 }
+
+/** Rounds that subjects share: the first subject that reaches a round does its work, and the others get that result. */
+export function sharedRounds<T>(bench: Bench, name: string, work: () => Promise<T>): () => Promise<T> {
+  let rounds = 0
+  return () => oncePerRun(bench, `${name} ${rounds++}`, work)
+}

@@ -4,6 +4,7 @@
 import { whenAborted } from '../../../src/base/linked-signal.js'
 import { Child } from '../../support/child.js'
 import type { Bench, Measure } from './measure.js'
+import { longestCommandMs } from './remote.js'
 import type { Outcome } from './result.js'
 import type { Command } from './subject.js'
 
@@ -82,7 +83,7 @@ async function ask(entry: Entry, command: Command, signal: AbortSignal): Promise
   if (child === undefined || entry.excluded !== undefined) return undefined
   const unlisten = whenAborted(signal, () => void end(child))
   try {
-    const { failed, value } = await child.ask(command)
+    const { failed, value } = await child.ask(command, longestCommandMs)
     if (typeof failed !== 'string') return value
     entry.excluded = { failed }
   } catch (error) {

@@ -1,7 +1,6 @@
 /** A member of the accounts' fleet in a process of its own. `pod.ts` starts it and calls its commands. */
 import { subscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
-import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { internalsOf } from '../../../../src/client/internals.js'
 import { partitionShard } from '../../../../src/format/fleet/names.js'
@@ -10,6 +9,7 @@ import { isCoordinationError } from '../../../../src/index.js'
 import { machineNow } from '../fleet/stage.js'
 import { bankOf } from '../idle/bank.js'
 import type { Bench } from '../measure.js'
+import { memoryInUse, obey } from '../remote.js'
 import type { DurableStage } from './accounts.js'
 import { accountsOn, balanceOf, deposit, notice, sumOf } from './accounts.js'
 import { cpuUs, type Load, withCallers } from './callers.js'
@@ -172,20 +172,10 @@ const commands = {
 
   /** The heap and the buffers in use, without the cached values. */
   async weigh(): Promise<{ readonly bytes: number; readonly keys: number }> {
-    // Buffers are freed only some time after a collection has found them.
-    globalThis.gc?.()
-    await delay(100)
-    globalThis.gc?.()
-    const { heapUsed, external } = process.memoryUsage()
-    return { bytes: heapUsed + external - (stats()?.cachedBytes ?? 0), keys: stats()?.indexedKeys ?? 0 }
+    return { bytes: (await memoryInUse()) - (stats()?.cachedBytes ?? 0), keys: stats()?.indexedKeys ?? 0 }
   },
 }
 
 export type Commands = typeof commands
 
-for await (const line of createInterface({ input: process.stdin })) {
-  const { id, command, args }: { id: number; command: keyof Commands; args: unknown[] } = JSON.parse(line)
-  const value: unknown = await Reflect.apply(commands[command], undefined, args)
-  console.log(JSON.stringify({ event: 'answer', id, value }))
-}
-process.exit()
+await obey(commands)

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka Streams with its RocksDB. streams.ts gives the brokers' version as kafka.version. -->
+<!-- Kafka Streams with its RocksDB. streams-program.ts gives the brokers' version as kafka.version. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>mandate.test</groupId>

@@ -1,14 +1,10 @@
 /** The restore of Kafka Streams: the same topic as its changelog, its default RocksDB store, and an empty state directory. */
-import { execFile } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
-import { promisify } from 'node:util'
-import { Child } from '../../../support/child.js'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { kafkaAt } from '../../../support/kafkajs.js'
-import { projectPath } from '../../../support/project-root.js'
-import { defaultKafkaVersion } from '../../brokers/artifacts.js'
 import type { Bench } from '../measure.js'
 import { freshName } from '../place.js'
+import { compileWithStreams } from '../streams-program.js'
 import { check, stateTopicOf } from './accounts.js'
 import { probesOf, type Stored } from './stored.js'
 
@@ -17,23 +13,6 @@ export interface Restore {
   readonly wholeMs: number
   /** From the first line of its program. */
   readonly ownMs: number
-}
-
-const run = promisify(execFile)
-const source = (name: string): string => projectPath('test/tools/bench/durable', name)
-
-/** Compiles ahead, so that the start of the process does not include it. Resolves with the classpath. */
-async function compile(folder: string): Promise<string> {
-  const list = join(folder, 'classpath')
-  const settings = [`-Dkafka.version=${defaultKafkaVersion}`, `-Dmdep.outputFile=${list}`]
-  await run('mvn', ['-q', '-B', '-f', source('pom.xml'), ...settings, 'dependency:build-classpath']).catch(
-    (error: { readonly stdout?: string }) => {
-      throw new Error(`Maven could not fetch Kafka Streams ${defaultKafkaVersion}: ${error.stdout?.slice(0, 1_000)}`)
-    },
-  )
-  const jars = readFileSync(list, 'utf8').trim()
-  await run('javac', ['-d', folder, '-cp', jars, source('StreamsRestore.java')])
-  return [folder, jars].join(delimiter)
 }
 
 /** An application that has processed the whole topic. Streams restores up to its offsets, and would process the rest. */
@@ -48,17 +27,16 @@ async function applicationAtEnd(brokers: readonly string[], topic: string): Prom
   return groupId
 }
 
-export async function streamsRestorer({ brokers, shared }: Bench, stored: Stored): Promise<() => Promise<Restore>> {
-  const classpath = await compile(mkdtempSync(join(shared, 'streams-')))
+export async function streamsRestorer(bench: Bench, stored: Stored): Promise<() => Promise<Restore>> {
+  const { brokers, shared } = bench
+  const start = await compileWithStreams(bench, 'durable/StreamsRestore')
   const [topic, names] = [stateTopicOf(stored.stage), probesOf(stored)]
   return async () => {
     const folder = mkdtempSync(join(shared, 'state-'))
     const application = await applicationAtEnd(brokers, topic)
     const setup = { bootstrap: brokers.join(), topic, application, folder, names }
-    // RocksDB unpacks its library into the temporary folder, and a killed JVM leaves it there.
-    const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', `-Djava.io.tmpdir=${folder}`, '-cp', classpath]
     const startedAt = performance.now()
-    const child = Child.run('StreamsRestore', 'java', [...options, 'StreamsRestore', JSON.stringify(setup)])
+    const child = start(setup)
     try {
       const { ms, balances, records } = await child.next('restored')
       const wholeMs = performance.now() - startedAt

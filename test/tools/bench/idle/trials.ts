@@ -1,7 +1,7 @@
 /** Trials that give several figures at once. Each figure has a measure of its own, and those share the trials of a run. */
 import type { Stored } from '../durable/stored.js'
 import type { Bench, Subject } from '../measure.js'
-import { oncePerRun } from '../once-per-run.js'
+import { sharedRounds } from '../once-per-run.js'
 import { missingJava } from '../writes.js'
 import { type IdleFleet, storedFleet } from './fleets.js'
 
@@ -22,8 +22,7 @@ export function rowsOf<Figure extends string>(
     missing: missingJava,
     async open(bench) {
       const stored = await storedFleet(bench, fleet)
-      let rounds = 0
-      const next = () => oncePerRun(bench, `${trial.name} ${fleet.name} ${rounds++}`, () => trial(stored, bench))
+      const next = sharedRounds(bench, `${trial.name} ${fleet.name}`, () => trial(stored, bench))
       return { round: async () => (await next())[figure], close: async () => {} }
     },
   }))
