@@ -9,6 +9,7 @@ import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leaseMeasures } from './leases.js'
 import type { Measure } from './measure.js'
+import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
 import { readBacklog } from './read-backlog.js'
 import { rivalMeasures } from './rivals/measures.js'
@@ -27,6 +28,7 @@ export const measures: readonly Measure[] = [
   ...recoveryMeasures,
   followingMeasure,
   ...idleMeasures,
+  ...messageMeasures,
   ...leaseMeasures,
   readBacklog,
   shardThroughput,

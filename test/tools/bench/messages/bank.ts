@@ -1,0 +1,73 @@
+/** A member whose accounts receive debits and credits. An account may be overdrawn, so the order changes no balance. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { internalsOf } from '../../../../src/client/internals.js'
+import { Fleet } from '../../../../src/fleet/index.js'
+import type { CoordinationClient } from '../../../../src/index.js'
+import { type Account, type DurableStage, newAccount } from '../durable/accounts.js'
+import { clientOf } from '../fleet/stage.js'
+import { nameCoordinatedBy } from '../place.js'
+
+/** With `to` it is a debit, whose amount goes on to that account. Otherwise it is a credit. */
+export interface Booking {
+  readonly amount: number
+  readonly to?: string
+}
+
+export interface Bank {
+  readonly client: CoordinationClient
+  readonly fleet: Fleet<undefined, Account, Booking>
+}
+
+/** It has default options, and has not joined yet. `credited` is called within `receive`, so before the commit. */
+export async function bankOn(stage: DurableStage, credited?: (name: string) => void): Promise<Bank> {
+  const client = clientOf(stage, await nameCoordinatedBy(stage.brokers, stage.nodeId, `${stage.fleet}/`))
+  const fleet: Bank['fleet'] = new Fleet<undefined, Account, Booking>({
+    client,
+    name: stage.fleet,
+    placement: 'partition',
+    durable: {
+      initial: newAccount,
+      receive(state, { amount, to }, turn) {
+        state.balance += to === undefined ? amount : -amount
+        if (to === undefined) credited?.(turn.name)
+        else turn.send(fleet.message(to, { amount }))
+      },
+    },
+  })
+  return { client, fleet }
+}
+
+/** One `update`, without an id. */
+export async function book({ fleet }: Bank, name: string, { amount, to }: Booking): Promise<void> {
+  await using account = await fleet.open(name)
+  await account.update((state, turn) => {
+    state.balance += to === undefined ? amount : -amount
+    if (to !== undefined) turn.send(fleet.message(to, { amount }))
+  })
+}
+
+/** A message is pending until the member has read the commit of its deletion. */
+export const pendingOf = ({ client }: Bank): number | undefined => internalsOf(client).fleets()[0]?.messages?.pending
+
+/** Waits until `count` has reached `wanted` and `isDone` holds. Fails the subject if `count` stands still for a minute. */
+export async function untilCounted(count: () => number, wanted: number, isDone = () => true): Promise<void> {
+  let last = { count: count(), at: performance.now() }
+  while (count() < wanted || !isDone()) {
+    if (count() !== last.count) last = { count: count(), at: performance.now() }
+    if (performance.now() - last.at > 60_000)
+      throw new Error(`It has been stuck at ${count()} of ${wanted} for a minute`)
+    await delay(5)
+  }
+}
+
+/** Waits until `credits` has reached `wanted`, and all of them are committed. */
+export function untilDrained(bank: Bank, credits: () => number, wanted: number): Promise<void> {
+  return untilCounted(credits, wanted, () => pendingOf(bank) === 0)
+}
+
+/** The committed balances by name, as the state topic has them. */
+export async function storedBalances({ fleet }: Bank): Promise<ReadonlyMap<string, number>> {
+  const balances = new Map<string, number>()
+  for await (const { name, state } of fleet.stored({ prefix: 'account-' })) balances.set(name, state.balance)
+  return balances
+}

@@ -1,0 +1,89 @@
+/** A topic of transfers between random accounts, the rate at which a subject books them, and the check of its balances. */
+import { kafkaAt } from '../../../support/kafkajs.js'
+import { makeTopics } from '../../../support/topics.js'
+import { accountName, check, shrunk, shrunkAccounts, sumOf } from '../durable/accounts.js'
+import type { Bench, OpenSubject } from '../measure.js'
+import { freshName } from '../place.js'
+import type { Booking } from './bank.js'
+
+/** A record of the topic has the debited account as its key, and this as its JSON value. */
+export type Transfer = Required<Booking>
+
+export interface Feed {
+  readonly topic: string
+  readonly partitions: number
+  readonly accounts: number
+}
+
+/** What reads the topic, and keeps the accounts. */
+export interface Ledger {
+  /** The balance of each account before the first transfer. */
+  readonly opening: number
+  /** Resolves when the credits of the topic's first `count` transfers are committed. */
+  credited(count: number): Promise<unknown>
+  balances(): Promise<ReadonlyMap<string, number>>
+  /** Work between rounds that is not timed. */
+  tidy?(): Promise<unknown>
+  close(): Promise<unknown>
+}
+
+export const feedAccounts = 100_000
+const roundMs = 5_000
+const warmUpRounds = 3
+const perRequest = 2_000
+
+const randomBelow = (limit: number): number => Math.floor(Math.random() * limit)
+
+/**
+ * A round is one transaction of transfers, so the subject gets its whole backlog at once, and the producer is not timed.
+ * The last round's rate decides the size of the next.
+ */
+export async function withFeed(bench: Bench, open: (feed: Feed) => Promise<Ledger>): Promise<OpenSubject> {
+  const feed = { topic: freshName(), partitions: 4, accounts: shrunkAccounts(bench, feedAccounts) }
+  const { topic, accounts } = feed
+  await makeTopics(bench.brokers, [{ topic, numPartitions: feed.partitions }])
+  const ledger = await open(feed)
+  const producer = kafkaAt(bench.brokers).producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
+  await producer.connect()
+  const expected = Array<number>(accounts).fill(ledger.opening)
+  let [sent, rate] = [0, 1_000]
+
+  function draw(): { readonly key: string; readonly value: string } {
+    const from = randomBelow(accounts)
+    const to = (from + 1 + randomBelow(accounts - 1)) % accounts
+    const transfer: Transfer = { amount: 1 + randomBelow(100), to: accountName(to) }
+    expected[from] = (expected[from] ?? 0) - transfer.amount
+    expected[to] = (expected[to] ?? 0) + transfer.amount
+    return { key: accountName(from), value: JSON.stringify(transfer) }
+  }
+
+  async function run(ms: number): Promise<readonly number[]> {
+    const count = Math.ceil((rate * shrunk(bench, ms)) / 1_000)
+    const transaction = await producer.transaction()
+    for (let left = count; left > 0; left -= perRequest) {
+      await transaction.send({ topic, messages: Array.from({ length: Math.min(left, perRequest) }, draw) })
+    }
+    sent += count
+    const startedAt = performance.now()
+    await transaction.commit()
+    await ledger.credited(sent)
+    const found = (count / (performance.now() - startedAt)) * 1_000
+    // A shrunk round is mostly latency, and would shrink the next one further.
+    rate = Math.max(1_000, found)
+    await ledger.tidy?.()
+    return [found]
+  }
+
+  for (let left = shrunk(bench, warmUpRounds); left > 0; left--) await run(roundMs / 2)
+  return {
+    round: () => run(roundMs),
+    async close() {
+      const balances = await ledger.balances()
+      check('The sum of the money', sumOf([...balances.values()]), accounts * ledger.opening)
+      for (const [index, balance] of expected.entries()) {
+        check(`The balance of ${accountName(index)}`, balances.get(accountName(index)), balance)
+      }
+      await Promise.all([producer.disconnect(), ledger.close()])
+    },
+  }
+}

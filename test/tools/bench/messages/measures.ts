@@ -1,0 +1,8 @@
+/** Messages and timers between the accounts of a fleet that is owned by partition. */
+import type { Measure } from '../measure.js'
+import { backlogMeasures } from './backlog.js'
+import { creditMeasure } from './credit.js'
+import { latenessMeasure } from './lateness.js'
+import { transferMeasure } from './transfers.js'
+
+export const messageMeasures: readonly Measure[] = [transferMeasure, creditMeasure, latenessMeasure, ...backlogMeasures]

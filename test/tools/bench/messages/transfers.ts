@@ -1,0 +1,67 @@
+/** The rate of transfers from a topic, beside PostgreSQL and Kafka Streams. */
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
+import { newAccount } from '../durable/accounts.js'
+import { byPartition, storedFleet } from '../idle/fleets.js'
+import type { Bench, Measure } from '../measure.js'
+import { freshName } from '../place.js'
+import { compileWithStreams } from '../streams-program.js'
+import { missingJava } from '../writes.js'
+import { bankOn, storedBalances, untilDrained } from './bank.js'
+import { type Feed, feedAccounts, type Ledger, withFeed } from './feed.js'
+import { inPostgresql } from './postgresql.js'
+
+async function inMandate(bench: Bench, { topic, partitions }: Feed): Promise<Ledger> {
+  const { stage } = await storedFleet(bench, { ...byPartition, name: 'transfers', accounts: feedAccounts })
+  let credits = 0
+  const bank = await bankOn(stage, () => credits++)
+  const { client, fleet } = bank
+  await fleet.join()
+  const leading = fleet.lead('transfers', partitions, async (shard) => {
+    for await (const { messages, offsets } of shard.read(topic, { groupId: topic })) {
+      const debits = messages.map(({ key, value }) => fleet.message(String(key), JSON.parse(String(value))))
+      await shard.send(debits, { offsets })
+    }
+  })
+  return {
+    opening: 1,
+    credited: (count) => Promise.race([untilDrained(bank, () => credits, count), leading]),
+    balances: () => storedBalances(bank),
+    close: () => fleet.leave().then(() => client.close()),
+  }
+}
+
+async function inStreams(bench: Bench, feed: Feed): Promise<Ledger> {
+  const start = await compileWithStreams(bench, 'messages/StreamsTransfers')
+  const folder = mkdtempSync(join(bench.shared, 'state-'))
+  const setup = { ...feed, bootstrap: bench.brokers.join(), application: freshName(), folder, state: newAccount() }
+  const child = start(setup)
+  await child.ask({ credited: 0 })
+  return {
+    opening: 0,
+    credited: (count) => child.ask({ credited: count }),
+    balances: async () => new Map(Object.entries((await child.ask({})).value as Record<string, number>)),
+    close: () => child.kill(),
+  }
+}
+
+export const transferMeasure: Measure = {
+  name: 'message-transfers',
+  title: 'Transfers from a topic among 100,000 stored accounts of 200 bytes, until their credits are committed',
+  unit: 'transfers/s',
+  better: 'higher',
+  rounds: 3,
+  subjects: [
+    ...inPostgresql,
+    {
+      name: 'mandate, shards feed the accounts',
+      missing: missingJava,
+      open: (bench) => withFeed(bench, (feed) => inMandate(bench, feed)),
+    },
+    {
+      name: 'Kafka Streams, exactly_once_v2, RocksDB',
+      missing: missingJava,
+      open: (bench) => withFeed(bench, (feed) => inStreams(bench, feed)),
+    },
+  ],
+}
