@@ -92,15 +92,17 @@ export class TopicWaits implements TopicFacts {
     }
   }
 
-  /** The count by which a state topic places messages, if this term has read it. */
-  readonly knownStoredCount = (topic: string): number | undefined => {
-    const stored = this.#storedCounts.get(topic)
-    return stored?.topicId === topicIdOf(this.#services.cluster, topic) ? stored?.partitions : undefined
-  }
+  /** The count by which a state topic places messages, if it is known without a request. */
+  readonly knownStoredCount = (topic: string): number | undefined =>
+    this.#services.cluster.metadata.knownPartitionCount(topic, 0) === undefined
+      ? undefined
+      : this.#lastStoredCount(topic)
 
   /** @throws a `TopicWait` */
   async storedCountOf(topic: string): Promise<number> {
-    const known = this.knownStoredCount(topic)
+    // Old metadata would not show that the topic was made again. The caller meets a failure when it asks for the shape.
+    if (this.#storedCounts.has(topic)) await this.shapeOf(topic, 0).catch(() => undefined)
+    const known = this.#lastStoredCount(topic)
     if (known === undefined) throw this.#wait(topic, () => this.#readStoredCount(topic), `layout of ${topic}`)
     return known
   }
@@ -146,6 +148,11 @@ export class TopicWaits implements TopicFacts {
       if (wait.failure !== undefined) throw wait.failure.error
       return await this.#askWithin(topic, until, ask)
     }
+  }
+
+  #lastStoredCount(topic: string): number | undefined {
+    const stored = this.#storedCounts.get(topic)
+    return stored?.topicId === topicIdOf(this.#services.cluster, topic) ? stored?.partitions : undefined
   }
 
   async #readStoredCount(topic: string): Promise<void> {
