@@ -3,7 +3,7 @@
  * partition's index, which has their keys. Their bodies stay in Kafka.
  */
 import { type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
-import type { FleetName } from '../../format/fleet/names.js'
+import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../topics/read/markers.js'
 import type { KeyOffsets } from './key-offsets.js'
@@ -18,6 +18,8 @@ export interface PendingOptions {
   openBatches(): readonly OpenBatch[]
   /** Resolves when the record's marker was read, or the wait has failed. */
   settled(record: SettledRecord): Promise<void>
+  /** Called for a message that lies in another partition than its entity. */
+  misplaced(offset: bigint): void
 }
 
 export interface PendingMessage extends MessageKey {
@@ -31,6 +33,13 @@ interface OpenMessage {
   readonly record: SettledRecord
 }
 
+/** The due messages of one lane that wait for the marker of an earlier one. */
+interface Hold {
+  readonly entity: EntityName
+  readonly behind: SettledRecord
+  readonly queue: MessageQueue
+}
+
 /** References to deleted messages stay in the queue until they outnumber the pending ones by so many. */
 const maxSpareRefs = 1_024
 
@@ -42,8 +51,8 @@ export class PendingMessages {
   readonly #discards = new Map<string, MessageKey>()
   readonly #options: PendingOptions
   #queue = new MessageQueue()
-  /** By `laneOf`, the due messages that wait for the marker of an earlier one. */
-  readonly #held = new Map<string, { readonly behind: SettledRecord; readonly queue: MessageQueue }>()
+  /** By `laneOf`. */
+  readonly #held = new Map<string, Hold>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
   #isTurnOfTimers = false
 
@@ -66,6 +75,11 @@ export class PendingMessages {
     )
   }
 
+  /** A hold behind a record that was appended by this time of the broker. */
+  heldSince(time: number): Omit<Hold, 'queue'> | undefined {
+    return [...this.#held.values()].find(({ behind }) => Number(behind.appendTime) <= time)
+  }
+
   /** Call it when the partition is read again. No earlier reference finds its message afterwards. */
   clear(): void {
     this.count = 0
@@ -76,7 +90,7 @@ export class PendingMessages {
 
   /** Call it when the index has taken a record whose key `mayBeMessageKey`. */
   take(key: Uint8Array, record: SettledRecord, wasIndexed: boolean): void {
-    const message = this.#parse(key)
+    const message = this.#parse(key, record)
     if (message === undefined) return
     const isDeleted = record.value === null
     if (!message.isDiscard) {
@@ -140,7 +154,7 @@ export class PendingMessages {
     const earlier = open.get(lane)
     if (earlier === undefined || earlier.rank >= rankOf(message.ref)) return false
     if (!this.#held.has(lane)) {
-      const held = { behind: earlier.record, queue: new MessageQueue() }
+      const held = { entity: message.entity, behind: earlier.record, queue: new MessageQueue() }
       this.#held.set(lane, held)
       void this.#options.settled(earlier.record).then(() => {
         if (this.#held.get(lane) === held) this.#held.delete(lane)
@@ -166,15 +180,17 @@ export class PendingMessages {
 
   #asOpen(record: SettledRecord): readonly (readonly [string, OpenMessage])[] {
     const { key, value } = record
-    const message = key !== null && value !== null && mayBeMessageKey(key) ? this.#parse(key) : undefined
+    const message = key !== null && value !== null && mayBeMessageKey(key) ? this.#parse(key, record) : undefined
     return message?.isDiscard === false ? [[laneOf(message), { rank: rankOf(timingOf(message, record)), record }]] : []
   }
 
   /** Undefined for a record that another producer has put into the wrong partition, too. */
-  #parse(key: Uint8Array): ReturnType<typeof parseMessageKey> {
-    const { fleet, partition, partitionCount } = this.#options
+  #parse(key: Uint8Array, { offset, value }: SettledRecord): ReturnType<typeof parseMessageKey> {
+    const { fleet, partition, partitionCount, misplaced } = this.#options
     const message = parseMessageKey(fleet, key)
-    return message && keyPartition(Buffer.from(message.entity), partitionCount) === partition ? message : undefined
+    if (message === undefined || keyPartition(Buffer.from(message.entity), partitionCount) === partition) return message
+    if (value !== null && !message.isDiscard) misplaced(offset)
+    return undefined
   }
 
   #isPending({ hash, offset }: MessageRef): boolean {

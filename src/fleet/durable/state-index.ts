@@ -10,7 +10,7 @@ import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import { keyText } from '../../topics/table/judge.js'
 import { KeyOffsets } from './key-offsets.js'
-import { PendingMessages } from './pending-messages.js'
+import { PendingMessages, type PendingOptions } from './pending-messages.js'
 import type { SoleWriter } from './sole-writer.js'
 import type { PartitionValues } from './value-cache.js'
 
@@ -29,6 +29,7 @@ export interface IndexOptions {
   completed(): void
   /** Called if a record about the topic's layout is written after the index is complete. */
   layoutChanged(): void
+  misplaced: PendingOptions['misplaced']
 }
 
 /** By `keyText`, the records whose transactions had no marker when the partition was read to its end. */
@@ -46,7 +47,7 @@ export class StateIndex {
   #next: Promise<OpenRecords> | undefined
   #offsets = new KeyOffsets(0)
   #idRecordDates = new KeyOffsets(0)
-  /** The tombstones that lie above a record whose transaction is still open. */
+  /** The tombstones that lie above a record whose transaction is still open, in the order in which they settled. */
   readonly #tombstones = new Map<string, number>()
   #highest = -1
   /** False during a read from the earliest offset, when a missing key proves nothing. */
@@ -203,14 +204,20 @@ export class StateIndex {
       else values?.add(offset, record)
     }
     this.soleWriter?.indexedBelow(settledBelow)
-    for (const [key, offset] of this.#tombstones) if (offset < settledBelow) this.#tombstones.delete(key)
+    // A crashed sender of messages may leave its transaction open while very many tombstones are written.
+    for (const [key, offset] of this.#tombstones) {
+      if (offset >= settledBelow) break
+      this.#tombstones.delete(key)
+    }
   }
 
   /** Returns the offset that the key had. */
   #delete(key: Uint8Array, offset: number): number | undefined {
     const replaced = this.#offsets.get(key)
     this.#offsets.delete(key)
-    this.#tombstones.set(keyText(key), offset)
+    const text = keyText(key)
+    this.#tombstones.delete(text)
+    this.#tombstones.set(text, offset)
     return replaced
   }
 

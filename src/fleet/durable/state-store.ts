@@ -57,6 +57,7 @@ export class StateStore {
   readonly #lookup: RecordLookup
   readonly #budget: ValueBudget
   #isLayoutWatched = false
+  #hasWarnedOfMisplaced = false
   #ended: CoordinationError | undefined
 
   constructor(
@@ -235,12 +236,20 @@ export class StateStore {
       deadline: () => this.loadDeadline(),
       ended: (error) => this.#end(error),
       completed: () => this.onIndexed?.(),
+      misplaced: (offset) => this.#warnOfMisplaced(partition, offset),
       layoutChanged: () => {
         if (partition === 0 && this.#isLayoutWatched) void this.#checkLayoutAgain()
       },
     })
     this.#indexes.set(partition, index)
     return index
+  }
+
+  #warnOfMisplaced(partition: number, offset: bigint): void {
+    if (this.#hasWarnedOfMisplaced) return
+    this.#hasWarnedOfMisplaced = true
+    const message = `The message at offset ${offset} of ${this.topic}-${partition} is never received, because its entity lies in another partition. Further ones are not reported; if the topic was made again, restart the senders`
+    this.#services.diagnostics.warn({ fleet: this.#fleet, topic: this.topic, partition }, message)
   }
 
   #end(cause: CoordinationError): void {

@@ -8,7 +8,6 @@ export interface Gate {
   pause(): Promise<void> | undefined
 }
 
-const sliceMs = 10
 /** Limits a slice where the clock stands still, and where steps leave their work to promises that run afterwards. */
 export const costPerSlice = 5_000
 /** Relative costs of a step: looking at an entity, dropping or creating its term, and calling `start` or `finish`. */
@@ -17,12 +16,14 @@ export const costs = { look: 1, term: 5, call: 20 } as const
 /** Divides work into slices, between which the event loop runs its timers and reads its sockets. */
 export class Slices implements Gate {
   readonly #runtime: Runtime
+  readonly #sliceMs: number
   #next: Promise<void> | undefined
   #endsAt = 0
   #cost = 0
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, sliceMs = 10) {
     this.#runtime = runtime
+    this.#sliceMs = sliceMs
   }
 
   pause(cost: number = costs.call): Promise<void> | undefined {
@@ -35,7 +36,7 @@ export class Slices implements Gate {
   // The timer is set when the slice begins, so that it is already due when the slice is used up.
   #begin(now: number): void {
     this.#cost = 0
-    this.#endsAt = now + sliceMs
+    this.#endsAt = now + this.#sliceMs
     this.#next = new Promise((resolve) => {
       this.#runtime.setTimer(0, () => {
         this.#next = undefined

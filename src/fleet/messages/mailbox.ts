@@ -12,6 +12,7 @@ import { MessageQueue, type MessageRef } from '../durable/message-queue.js'
 import type { DurableSettings, Turn } from '../durable/options.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import type { StateStore } from '../durable/state-store.js'
+import type { Slices } from '../entities/gates.js'
 import type { DurableEntity } from '../entities/handle.js'
 import { deletionOf } from './message-record.js'
 
@@ -29,6 +30,7 @@ export interface MailboxContext extends Recipients {
   readonly partition: number
   readonly pending: PendingMessages
   readonly receive: DurableSettings['receive']
+  readonly slices: Slices
   /** How many messages one update may take now. */
   batchLimit(): number
   /** Called when `failure` has changed. */
@@ -161,7 +163,7 @@ export class Mailbox {
     for (const { ref } of messages) this.#queue.add(ref)
   }
 
-  /** Resolves with how many of the messages are no longer pending, which is at least 1. */
+  /** Resolves with how many of the messages are no longer pending, which is at least 1 unless the mailbox has stopped. */
   async #receive(batch: readonly PendingMessage[]): Promise<number> {
     const { store, partition, open } = this.#context
     const handle = await open(this.entity)
@@ -184,14 +186,18 @@ export class Mailbox {
     }
   }
 
-  /** Returns a promise only if `receive` does. It passes on the last result, because `update` warns of a returned state. */
+  /** Returns a promise only if it has to wait. It passes on the last result, because `update` warns of a returned state. */
   #receiveInTurn(
     state: never,
     turn: Turn,
     messages: readonly LoadedMessage[],
     progress: { received: number },
   ): unknown {
-    const { runtime, store, partition, receive } = this.#context
+    const { runtime, store, partition, receive, slices } = this.#context
+    const pause = slices.pause(0)
+    if (pause !== undefined) {
+      return pause.then(() => (this.#isStopped ? undefined : this.#receiveInTurn(state, turn, messages, progress)))
+    }
     const endsAt = runtime.monotonicNow() + batchMs
     const keys: Uint8Array[] = []
     const goOn = (lastResult: unknown): unknown => {

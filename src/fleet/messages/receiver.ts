@@ -6,6 +6,7 @@ import type { MessageStats } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { StateStore } from '../durable/state-store.js'
+import { Slices } from '../entities/gates.js'
 import type { Membership } from '../member/membership.js'
 import { Mailbox, type MailboxContext, type MailboxFailure, type Recipients } from './mailbox.js'
 
@@ -28,10 +29,14 @@ const maxFailing = 10_000
 /** Messages that lie together in a partition share their Fetch and their transaction marker. */
 const stepsPerPartition = 128
 const stepsPerTurn = 4_096
+/** One Fetch brings the messages of hundreds of entities. After this long the rest wait, so that the lease is renewed. */
+const sliceMs = 200
 /** A wait for a timer is cut into these, because the broker's clock may be set meanwhile. */
 const longestSleepMs = 10_000
 /** Fewer failures are usually those of Kafka, and pass. */
 const attemptsUntilReport = 3
+/** Kafka ends the transaction of a crashed sender sooner, unless its lease is as long. */
+const longestHoldMs = 60_000
 const maxNamed = 10
 
 export class Receiver {
@@ -40,20 +45,26 @@ export class Receiver {
   readonly #partitions = new Map<number, OwnedPartition>()
   /** In the order of their first failures. */
   readonly #failing = new Set<Mailbox>()
+  readonly #slices: Slices
   #mailboxes = 0
   #timer: Timer | undefined
   #isRoundQueued = false
 
   constructor(options: ReceiverOptions) {
     this.#options = options
+    this.#slices = new Slices(options.runtime, sliceMs)
   }
 
   get problem(): string | undefined {
     const [stuck] = this.#stuck
-    if (stuck?.failure !== undefined) return this.#explain(stuck.entity, stuck.failure)
+    if (stuck?.failure !== undefined) {
+      const isFull = this.#failing.size >= maxFailing + maxReceiving
+      const ofAll = isFull ? `${this.#failing.size} entities have a failing message, so no other entity receives. ` : ''
+      return ofAll + this.#explain(stuck.entity, stuck.failure)
+    }
     const pending = this.#options.receive === undefined ? this.#pending : 0
     return pending === 0
-      ? undefined
+      ? this.#longHold
       : `Nobody receives the pending messages of this member's partitions (${pending}); set durable.receive`
   }
 
@@ -80,6 +91,7 @@ export class Receiver {
     const mailboxes = new Map<EntityName, Mailbox>()
     this.#partitions.set(partition, {
       ...{ runtime, store, receive, open, commit, partition, pending, mailboxes },
+      slices: this.#slices,
       batchLimit: () => Math.ceil(maxReceiving / Math.max(1, this.#receiving)),
       failureChanged: (mailbox) => this.#noteFailure(mailbox),
       emptied: (mailbox) => {
@@ -134,6 +146,16 @@ export class Receiver {
 
   get #stuck(): readonly Mailbox[] {
     return [...this.#failing].filter(({ failure }) => (failure?.attempts ?? 0) >= attemptsUntilReport)
+  }
+
+  get #longHold(): string | undefined {
+    const { membership, store } = this.#options
+    for (const { partition, pending } of this.#indexed) {
+      const hold = pending.heldSince(membership.brokerNow() - longestHoldMs)
+      if (hold === undefined) continue
+      return `Messages to '${hold.entity}' wait for the transaction at offset ${hold.behind.offset} of ${store.topic}-${partition}, which has been open for over a minute; if it stays, use \`kafka-transactions.sh abort\``
+    }
+    return undefined
   }
 
   #round(): void {

@@ -3,8 +3,9 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { GuardedRecord } from '../../../src/index.js'
-import { clock, durationOf, failure, pause, useCluster, withOrders } from '../../support/memory.js'
-import { add, namesIn, partitionPod } from '../partitions/pods.js'
+import { clock, cluster, durationOf, failure, pause, useCluster, withOrders } from '../../support/memory.js'
+import { stateTopic } from '../durable/wallets.js'
+import { add, nameIn, namesIn, partitionPod } from '../partitions/pods.js'
 import { note, notesAfter, pendingKeys, receiving, sender, statsOf } from './inboxes.js'
 
 useCluster(withOrders)
@@ -76,6 +77,19 @@ describe('a receive', () => {
     expect(await failure(a.fleet.open('further'))).toMatchObject({ code: 'NOT_OWNER', reason: 'full' })
   })
 
+  test('that takes much CPU does not cost the lease, however many are due', async () => {
+    let calls = 0
+    const receive: typeof note = (state, body, turn) => {
+      calls += 1
+      clock.leap(50)
+      note(state, body, turn)
+    }
+    const [a, leader] = [await receiving('a', { receive, client: { leaseMs: 5_000 } }), await sender()]
+    await clock.settle(leader.send(Array.from({ length: 200 }, (_, n) => a.fleet.message(`e${n}`, n))))
+    expect(await notesAfter(20_000)).toHaveLength(200)
+    expect(calls).toBe(200)
+  })
+
   test('does not run in the async context of the call that has joined', async () => {
     const request = new AsyncLocalStorage<string>()
     const seen: unknown[] = []
@@ -85,6 +99,45 @@ describe('a receive', () => {
     await clock.advance(1_000)
     request.disable()
     expect(seen).toEqual([undefined])
+  })
+})
+
+describe('a message', () => {
+  const record = (name: string) => ({
+    key: Buffer.from(`/m/0/other/${name}`),
+    value: Buffer.from('{"version":0,"body":0}'),
+    headers: [],
+    timestamp: 0n,
+  })
+
+  test('that waits behind a hanging transaction is reported', async () => {
+    const [a, leader] = [await receiving('a'), await sender()]
+    const name = nameIn(1)
+    const open = { transactional: true, producerId: 999n, producerEpoch: 0, baseSequence: 0 }
+    cluster.append(stateTopic, 1, { ...open, records: [record(name)] })
+    await clock.settle(leader.send(a.fleet.message(name, 1)))
+    await clock.advance(50_000)
+    expect(a.fleet.health().isHealthy).toBe(true)
+    await clock.advance(20_000)
+    expect(a.fleet.health().problem).toMatch(new RegExp(`to '${name}' wait .* offset 0 of ${stateTopic}-1`))
+  })
+
+  test('in the wrong partition is ignored with one warning', async () => {
+    const a = await receiving('a')
+    cluster.append(stateTopic, 2, { records: namesIn(1, 2).map(record) })
+    expect(await notesAfter(1_000)).toEqual([])
+    expect(a.warnings).toEqual([expect.stringContaining(`offset 0 of ${stateTopic}-2 is never received`)])
+  })
+
+  test('of a sender that was idle is placed by the count of a topic that was made again', async () => {
+    const [a, leader] = [await receiving('a'), await sender()]
+    await clock.settle(leader.send(a.fleet.message('x', 1, { afterMs: 1_000 })))
+    await clock.settle(a.client.close())
+    cluster.deleteTopic(stateTopic)
+    const { fleet } = await receiving('b', { partitions: 7 })
+    await clock.advance(301_000)
+    await clock.settle(leader.send(namesIn(1, 10).map((name) => fleet.message(name, 1))))
+    expect(await notesAfter(1_000)).toHaveLength(10)
   })
 })
 
