@@ -25,7 +25,7 @@ export interface MessageStatus<Body = unknown> {
   readonly sentAt: number
   /** `sentAt` plus `afterMs`. */
   readonly dueAt: number
-  /** The role in the record's stamp. Undefined for a record without a stamp. */
+  /** The role in the record's stamp, which is `FLEET/ENTITY` for an entity. Undefined for a record without a stamp. */
   readonly sender: string | undefined
   /** Whether `discard` was called. The message is listed until its owner has deleted it. */
   readonly isDiscardRequested: boolean
