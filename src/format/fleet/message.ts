@@ -5,8 +5,8 @@
  */
 import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
+import { documentIn } from './document.js'
 import { type EntityName, type FleetName, parseEntityName } from './names.js'
-import { documentIn } from './state.js'
 
 export interface MessageKey {
   /** The message is due this long after its append. A timer has more than 0. */

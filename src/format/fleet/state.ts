@@ -6,8 +6,9 @@
  */
 import { createHash } from 'node:crypto'
 import { coordinationError } from '../../base/errors.js'
-import { byteReader, formatError, maxInt32, utf8Text } from '../bytes.js'
+import { maxInt32, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
+import { type Document, documentIn, integerIn, isWithin } from './document.js'
 import { type EntityName, type FleetName, parseEntityName } from './names.js'
 import { fleetTopic } from './topic.js'
 
@@ -163,31 +164,6 @@ function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): str
   return `"ids":[${text}]${digests}${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
 }
 
-export interface Document {
-  readonly fields: Readonly<Record<string, unknown>>
-  refusal(field: string, why: string): Error
-}
-
-/** The JSON object of a value. @throws `FORMAT` */
-export function documentIn(thing: string, bytes: Uint8Array, newestVersion: number = formatVersion): Document {
-  const refusal = (field: string, why: string): Error => formatError(byteReader(thing, bytes), field, 0, why)
-  let fields: Document['fields'] | null
-  try {
-    fields = JSON.parse(utf8Text(bytes) ?? '')
-  } catch {
-    throw refusal('json', 'it is not JSON in UTF-8')
-  }
-  if (fields === null || !isWithin(fields.version, formatVersion, newestVersion))
-    throw refusal('version', 'unknown version')
-  return { fields, refusal }
-}
-
-function integerIn({ fields, refusal }: Document, field: string, min: number, max: number): number {
-  const value = fields[field]
-  if (isWithin(value, min, max)) return value
-  throw refusal(field, `it is no whole number from ${min} to ${max}`)
-}
-
 function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly StoredId[] {
   if (!Array.isArray(ids)) throw refusal('ids', 'it is no list')
   const isDigest = (digest: unknown): boolean => digest === null || typeof digest === 'string'
@@ -218,8 +194,4 @@ function clocksIn({ fields: { clocks }, refusal }: Document): Pick<StoredIds, 'c
   const isTime = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
   if (isTime(member) && isTime(broker)) return { clocks: { member, broker } }
   throw refusal('clocks', 'it is no list of two times')
-}
-
-function isWithin(value: unknown, min: number, max: number): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
 }
