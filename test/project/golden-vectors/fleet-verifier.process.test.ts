@@ -43,10 +43,10 @@ describe.skipIf(missing !== undefined)(missing === undefined ? 'the verifier' : 
     expect(stdout).toBe(fleetVectors)
   })
 
-  test('makes the published vectors of ownership by partition', () => {
-    const script = projectPath('golden-vectors', 'verify', 'partition_vectors.py')
+  test.each(['partition', 'message'])('makes the published vectors of %ss', (subject) => {
+    const script = projectPath('golden-vectors', 'verify', `${subject}_vectors.py`)
     const { stdout, stderr } = spawnSync('python3', ['-B', script], { encoding: 'utf8' })
     expect(stderr).toBe('')
-    expect(stdout).toBe(readFileSync(projectPath('golden-vectors', 'partitions-v0', 'vectors.json'), 'utf8'))
+    expect(stdout).toBe(readFileSync(projectPath('golden-vectors', `${subject}s-v0`, 'vectors.json'), 'utf8'))
   })
 })

@@ -8,6 +8,7 @@ import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow } from '../../../src/format/fleet/load.js'
 import { decodeMemberRow } from '../../../src/format/fleet/member.js'
+import { decodeMessageValue, parseMessageKey } from '../../../src/format/fleet/message.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
 import { decodeRequestRow } from '../../../src/format/fleet/request.js'
 import { decodeIdsHeader, decodeIdsRecord, decodeLayout, parseIdsKey } from '../../../src/format/fleet/state.js'
@@ -34,6 +35,9 @@ const state: Record<string, { text: string }[]> = JSON.parse(published('state-v0
 const stateVectors = (list: string): readonly Buffer[] => state[list]?.map(({ text }) => Buffer.from(text)) ?? []
 const byPartition: { members: { hex: string }[]; layouts: { text: string }[] } = JSON.parse(
   published('partitions-v0/vectors.json'),
+)
+const messages: { keys: { key: string }[]; values: { text: string }[] } = JSON.parse(
+  published('messages-v0/vectors.json'),
 )
 const durable = durableSettingsOf({ initial: () => ({}) })
 
@@ -89,6 +93,18 @@ export const decoders: readonly Decoder[] = [
     name: 'key of ids',
     samples: [Buffer.from('/ids/12/größe')],
     decode: (bytes) => parseIdsKey(parseFleetName('orders'), bytes),
+  },
+  {
+    name: 'key of a message',
+    samples: messages.keys.map(({ key }) => Buffer.from(key)),
+    decode: (bytes) => parseMessageKey(parseFleetName('accounts'), bytes),
+  },
+  {
+    ...format(
+      decodeMessageValue,
+      messages.values.map(({ text }) => Buffer.from(text)),
+    ),
+    shapes: { items: (size) => Buffer.from(`{"version":0,"body":[${repeated(size, (id) => `{"id":"${id}"},`)}0]}`) },
   },
   format(decodeIdsHeader, stateVectors('headers')),
   {

@@ -1,0 +1,265 @@
+#!/usr/bin/env python3
+"""Second implementation of messages and timers, and keeper of their golden vectors.
+
+Python 3.8 or newer, standard library only. It follows ../messages.md and shares no code with the TypeScript library.
+It prints the text of ../messages-v0/vectors.json. Each expected outcome is written down, and must equal the computed one.
+"""
+
+import json
+import string
+
+from mandate_vectors import partition
+from partition_vectors import FLEET, expect, render
+
+KINDS = {"m": "message", "d": "discard"}
+LONGEST_AFTER_MS = 3155760000000
+ID_CHARACTERS = set(string.ascii_letters + string.digits + "_-")
+MAX_ENTITY_BYTES = 249 - len(f"{FLEET}/".encode())
+REQUEST = '{"version":0}'
+
+
+# The format
+
+
+def encode_key(kind, after_ms, ident, entity):
+    return f"/{kind[0]}/{after_ms}/{ident}/{entity}"
+
+
+def decode_key(data):
+    """(kind, delay, id, entity), or None for a key that is ignored."""
+    try:
+        before, letter, digits, ident, entity = data.decode().split("/", 4)
+    except ValueError:
+        return None
+    is_delay = digits.isascii() and digits.isdigit() and str(int(digits)) == digits and int(digits) <= LONGEST_AFTER_MS
+    is_id = 1 <= len(ident) <= 64 and set(ident) <= ID_CHARACTERS
+    is_entity = 1 <= len(entity.encode()) <= MAX_ENTITY_BYTES and not entity.startswith("/")
+    if before == "" and letter in KINDS and is_delay and is_id and is_entity:
+        return KINDS[letter], int(digits), ident, entity
+    return None
+
+
+def encode_value(body):
+    return f'{{"version":0,"body":{body}}}'
+
+
+def refuse_constant(text):
+    raise ValueError(f"{text} is not JSON")
+
+
+def decode_value(data):
+    """(None, body), or (the refused part, None)."""
+    try:
+        fields = json.loads(data.decode(), parse_constant=refuse_constant)
+    except ValueError:
+        return "message.json", None
+    if type(fields) is not dict or type(fields.get("version")) is not int or fields["version"] != 0:
+        return "message.version", None
+    return (None, fields["body"]) if "body" in fields else ("message.body", None)
+
+
+def due_at(key, append_time):
+    return append_time + decode_key(key.encode())[1]
+
+
+def outcome_of(records, partitions, now):
+    """The bodies that each entity receives, and the keys that keep a value. Offsets rise with the index of a record."""
+    newest = {(place, key): (offset, time, value) for offset, (place, time, key, value) in enumerate(records)}
+    left = {where: record for where, record in newest.items() if record[2] is not None}
+    own = {}
+    for place, key in left:
+        fields = decode_key(key.encode())
+        if fields is not None and partition(fields[3], partitions) == place:
+            own[place, key] = fields
+    for (place, key), (kind, *fields) in own.items():
+        if kind == "discard":
+            left.pop((place, encode_key("message", *fields)), None)
+            del left[place, key]
+    due = {}
+    for where, (_, after_ms, _, entity) in own.items():
+        if where not in left:
+            continue
+        offset, time, _ = left[where]
+        rank = due_at(where[1], time) if after_ms else 0
+        if rank <= now:
+            due.setdefault(entity, []).append((rank, offset, where))
+    received = {}
+    for entity, messages in due.items():
+        expect(f"kinds of {entity}, which have no common order", len({rank == 0 for rank, _, _ in messages}), 1)
+        for _, _, where in sorted(messages):
+            refused, body = decode_value(left[where][2].encode())
+            if refused is not None:
+                break
+            received.setdefault(entity, []).append(body)
+            del left[where]
+    return received, sorted(key for _, key in left)
+
+
+# The vectors
+
+
+def keys():
+    drawn = "4fQz0Lk9XbT2mWc7"
+    longest = "é" * (MAX_ENTITY_BYTES // 2)
+    for name, fields, key, count in (
+        ("undelayed", ("message", 0, drawn, "acme"), f"/m/0/{drawn}/acme", 32),
+        ("a timer", ("message", 600000, drawn, "acme"), f"/m/600000/{drawn}/acme", 32),
+        ("a request", ("discard", 600000, drawn, "acme"), f"/d/600000/{drawn}/acme", 32),
+        ("shortest", ("message", 1, "a", "b"), "/m/1/a/b", 1),
+        ("longest delay", ("message", LONGEST_AFTER_MS, drawn, "acme"), f"/m/3155760000000/{drawn}/acme", 16),
+        ("longest id", ("message", 0, "_-" * 32, "acme"), f"/m/0/{'_-' * 32}/acme", 7),
+        ("longest entity", ("message", 0, drawn, longest), f"/m/0/{drawn}/{longest}", 32),
+        ("not ASCII", ("message", 0, drawn, "größe"), f"/m/0/{drawn}/größe", 32),
+        ("slashes in the entity", ("message", 5, drawn, "eu/0/4711/"), f"/m/5/{drawn}/eu/0/4711/", 10000),
+        ("line feeds in the entity", ("discard", 0, drawn, "a\nb\n"), f"/d/0/{drawn}/a\nb\n", 32),
+    ):
+        expect(name, (encode_key(*fields), decode_key(key.encode())), (key, fields))
+        kind, after_ms, ident, entity = fields
+        given = {"kind": kind, "afterMs": str(after_ms), "id": ident, "entity": entity}
+        yield {"name": name, **given, "key": key, "partitions": count, "partition": partition(entity, count)}
+
+
+def ignored():
+    for name, key in (
+        ("a state", "m/0/a/acme"),
+        ("an id record", "/ids/0/acme"),
+        ("another kind", "/x/0/a/acme"),
+        ("a longer kind", "/md/0/a/acme"),
+        ("a capital kind", "/M/0/a/acme"),
+        ("a byte order mark", "\ufeff/m/0/a/acme"),
+        ("no delay", "/m//a/acme"),
+        ("a leading zero", "/m/01/a/acme"),
+        ("a negative delay", "/m/-1/a/acme"),
+        ("a plus", "/m/+1/a/acme"),
+        ("a fraction", "/m/1.5/a/acme"),
+        ("an exponent", "/m/1e3/a/acme"),
+        ("other digits", "/m/\u0661/a/acme"),
+        ("too long a delay", "/m/3155760000001/a/acme"),
+        ("no id", "/m/0//acme"),
+        ("too long an id", f"/m/0/{'a' * 65}/acme"),
+        ("a dot in the id", "/m/0/a.b/acme"),
+        ("an id that is not ASCII", "/m/0/é/acme"),
+        ("cut off", "/m/0/a"),
+        ("no entity", "/d/0/a/"),
+        ("a shard", "/m/0/a//orders/0"),
+        ("too long an entity", f"/m/0/a/x{'é' * (MAX_ENTITY_BYTES // 2)}"),
+        ("not UTF-8", b"/m/0/a/\xff"),
+        ("a surrogate", b"/m/0/a/\xed\xa0\x80"),
+    ):
+        data = key if type(key) is bytes else key.encode()
+        expect(name, decode_key(data), None)
+        yield {"name": name, "hex": data.hex()}
+
+
+def values():
+    for name, body in (
+        ("an object", '{"kind":"credit","amount":5}'),
+        ("a list", "[1,-2.5,[]]"),
+        ("a text", '"größe \\"A\\"\\n"'),
+        ("zero", "0"),
+        ("false", "false"),
+        ("null", "null"),
+    ):
+        text = encode_value(body)
+        expect(name, decode_value(text.encode()), (None, json.loads(body)))
+        yield {"name": name, "body": body, "text": text}
+
+
+def accepted():
+    for name, text, body in (
+        ("a later field", '{"version":0,"later":[1],"body":7}', "7"),
+        ("another order and blanks", ' { "body" : [ 1 ] ,\n"version" : 0 }\n', "[1]"),
+        ("escapes", '{"version":0,"body":"\\u00e9\\/"}', '"é/"'),
+    ):
+        expect(name, decode_value(text.encode()), (None, json.loads(body)))
+        yield {"name": name, "text": text, "body": body}
+
+
+def invalid():
+    for name, data, part in (
+        ("empty", b"", "json"),
+        ("cut off", b'{"version":0,"body":1', "json"),
+        ("trailing bytes", b'{"version":0,"body":1}1', "json"),
+        ("not UTF-8", b'{"version":0,"body":"\xff"}', "json"),
+        ("a byte order mark", b'\xef\xbb\xbf{"version":0,"body":1}', "json"),
+        ("NaN", b'{"version":0,"body":NaN}', "json"),
+        ("null", b"null", "version"),
+        ("a list", b"[0,1]", "version"),
+        ("no version", b'{"body":1}', "version"),
+        ("version 1", b'{"version":1,"body":1}', "version"),
+        ("version as a text", b'{"version":"0","body":1}', "version"),
+        ("no body", b'{"version":0}', "body"),
+    ):
+        expect(name, decode_value(data), (f"message.{part}", None))
+        yield {"name": name, "hex": data.hex(), "part": f"message.{part}"}
+
+
+def requests():
+    yield {"name": "discard", "text": REQUEST}
+
+
+NEW_YEAR = 1767225600000
+
+
+def times():
+    for name, key, wanted in (
+        ("shortest", "/m/1/a/acme", 1767225600001),
+        ("ten minutes", "/m/600000/a/acme", 1767226200000),
+        ("beyond 32 bits", "/m/4294967296/a/acme", 1771520567296),
+        ("longest", "/m/3155760000000/a/acme", 4922985600000),
+    ):
+        expect(name, due_at(key, NEW_YEAR), wanted)
+        yield {"name": name, "key": key, "appendTime": str(NEW_YEAR), "dueAt": str(wanted)}
+
+
+def logs():
+    partitions, now = 4, NEW_YEAR + 100_000
+    home = partition("acme", partitions)
+    away = (home + 1) % partitions
+    neighbour = next(f"e{number}" for number in range(99) if partition(f"e{number}", partitions) == home)
+
+    def record(key, value, second=0, place=home):
+        return place, NEW_YEAR + 1000 * second, key, value
+
+    def message(ident, second=0, after=0, entity="acme", place=home):
+        return record(encode_key("message", 1000 * after, ident, entity), encode_value(f'"{ident}"'), second, place)
+
+    a, b, c = (message(ident) for ident in "abc")
+    key_a, key_b, key_c = (one[2] for one in (a, b, c))
+    bad, discard = record(key_b, '{"version":1,"body":"b"}'), record("/d/0/b/acme", REQUEST)
+    late = message("late", after=200)
+    for name, records, bodies, left in (
+        ("by offset and not by id", [c, a, b], "c a b", []),
+        ("by offset and not by time", [message("a", 50), message("b", 10)], "a b", []),
+        ("undelayed and appended in the future", [message("a", 500)], "a", []),
+        ("timers by their time", [message("a", 0, 60), message("b", 10, 20), message("c", 40, 5)], "b c a", []),
+        ("timers of one time by offset", [message("c", 0, 30), message("a", 10, 20), message("b", 20, 10)], "c a b", []),
+        ("a delay counts from the append", [message("a", 0, 60), message("b", 60, 60)], "a", ["/m/60000/b/acme"]),
+        ("a timer that is not due holds nothing back", [late, a], "a", [late[2]]),
+        ("received before", [a, b, record(key_a, None)], "b", []),
+        ("a tombstone whose message is compacted", [record(key_a, None), b], "b", []),
+        ("one key twice", [a, b, record(key_a, encode_value('"again"'))], "b again", []),
+        ("a deleted state", [a, record("acme", "{}"), record("acme", None)], "a", []),
+        ("in the wrong partition", [message("a", place=away), b], "b", [key_a]),
+        ("a key that is ignored", [record("/m/00/a/acme", a[3]), b], "b", ["/m/00/a/acme"]),
+        ("a bad value", [a, bad, c], "a", [key_b, key_c]),
+        ("an empty value", [record(key_a, ""), b], "", [key_a, key_b]),
+        ("a bad value of a neighbour", [record(f"/m/0/x/{neighbour}", "?"), a], "a", [f"/m/0/x/{neighbour}"]),
+        ("discarded", [a, b, c, discard], "a c", []),
+        ("a bad value discarded", [a, bad, c, discard], "a c", []),
+        ("discarded before it is due", [late, record("/d/200000/late/acme", REQUEST)], "", []),
+        ("any value requests", [a, b, record(discard[2], "?")], "a", []),
+        ("a request that came too late", [b, record(key_b, None), discard], "", []),
+        ("a deleted request", [b, discard, record(discard[2], None)], "b", []),
+        ("a request with another delay", [b, record("/d/1/b/acme", REQUEST)], "b", []),
+        ("a request in the wrong partition", [b, record(discard[2], REQUEST, place=away)], "b", [discard[2]]),
+    ):
+        received = {"acme": bodies.split()} if bodies else {}
+        expect(name, outcome_of(records, partitions, now), (received, left))
+        given = [[place, str(time), key, value] for place, time, key, value in records]
+        yield {"name": name, "partitions": partitions, "records": given, "now": str(now), "received": received, "left": left}
+
+
+if __name__ == "__main__":
+    lists = (keys, ignored, values, accepted, invalid, requests, times, logs)
+    print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")
