@@ -32,8 +32,11 @@ export interface FakeEntityOptions<State, Stored = never> {
   readonly name: string
   /** What `start` would have returned. */
   readonly state?: State
-  /** As the fleet's option. Let `initial` return the state with which the test begins. Its times pass in real time. */
-  readonly durable?: DurableOptions<Stored> | undefined
+  /**
+   * As the fleet's option. Let `initial` return the state with which the test begins. Its times pass in real time. A fake
+   * never calls `receive`: call it within an `update`.
+   */
+  readonly durable?: DurableOptions<Stored, never> | undefined
   /** Default `fleet`. */
   readonly fleet?: string | undefined
   /** Default 1. */

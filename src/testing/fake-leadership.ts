@@ -19,8 +19,10 @@ import { producerEpoch } from '../kafka/requests/transaction.js'
 import { noStamp } from '../kafka/wire/bytes/record-buffer.js'
 import { settingsOf } from '../options/settings.js'
 import { Accumulator } from '../producer/accumulator.js'
-import { Call, plainCaller } from '../producer/call.js'
-import { type GuardedRecord, prepareSend } from '../producer/records.js'
+import { Call, plainCaller, type SendOptions } from '../producer/call.js'
+import type { Sendable } from '../producer/codec.js'
+import type { TransactionScope } from '../producer/guarded-transaction.js'
+import { type GuardedRecord, prepareSend, type RecordPosition } from '../producer/records.js'
 import { checkPartitions } from '../producer/share-transaction.js'
 import { Leadership, termOf } from '../roles/term/leadership.js'
 import { Term } from '../roles/term/term.js'
@@ -31,6 +33,7 @@ import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { CoordinationLog } from '../topics/coordination-log.js'
 import { Follower } from '../topics/read/follower.js'
 import { ManualClock } from './clock.js'
+import { makeStateTopics } from './fake-state-topics.js'
 import { HurriedConnection } from './hurried-connection.js'
 import { MemoryCluster } from './memory/cluster.js'
 import type { CommittedRecord } from './memory/committed-record.js'
@@ -139,6 +142,26 @@ class FakeLeadershipHandle extends Leadership {
 
   get committedOffsets(): readonly CommittedGroupOffsets[] {
     return this.#connection.committedOffsets
+  }
+
+  override send<Value>(records: Sendable<Value>, options?: SendOptions): Promise<readonly RecordPosition[]> {
+    makeStateTopics(this, records)
+    return super.send(records, options)
+  }
+
+  override transact<T>(
+    work: (transaction: TransactionScope) => Promise<T>,
+    options?: { timeoutMs?: number | undefined },
+  ): Promise<T> {
+    if (typeof work !== 'function') return super.transact(work, options)
+    const withStateTopics = (scope: TransactionScope): TransactionScope => ({
+      send: (records, sendOptions) => {
+        makeStateTopics(this, records)
+        return scope.send(records, sendOptions)
+      },
+      sendOffsets: (offsets) => scope.sendOffsets(offsets),
+    })
+    return super.transact((scope) => work(withStateTopics(scope)), options)
   }
 
   append(record: GuardedRecord): void {

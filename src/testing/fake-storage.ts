@@ -13,6 +13,7 @@ import { prepareRecords, type Sendable } from '../producer/codec.js'
 import { type PreparedSend, prepareSend } from '../producer/records.js'
 import { termOf } from '../roles/term/leadership.js'
 import type { FakeLeadership } from './fake-leadership.js'
+import { makeStateTopics } from './fake-state-topics.js'
 
 export const fakeStateTopic = '__state'
 
@@ -44,6 +45,7 @@ export class FakeStorage implements EntityStorage {
 
   prepare(records: Sendable): readonly PreparedSend[] {
     const { runtime } = termOf(this.#leadership).services
+    makeStateTopics(this.#leadership, records)
     return copiesOf(prepareRecords(records, this.#stamp, (record, stamp) => prepareSend(record, stamp, runtime)))
   }
 

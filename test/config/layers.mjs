@@ -78,7 +78,7 @@ const layers = {
   'metrics/': `${sendsNoRequest} npm:prom-client`,
   'opentelemetry/': `${sendsNoRequest} version.ts npm:@opentelemetry/api node:diagnostics_channel`,
   'schema-registry/': `${sendsNoRequest} npm:@kafkajs/confluent-schema-registry node:{http,https,querystring}`,
-  'testing/memory/': `${seam} base/ format/`,
+  'testing/memory/': `${seam} base/ format/ format/fleet/{message,names}.ts`,
   'testing/dev-broker/codecs/': `${seam} kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
   'testing/': `${allOfClient} fleet/durable/ fleet/entities/handle.ts testing/** ${recordBuffer}`,

@@ -1,4 +1,6 @@
 /** A committed record as a test reads it, in the shape of a message of a kafkajs consumer. */
+import { decodeMessageValue, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import { parseFleetName } from '../../format/fleet/names.js'
 import type { StoredBatch, StoredRecord } from './served.js'
 
 /** The value of a header; a list if the record has several headers of one name. */
@@ -14,7 +16,12 @@ export interface CommittedRecord {
   readonly headers: Readonly<Record<string, CommittedHeader>>
   readonly producerId: bigint
   readonly producerEpoch: number
+  /** Only a record of `Fleet.message` has it: the arguments of that call. */
+  readonly message?: { readonly entity: string; readonly body: unknown; readonly afterMs: number }
 }
+
+/** A fleet's name only limits the length of an entity's name, and the shortest one limits it least. */
+const anyFleet = parseFleetName('f')
 
 export function committedRecord(
   { topic, partition }: { readonly topic: string; readonly partition: number },
@@ -30,7 +37,18 @@ export function committedRecord(
     Object.defineProperty(named, name, { value: list, enumerable: true, configurable: true })
   }
   const text = { key: bufferOf(key), value: bufferOf(value) }
-  return { topic, partition, offset, ...text, headers: named, producerId, producerEpoch }
+  return { topic, partition, offset, ...text, headers: named, producerId, producerEpoch, ...messageIn(key, value) }
+}
+
+function messageIn(key: Uint8Array | null, value: Uint8Array | null): Pick<CommittedRecord, 'message'> {
+  if (key === null || value === null || !mayBeMessageKey(key)) return {}
+  const parsed = parseMessageKey(anyFleet, key)
+  if (parsed?.isDiscard !== false) return {}
+  try {
+    return { message: { entity: parsed.entity, body: decodeMessageValue(value), afterMs: parsed.afterMs } }
+  } catch {
+    return {}
+  }
 }
 
 function bufferOf(bytes: Uint8Array | null): Buffer | null {
