@@ -394,6 +394,7 @@ export class EntityUpdates {
     // A member keeps its token when it gives an entity away, so the broker would accept a write after the term.
     if (endError !== undefined) update.reject(endError)
     if (!update.isSettled) this.#writes.add(update, outcome)
+    update.isApplied = !update.isSettled && outcome.kind === 'wrote'
   }
 
   /** Waits for the function even after its time, because the next one must not overlap it. */

@@ -28,6 +28,8 @@ export class Update {
   readonly answer: Promise<unknown>
   readonly sends: PreparedSend[] = []
   isSettled = false
+  /** Set once its function has returned, and its change waits for a commit. */
+  isApplied = false
   /** Stops listening to the caller's signal. */
   unlink: (() => void) | undefined
   #resolve!: (answer: unknown) => void
@@ -130,4 +132,13 @@ class UpdateTurn implements Turn {
   get signal(): AbortSignal {
     return this.#update.signal
   }
+
+  static isApplied(turn: Turn): boolean {
+    return #update in turn && turn.#update.isApplied
+  }
+}
+
+/** Whether later updates of the entity see the change of this turn. If its commit fails, they fail too. */
+export function isApplied(turn: Turn): boolean {
+  return UpdateTurn.isApplied(turn)
 }

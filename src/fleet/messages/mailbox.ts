@@ -1,17 +1,18 @@
 /**
  * The due messages of one entity. It receives them in order, and tries a failed one again before any later one.
  *
- * One update receives several messages and deletes them. So a failure undoes all of them, and leaves no gap.
+ * Each message is an update, which also deletes it. The updates of a batch are called together, so that they share a
+ * commit. Each runs only if the one before it has succeeded, so a failure leaves no gap.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { decodeMessageValue, encodeDiscardKey, encodeMessageKey, type MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
-import { isThenable } from '../durable/encoding.js'
 import { MessageQueue, type MessageRef } from '../durable/message-queue.js'
 import type { DurableSettings, Turn } from '../durable/options.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import type { StateStore } from '../durable/state-store.js'
+import { isApplied } from '../durable/update.js'
 import type { Slices } from '../entities/gates.js'
 import type { DurableEntity } from '../entities/handle.js'
 import { deletionOf } from './message-record.js'
@@ -31,7 +32,7 @@ export interface MailboxContext extends Recipients {
   readonly pending: PendingMessages
   readonly receive: DurableSettings['receive']
   readonly slices: Slices
-  /** How many messages one update may take now. */
+  /** How many messages one batch may have now. */
   batchLimit(): number
   /** Called when `failure` has changed. */
   failureChanged(mailbox: Mailbox): void
@@ -44,14 +45,28 @@ export interface MailboxFailure {
   readonly error: unknown
 }
 
-interface LoadedMessage extends PendingMessage {
-  /** Undefined if the message is no longer pending. */
-  readonly value: Uint8Array | undefined
+interface LoadedMessage {
+  readonly message: PendingMessage
+  readonly value: Uint8Array
+}
+
+/** What the updates of one batch share. */
+interface Chain {
+  /** Of the updates that have called `receive`. */
+  readonly turns: Turn[]
+  endsAt: number | undefined
+}
+
+/** The messages of a batch that may still be pending, in order. */
+interface Leftovers {
+  readonly left: readonly PendingMessage[]
+  /** `isOfFirst` is set if the first of them has caused the failure. */
+  readonly failure?: { readonly error: unknown; readonly isOfFirst: boolean }
 }
 
 const firstBatchSize = 16
-/** An update takes no further message after this long, because the entity's other updates wait for it. */
-const batchMs = 20
+/** A batch receives no further message after this long, because the entity's other updates wait for it. */
+const batchMs = 100
 const firstPauseMs = 100
 const longestPauseMs = 30_000
 
@@ -61,11 +76,9 @@ export class Mailbox {
   failure: MailboxFailure | undefined
   readonly #context: MailboxContext
   readonly #queue = new MessageQueue()
-  /** The messages of the running update. */
+  /** The messages that are being received. */
   #batch: readonly PendingMessage[] = []
   #batchSize = firstBatchSize
-  /** The id of the message whose `receive` has not settled. If that hangs, the earlier messages fail through it. */
-  #unsettled: string | undefined
   #discards: readonly MessageKey[] = []
   #pause: Timer | undefined
   #isRunning = false
@@ -105,7 +118,7 @@ export class Mailbox {
     this.#isRunning = true
     this.#pause?.cancel()
     this.#pause = undefined
-    // The messages that fall due in this tick then share an update.
+    // The messages that fall due in this tick then share a batch.
     await Promise.resolve()
     while (!this.#isStopped && this.#pause === undefined && this.#queue.size + this.#discards.length > 0) {
       await (this.#discards.length > 0 ? this.#deleteDiscarded() : this.#receiveBatch())
@@ -132,22 +145,20 @@ export class Mailbox {
     const [first] = batch
     if (first === undefined) return this.#setFailure(undefined)
     this.#batch = batch
-    try {
-      const received = await this.#receive(batch)
-      this.#requeue(batch.slice(received))
-      this.#batchSize = 2 * received
-      this.#setFailure(undefined)
-    } catch (error) {
-      this.#requeue(batch)
-      // Any of the messages may be at fault. Those before it must not wait for it.
-      this.#batchSize = 1
-      if (batch.length === 1) this.#pauseAfter(this.#unsettled ?? first.id, error)
-    }
+    const { left, failure } = await this.#receive(batch).catch(
+      (error: unknown): Leftovers => ({ left: batch, failure: { error, isOfFirst: false } }),
+    )
+    this.#requeue(left)
+    if (left.length < batch.length) this.#setFailure(undefined)
+    if (failure === undefined) this.#batchSize = Math.max(1, 2 * (batch.length - left.length))
+    else if (failure.isOfFirst || batch.length === 1) this.#pauseAfter((left[0] ?? first).id, failure.error)
+    // Any message of a failed write may be at fault. Those before it must not wait for it.
+    else this.#batchSize = 1
   }
 
   #takeBatch(): readonly PendingMessage[] {
     const { pending, batchLimit } = this.#context
-    const size = Math.min(this.#batchSize, batchLimit())
+    const size = this.failure === undefined ? Math.min(this.#batchSize, batchLimit()) : 1
     const batch: PendingMessage[] = []
     while (batch.length < size) {
       const ref = this.#queue.earliest.take()
@@ -163,66 +174,47 @@ export class Mailbox {
     for (const { ref } of messages) this.#queue.add(ref)
   }
 
-  /** Resolves with how many of the messages are no longer pending, which is at least 1 unless the mailbox has stopped. */
-  async #receive(batch: readonly PendingMessage[]): Promise<number> {
+  async #receive(batch: readonly PendingMessage[]): Promise<Leftovers> {
     const { store, partition, open } = this.#context
     const handle = await open(this.entity)
     try {
       // The handle may belong to a later term of the partition, which has a mailbox of its own.
-      if (this.#isStopped) return batch.length
+      if (this.#isStopped) return { left: [] }
       const deadline = store.loadDeadline()
       // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
-      const load = async (message: PendingMessage): Promise<LoadedMessage> => ({
-        ...message,
-        value: (await store.newest(partition, message.key, deadline))?.value ?? undefined,
+      const records = await Promise.all(batch.map(({ key }) => store.newest(partition, key, deadline)))
+      const chain: Chain = { turns: [], endsAt: undefined }
+      const messages = batch.flatMap((message, index) => {
+        const value = records[index]?.value
+        return value ? [{ message, value }] : []
       })
-      const messages = await Promise.all(batch.map(load))
-      if (messages.every(({ value }) => value === undefined)) return batch.length
-      const progress = { received: 0 }
-      await handle.update((state, turn) => this.#receiveInTurn(state, turn, messages, progress))
-      return progress.received
+      const results = await Promise.allSettled(
+        messages.map((one, index) => handle.update((state, turn) => this.#receiveOne(state, turn, one, chain, index))),
+      )
+      const index = results.findIndex(({ status }, at) => status === 'rejected' || at >= chain.turns.length)
+      if (index < 0) return { left: [] }
+      const [result, turn] = [results[index], chain.turns[index]]
+      const left = messages.slice(index).map(({ message }) => message)
+      if (result?.status !== 'rejected') return { left }
+      return { left, failure: { error: result.reason, isOfFirst: turn !== undefined && !isApplied(turn) } }
     } finally {
       await handle.close()
     }
   }
 
-  /** Returns a promise only if it has to wait. It passes on the last result, because `update` warns of a returned state. */
-  #receiveInTurn(
-    state: never,
-    turn: Turn,
-    messages: readonly LoadedMessage[],
-    progress: { received: number },
-  ): unknown {
+  /** The function of a message's update. It passes on the result of `receive`, because `update` warns of a returned state. */
+  #receiveOne(state: never, turn: Turn, loaded: LoadedMessage, chain: Chain, index: number): unknown {
     const { runtime, store, partition, receive, slices } = this.#context
+    const before = chain.turns[index - 1]
+    const isInOrder = index === 0 || (before !== undefined && isApplied(before))
+    const isLate = chain.endsAt !== undefined && runtime.monotonicNow() >= chain.endsAt
+    if (!isInOrder || isLate || this.#isStopped) return undefined
     const pause = slices.pause(0)
-    if (pause !== undefined) {
-      return pause.then(() => (this.#isStopped ? undefined : this.#receiveInTurn(state, turn, messages, progress)))
-    }
-    const endsAt = runtime.monotonicNow() + batchMs
-    const keys: Uint8Array[] = []
-    const goOn = (lastResult: unknown): unknown => {
-      let result = lastResult
-      for (let next = messages[progress.received]; next !== undefined; next = messages[progress.received]) {
-        if (keys.length > 0 && runtime.monotonicNow() >= endsAt) break
-        progress.received += 1
-        if (next.value === undefined) continue
-        keys.push(next.key)
-        result = receive?.(state, decodeMessageValue(next.value) as never, turn)
-        if (isThenable(result)) return this.#settled(next, result).then(goOn)
-      }
-      turn.send(deletionOf(store.topic, partition, keys))
-      return result
-    }
-    return goOn(undefined)
-  }
-
-  async #settled({ id }: PendingMessage, result: unknown): Promise<unknown> {
-    this.#unsettled = id
-    try {
-      return await result
-    } finally {
-      if (this.#unsettled === id) this.#unsettled = undefined
-    }
+    if (pause !== undefined) return pause.then(() => this.#receiveOne(state, turn, loaded, chain, index))
+    chain.turns.push(turn)
+    chain.endsAt ??= runtime.monotonicNow() + batchMs
+    turn.send(deletionOf(store.topic, partition, [loaded.message.key]))
+    return receive?.(state, decodeMessageValue(loaded.value) as never, turn)
   }
 
   #pauseAfter(id: string, error: unknown): void {

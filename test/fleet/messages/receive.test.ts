@@ -80,6 +80,28 @@ describe('a message', () => {
     expect((await stored()).get('x')).toBe('{"balance":101}')
   })
 
+  test('gets a state of its own, as each update does', async () => {
+    const receive: typeof note = (state, body) => {
+      const list: unknown[] = []
+      if (body === 'share') state.more = { a: list, b: list }
+      else (state.more as { a: unknown[] }).a.push(body)
+    }
+    const [{ fleet }, leader] = [await receiving('a', { receive }), await sender()]
+    await clock.settle(leader.send(['share', 1].map((body) => fleet.message('x', body))))
+    await clock.advance(1_000)
+    expect((await stored()).get('x')).toBe('{"balance":100,"more":{"a":[1],"b":[]}}')
+  })
+
+  test('whose state cannot be stored is not overtaken', async () => {
+    const receive: typeof note = (state, body, turn) => {
+      note(state, body, turn)
+      state.more = body === 1 ? new Date(0) : undefined
+    }
+    const [{ fleet }, leader] = [await receiving('a', { receive }), await sender()]
+    await clock.settle(leader.send(numbers(3).map((n) => fleet.message('x', n))))
+    expect(await notesAfter(1_000)).toEqual(['x:0'])
+  })
+
   test('whose receive awaits is followed by the next only afterwards', async () => {
     const receive: typeof note = async (state, body, turn) => {
       await pause(Number(body))
