@@ -93,7 +93,7 @@ export const systemRuntime: Runtime = {
   wallNow: () => Date.now(),
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, true),
   nextTurn,
-  randomBytes: (length) => new Uint8Array(randomBytes(length)),
+  randomBytes: pooledRandomBytes,
   random: () => Math.random(),
   processName: () => `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`,
   usage: () => {
@@ -109,6 +109,16 @@ export const systemRuntime: Runtime = {
 export const backgroundRuntime: Runtime = {
   ...systemRuntime,
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, false),
+}
+
+let randomPool = new Uint8Array(0)
+
+/** Each message to an entity draws an id, and a call of `randomBytes` costs more than its bytes. */
+function pooledRandomBytes(length: number): Uint8Array {
+  if (randomPool.length < length) randomPool = new Uint8Array(randomBytes(Math.max(length, 1_024)))
+  const bytes = randomPool.slice(0, length)
+  randomPool = randomPool.subarray(length)
+  return bytes
 }
 
 function setTimer(delayMs: number, callback: () => void, keepsAlive: boolean): Timer {

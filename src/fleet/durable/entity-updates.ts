@@ -263,6 +263,7 @@ export class EntityUpdates {
       }
       while (this.#writes.isFull) await this.#writes.progress()
       if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load(update)
+      for (let pause = update.caller.pause?.(); pause !== undefined; pause = update.caller.pause?.()) await pause
       const { state } = this.#writes
       if (!this.#waiting.delete(update) || state === undefined) continue
       characters += state.length + 500

@@ -13,6 +13,8 @@ import type { EntityStorage } from './storage.js'
 export interface UpdateCaller {
   /** Set once the library has ended the handle. An update whose function has not returned by then writes nothing. */
   readonly endError: Error | undefined
+  /** Asked before each function is called. The update waits for the promise, if there is one. */
+  pause?(): Promise<void> | undefined
 }
 
 export class Update {

@@ -7,6 +7,7 @@ import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Change, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
+import type { Gate } from './gates.js'
 
 /**
  * This process's ownership of one entity for one term. It has the `term`, `signal`, `send`, `renew` and `remainingMs`
@@ -84,6 +85,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   /** Set once no update of the handle may write. After `close` that is when they have settled. */
   #ended: Reason | undefined
   #updates = 0
+  #gate: Gate | undefined
 
   constructor(tools: HandleTools, state: State) {
     this.name = tools.name
@@ -112,6 +114,15 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
       this.#updates -= 1
       if (this.#updates === 0 && this.#closed !== undefined) this.end(this.#closed)
     }
+  }
+
+  /** Lets the functions of this handle's updates run only as fast as the gate allows. */
+  paceBy(gate: Gate): void {
+    this.#gate = gate
+  }
+
+  pause(): Promise<void> | undefined {
+    return this.#gate?.pause()
   }
 
   get endError(): Error | undefined {

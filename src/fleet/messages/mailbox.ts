@@ -13,13 +13,13 @@ import type { DurableSettings, Turn } from '../durable/options.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import type { StateStore } from '../durable/state-store.js'
 import { isApplied } from '../durable/update.js'
-import type { Slices } from '../entities/gates.js'
-import type { DurableEntity } from '../entities/handle.js'
+import type { Gate } from '../entities/gates.js'
+import type { Handle } from '../entities/handle.js'
 import { deletionOf } from './message-record.js'
 
 /** How a mailbox reaches its entity. */
 export interface Recipients {
-  open(entity: EntityName): Promise<DurableEntity<never, unknown>>
+  open(entity: EntityName): Promise<Handle<unknown>>
   /** Commits records for the entity, without starting it or loading its state. */
   commit(entity: EntityName, records: Sendable): Promise<unknown>
 }
@@ -31,7 +31,7 @@ export interface MailboxContext extends Recipients {
   readonly partition: number
   readonly pending: PendingMessages
   readonly receive: DurableSettings['receive']
-  readonly slices: Slices
+  readonly gate: Gate
   /** How many messages one batch may have now. */
   batchLimit(): number
   /** Called when `failure` has changed. */
@@ -175,8 +175,9 @@ export class Mailbox {
   }
 
   async #receive(batch: readonly PendingMessage[]): Promise<Leftovers> {
-    const { store, partition, open } = this.#context
+    const { store, partition, open, gate } = this.#context
     const handle = await open(this.entity)
+    handle.paceBy(gate)
     try {
       // The handle may belong to a later term of the partition, which has a mailbox of its own.
       if (this.#isStopped) return { left: [] }
@@ -204,13 +205,11 @@ export class Mailbox {
 
   /** The function of a message's update. It passes on the result of `receive`, because `update` warns of a returned state. */
   #receiveOne(state: never, turn: Turn, loaded: LoadedMessage, chain: Chain, index: number): unknown {
-    const { runtime, store, partition, receive, slices } = this.#context
+    const { runtime, store, partition, receive } = this.#context
     const before = chain.turns[index - 1]
     const isInOrder = index === 0 || (before !== undefined && isApplied(before))
     const isLate = chain.endsAt !== undefined && runtime.monotonicNow() >= chain.endsAt
     if (!isInOrder || isLate || this.#isStopped) return undefined
-    const pause = slices.pause(0)
-    if (pause !== undefined) return pause.then(() => this.#receiveOne(state, turn, loaded, chain, index))
     chain.turns.push(turn)
     chain.endsAt ??= runtime.monotonicNow() + batchMs
     turn.send(deletionOf(store.topic, partition, [loaded.message.key]))

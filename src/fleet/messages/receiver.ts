@@ -91,7 +91,7 @@ export class Receiver {
     const mailboxes = new Map<EntityName, Mailbox>()
     this.#partitions.set(partition, {
       ...{ runtime, store, receive, open, commit, partition, pending, mailboxes },
-      slices: this.#slices,
+      gate: { pause: () => this.#slices.pause(0) },
       batchLimit: () => Math.ceil(maxReceiving / Math.max(1, this.#receiving)),
       failureChanged: (mailbox) => this.#noteFailure(mailbox),
       emptied: (mailbox) => {

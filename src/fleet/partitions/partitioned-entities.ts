@@ -4,7 +4,7 @@ import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { Durables } from '../durable/durables.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
-import type { DurableEntity } from '../entities/handle.js'
+import type { Handle } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
 import { partitionOf } from '../log/partitions.js'
@@ -32,7 +32,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const { store, settings } = durables
     const receiver = new Receiver({
       ...{ membership, runtime, store, warn, receive: settings.receive },
-      open: (entity) => this.openForMailbox(entity) as Promise<DurableEntity<never, State>>,
+      open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })
     const partitions = new Partitions({ membership, runtime, store, terms: this.served, receiver, isBare, warn })

@@ -66,7 +66,10 @@ async function isOwn(name: string): Promise<boolean> {
 }
 
 const commands = {
-  listen: async () => ({ memberId: client.memberId, port: server?.port ?? 0 }),
+  listen: async (): Promise<{ readonly memberId: string; readonly port: number }> => ({
+    memberId: client.memberId,
+    port: server?.port ?? 0,
+  }),
 
   async join(): Promise<{ readonly memberId: string }> {
     await fleet.join()
