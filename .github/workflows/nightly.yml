@@ -117,6 +117,7 @@ jobs:
           - { world: fleet, runs: 1000 }
           - { world: durable, runs: 1000 }
           - { world: partition, runs: 1000 }
+          - { world: messages, runs: 1000 }
           - { world: outage, runs: 1000 }
     container:
       image: node:24-trixie

@@ -4,14 +4,14 @@ import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 
 /** None; less than a lease; more than a lease; more than the default `idMs`. */
-const spreadsMs = [0, 2_000, 20_000, 3_600_000]
+const usualSpreadsMs = [0, 2_000, 20_000, 3_600_000]
 
 export class BrokerClocks {
   /** By node id. */
   readonly aheadMs: ReadonlyMap<number, number>
   readonly #cluster: MemoryCluster
 
-  constructor(cluster: MemoryCluster, seed: number) {
+  constructor(cluster: MemoryCluster, seed: number, spreadsMs: readonly number[] = usualSpreadsMs) {
     const random = seededRandom(seed ^ 0x2c1b3c6d)
     const spreadMs = spreadsMs[Math.floor(random() * spreadsMs.length)] ?? 0
     this.#cluster = cluster
@@ -20,11 +20,19 @@ export class BrokerClocks {
   }
 
   get differ(): boolean {
-    return new Set(this.aheadMs.values()).size > 1
+    return this.spreadMs > 0
+  }
+
+  get spreadMs(): number {
+    return Math.max(...this.aheadMs.values()) - Math.min(...this.aheadMs.values())
   }
 
   /** How far the clock that stamped the batch is ahead of the true one. */
-  aheadAt(topic: string, partition: number, { partitionLeaderEpoch }: StoredBatch): number {
+  aheadAt(
+    topic: string,
+    partition: number,
+    { partitionLeaderEpoch }: Pick<StoredBatch, 'partitionLeaderEpoch'>,
+  ): number {
     return this.aheadMs.get(this.#cluster.leaderIn(topic, partition, partitionLeaderEpoch)) ?? 0
   }
 

@@ -1,7 +1,8 @@
 /**
  * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates services
  * that use a `Fleet`, in place of members that lead roles, and `WORLD=durable` such services with `update`.
- * `WORLD=partition` gives those `placement: 'partition'`. `WORLD=outage` crashes a broker under a lease of 2 s.
+ * `WORLD=partition` gives those `placement: 'partition'`, and `WORLD=messages` also messages and timers.
+ * `WORLD=outage` crashes a broker under a lease of 2 s.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
  * failure. From 250 seeds on, a fault or a state that came too rarely fails the run.
@@ -11,6 +12,7 @@ import { runFleetSeed } from './fleet/seed.js'
 import {
   minimumsOfDurable,
   minimumsOfFleets,
+  minimumsOfMessages,
   minimumsOfOutages,
   minimumsOfPartitions,
   minimumsOfRoles,
@@ -27,6 +29,7 @@ const worlds = {
   fleet: { run: (seed: number) => runFleetSeed(seed), minimums: minimumsOfFleets },
   durable: { run: (seed: number) => runFleetSeed(seed, 'durable'), minimums: minimumsOfDurable },
   partition: { run: (seed: number) => runFleetSeed(seed, 'partition'), minimums: minimumsOfPartitions },
+  messages: { run: (seed: number) => runFleetSeed(seed, 'messages'), minimums: minimumsOfMessages },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
 }
 const world = process.env.WORLD ?? 'roles'

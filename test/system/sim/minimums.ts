@@ -152,6 +152,32 @@ export const minimumsOfPartitions: Minimums = {
   'id: loaded under differing clocks': 100,
 }
 
+export const minimumsOfMessages: Minimums = {
+  'fault: second read': 400,
+  'fault: all members down': 30,
+  'fault: in doubt with late indexes': 80,
+  'fault: in doubt with late markers': 80,
+  'fault: leader restless': 50,
+  'fault: timers race': 150,
+  'fault: log compacted': 40,
+  'log: handed off': 600,
+  'forget: done': 250,
+  'feed: done': 12_000,
+  'feed: COMMIT_UNKNOWN': 500,
+  'letter: not committed': 3_000,
+  'receive: threw': 2_000,
+  'message: received': 20_000,
+  'message: of a record that was sent twice': 4_000,
+  'message: behind one with a later time': 30,
+  'message: discarded': 400,
+  'discard: came too late': 700,
+  'discard: of a stuck message': 300,
+  'timer: received': 25_000,
+  'timer: due behind an open transaction': 80,
+  'health: nobody receives': 40,
+  'flood: served': 50,
+}
+
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,
   "brokers' clocks differ": 400,

@@ -38,6 +38,7 @@ describe('the simulation', () => {
     [usualRuns, 'fleet'],
     [usualRuns, 'durable'],
     [isLongForm ? 1_500 : 8, 'partition'],
+    [isLongForm ? 1_000 : 6, 'messages'],
     [usualRuns, 'outage'],
   ] as const)(
     'finds nothing in %i seeds of the world %s',

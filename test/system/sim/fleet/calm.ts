@@ -3,6 +3,16 @@
 import { sleep } from '../../../../src/base/runtime.js'
 import { isCoordinationError } from '../../../../src/index.js'
 import type { FleetLife } from './life.js'
+import {
+  hasGrownPauses,
+  racesTimers,
+  receivesAllAfterDiscards,
+  receivesAllButStuck,
+  replacesDeaf,
+  reportsPending,
+  sendsBadMessage,
+  servesInFlood,
+} from './messages/calm.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
 import type { FleetWorld } from './world.js'
 
@@ -29,11 +39,35 @@ const stepsByPartition: Steps = {
   'each member indexes its own partitions and no others': indexesOwnPartitions,
 }
 
+const stepsOfMessages: Steps = {
+  'the calls of `finish` that hang return, and a member without `receive` says so and is replaced': replacesDeaf,
+  'without a caller, all messages are received but those behind a bad one': receivesAllButStuck,
+  'a bad message is sent': sendsBadMessage,
+  'it stops no earlier message, and no other entity': receivesAllButStuck,
+  'each member counts its pending messages, and names a bad one': reportsPending,
+  'the pauses between the attempts grow': hasGrownPauses,
+  'every redirect ends at an owner that can write': servesAll,
+  'the bad messages are discarded, and all others received': receivesAllAfterDiscards,
+  'drains are cancelled, and weights are equal': undoesRequests,
+  'the partitions are shared evenly': isSharedEvenly,
+  'a timer falls due behind an open transaction': racesTimers,
+  'a flood of timers falls due': servesInFlood,
+  'all those timers are received': receivesAllButStuck,
+  'each member indexes its own partitions and no others': indexesOwnPartitions,
+}
+
+const stepsByKind = {
+  fleet: stepsByEntity,
+  durable: stepsByEntity,
+  partition: stepsByPartition,
+  messages: stepsOfMessages,
+}
+
 /** Notes the first step that does not come about in time as a violation. */
 export async function comeToRest(world: FleetWorld): Promise<void> {
   const steps: Steps = {
     'the log names the living members and no others': hasTrueMembers,
-    ...(world.kind === 'partition' ? stepsByPartition : stepsByEntity),
+    ...stepsByKind[world.kind],
     'all members name the owners that the log has': agreesOnOwners,
     'all clients close': closesAll,
     'every call settles': ({ running }) => running.every(({ unsettled }) => unsettled.size === 0),

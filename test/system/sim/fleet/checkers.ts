@@ -33,7 +33,7 @@ export function violationsOf(world: FleetWorld, ledger: Ledger): readonly string
     ...missedAtStart(documents, history),
     ...wronglyAnswered(documents, history),
     // An entity without a row has neither a `last` nor a note.
-    ...(world.kind === 'partition' ? [] : [...wronglyStarted(history, ledger), ...lostNotes(history, ledger)]),
+    ...(world.isByPartition ? [] : [...wronglyStarted(history, ledger), ...lostNotes(history, ledger)]),
     ...history.violations,
   ]
 }

@@ -5,6 +5,8 @@ export interface Applied {
   readonly calls: number[]
   /** The field that the old version does not know: the last call that changed the state under a newer one. */
   last?: number | null
+  /** The calls of `receive` that changed the state. Only `plain` runs in the world that has them. */
+  receives?: readonly number[]
 }
 
 /** `plain` has no codec. */

@@ -16,7 +16,10 @@ export type Committed = StoredBatch['records'][number] & {
   /** The times of its batch and of its marker. */
   readonly appendedAt: number
   readonly markedAt: number
+  readonly partitionLeaderEpoch: number
 }
+
+export const textOf = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString()
 
 /** The committed records of a log in the order of their markers. */
 export function committedIn(batches: readonly StoredBatch[]): readonly Committed[] {
@@ -27,8 +30,15 @@ export function committedIn(batches: readonly StoredBatch[]): readonly Committed
     open.set(producerId, control === undefined ? [...earlier, batch] : [])
     if (control !== 'commit') return []
     const markedAt = Number(batch.maxTimestamp)
-    return earlier.flatMap(({ records, maxTimestamp }) =>
-      records.map((record) => ({ ...record, producerId, marker, appendedAt: Number(maxTimestamp), markedAt })),
+    return earlier.flatMap(({ records, maxTimestamp, partitionLeaderEpoch }) =>
+      records.map((record) => ({
+        ...record,
+        producerId,
+        marker,
+        appendedAt: Number(maxTimestamp),
+        markedAt,
+        partitionLeaderEpoch,
+      })),
     )
   })
 }

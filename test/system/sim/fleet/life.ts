@@ -14,6 +14,8 @@ import type { SimulatedProcess } from '../../../support/simulated-process.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
 import { type Applied, codecs, type Version } from './codecs.js'
 import type { Forget, Write } from './history.js'
+import type { Letter } from './messages/history.js'
+import { Post } from './messages/post.js'
 import { dataTopic, fleetName } from './names.js'
 import { Updater } from './updates.js'
 import type { FleetWorld } from './world.js'
@@ -28,7 +30,10 @@ export class FleetLife {
   readonly process: SimulatedProcess
   readonly network: SimulatedNetwork
   readonly version: Version
-  readonly fleet: Fleet<undefined, Applied>
+  readonly fleet: Fleet<undefined, Applied, Letter>
+  readonly post: Post
+  /** It has no `receive`, as an older version of the service. */
+  readonly isDeaf: boolean
   /** Calls of the API that have no answer yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The process leaves for good, or a later one has its member id. */
@@ -51,13 +56,18 @@ export class FleetLife {
     this.process = process
     this.network = network
     this.version = version
-    this.#updater = new Updater(world, process, version)
-    const { isDurable, idMs, cacheBytes, hasHooks } = world.setting
-    this.fleet = new Fleet<undefined, Applied>({
+    this.post = new Post(world, this)
+    this.#updater = new Updater(world, process, version, this.post)
+    const { isDurable, idMs, cacheBytes, hasHooks, isFirstDeaf, statePartitions, hasGrown } = world.setting
+    this.isDeaf = isFirstDeaf === true && world.lives.length === 0
+    const receive = world.kind === 'messages' && !this.isDeaf ? this.post.receive : undefined
+    const partitions = hasGrown === true ? statePartitions : undefined
+    const durable = { initial: () => ({ calls: [] }), codec: codecs[version], idMs, cacheBytes, receive, partitions }
+    this.fleet = new Fleet<undefined, Applied, Letter>({
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
-      durable: isDurable ? { initial: () => ({ calls: [] }), codec: codecs[version], idMs, cacheBytes } : undefined,
+      durable: isDurable ? durable : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
       start: hasHooks ? (entity, last) => this.#alone(entity, () => this.#start(entity, last)) : undefined,
@@ -73,6 +83,7 @@ export class FleetLife {
   async live(): Promise<void> {
     const { entities, setting } = this.#world
     await this.join()
+    if (this.#world.kind === 'messages') void this.post.feed()
     while (!this.#world.isWhole) {
       const entity = entities[Math.floor(this.process.random() * entities.length)] ?? ''
       void (this.#happens(0.03) ? this.forget(entity) : this.#request(entity))
@@ -81,38 +92,38 @@ export class FleetLife {
   }
 
   async join(): Promise<void> {
-    while (!this.isRetired && (await this.#call('join', this.fleet.join())) instanceof Error) await this.#pause(200)
+    while (!this.isRetired && (await this.call('join', this.fleet.join())) instanceof Error) await this.#pause(200)
   }
 
   /** Opens all that it can first, because only entities in use are handed off. */
   async leave(): Promise<void> {
     const answers = await Promise.all(this.#world.entities.map((entity) => this.open(entity)))
     for (const answer of answers) if (!(answer instanceof Error)) void this.#useGrace(answer)
-    await this.#call('leave', this.fleet.leave(this.#happens(0.2) ? { timeoutMs: 300 } : {}))
+    await this.call('leave', this.fleet.leave(this.#happens(0.2) ? { timeoutMs: 300 } : {}))
   }
 
   async close(): Promise<void> {
     this.isRetired = true
-    await this.#call('close', this.client.close())
+    await this.call('close', this.client.close())
   }
 
   open(entity: string, options: Parameters<Fleet['open']>[1] = {}): Promise<DurableEntity<Applied> | Error> {
-    return this.#call('open', this.fleet.open(entity, options))
+    return this.call('open', this.fleet.open(entity, options))
   }
 
   /** Asks as an operator, and goes on if that is refused. */
   async operate(what: string, ask: (fleet: FleetLife['fleet']) => Promise<void>): Promise<void> {
-    await this.#call(what, ask(this.fleet))
+    await this.call(what, ask(this.fleet))
   }
 
   /** Resolves with whether the record was acknowledged. */
   async send(owned: Owned): Promise<boolean> {
     const { history, entities, setting } = this.#world
     const isUpdate = setting.isDurable && !this.#happensByPartition(0.1)
-    if (isUpdate) return (await this.#call('updates', this.#updateInBurst(owned))) === true
+    if (isUpdate) return (await this.call('updates', this.#updateInBurst(owned))) === true
     const write: Write = { entity: owned.name, term: owned.term, life: this.name, outcome: 'unknown' }
     const messages = [{ value: String(history.writes.push(write) - 1), partition: entities.indexOf(owned.name) }]
-    const answer = await this.#call('send', owned.send({ topic: dataTopic, messages }))
+    const answer = await this.call('send', owned.send({ topic: dataTopic, messages }))
     if (!isCoordinationError(answer, 'COMMIT_UNKNOWN')) write.outcome = answer instanceof Error ? 'refused' : 'acked'
     return write.outcome === 'acked'
   }
@@ -169,7 +180,7 @@ export class FleetLife {
     const call: Forget = { entity, member: this.client.memberId, began: history.events++ }
     history.forgets.push(call)
     this.#world.tell(`${this.name} forgets ${entity}`)
-    if ((await this.#call('forget', this.fleet.forget(entity))) === undefined) call.ended = history.events++
+    if ((await this.call('forget', this.fleet.forget(entity))) === undefined) call.ended = history.events++
   }
 
   #impatience(): AbortSignal {
@@ -192,7 +203,7 @@ export class FleetLife {
     const readableBelow = cluster.position(dataTopic, entities.indexOf(entity)).highWatermark
     history.starts.push({ entity, term, life: this.name, last, readableBelow })
     this.#world.tell(`${this.name} starts ${entity} in term ${term} after ${JSON.stringify(last)}`)
-    if (this.#world.kind === 'partition' && last !== undefined) history.violations.push(`${entity} got a \`last\``)
+    if (this.#world.isByPartition && last !== undefined) history.violations.push(`${entity} got a \`last\``)
     if (last?.note !== undefined) counts.note('start: with a note')
     if (last?.isClean === false) counts.note('start: after a crash')
     await this.#dawdle('start')
@@ -243,7 +254,7 @@ export class FleetLife {
   }
 
   /** Resolves with the call's value or its error. */
-  async #call<T>(subcommand: string, answer: Promise<T>): Promise<T | Error> {
+  async call<T>(subcommand: string, answer: Promise<T>): Promise<T | Error> {
     const { counts, history } = this.#world
     const call = { subcommand }
     this.unsettled.add(call)
@@ -268,7 +279,7 @@ export class FleetLife {
 
   /** It draws nothing in the other worlds, whose seeds therefore keep their stories. */
   #happensByPartition(chance: number): boolean {
-    return this.#world.kind === 'partition' && this.#happens(chance)
+    return this.#world.isByPartition && this.#happens(chance)
   }
 
   #pause(maxMs: number): Promise<void> {

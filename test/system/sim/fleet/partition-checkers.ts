@@ -2,9 +2,10 @@
 import { internalsOf } from '../../../../src/client/internals.js'
 import { partitionShard } from '../../../../src/format/fleet/names.js'
 import { readStamp } from '../../../../src/format/stamp.js'
-import { committedIn, type Ledger } from './ledger.js'
+import { type Committed, committedIn, type Ledger, textOf } from './ledger.js'
 import type { FleetLife } from './life.js'
-import { dataTopic, effectsTopic, stateTopic } from './names.js'
+import { isSentMessage } from './messages/log.js'
+import { dataTopic, effectsTopic, feedName, stateTopic } from './names.js'
 import type { FleetWorld } from './world.js'
 
 /** Partition 0 also has `/placement` and `/partitions`, which are written outside a transaction. */
@@ -15,7 +16,7 @@ function partitionsOf({ setting }: FleetWorld): readonly number[] {
 }
 
 export function violationsOfPartitions(world: FleetWorld, ledger: Ledger): readonly string[] {
-  if (world.kind !== 'partition') return []
+  if (!world.isByPartition) return []
   const shards: readonly string[] = partitionsOf(world).map(partitionShard)
   const places = [
     ...partitionsOf(world).map((partition) => ({ topic: stateTopic, partition, shard: shards[partition] })),
@@ -23,13 +24,15 @@ export function violationsOfPartitions(world: FleetWorld, ledger: Ledger): reado
     { topic: effectsTopic, partition: 0, shard: undefined },
   ]
   return [
-    ...ledger.names.filter((name) => !shards.includes(name)).map((name) => `${name} has a row`),
+    ...ledger.names
+      .filter((name) => !shards.includes(name) && name !== `/${feedName}/0`)
+      .map((name) => `${name} has a row`),
     ...places.flatMap((place) => outsideTerms(place, world, ledger)),
   ]
 }
 
 /**
- * The owner of the partition writes each record, and its marker comes before the row that ends the term. A next owner may
+ * The owner of the partition writes each record but those of messages and of their feeder. Its marker comes before the row that ends the term. A next owner may
  * ask for the partition's end as soon as it has read that row.
  */
 function outsideTerms(
@@ -41,7 +44,9 @@ function outsideTerms(
   { logs }: FleetWorld,
   { terms, writers }: Ledger,
 ): readonly string[] {
-  return committedIn(logs.of(topic, partition)).flatMap(({ offset, headers, producerId, markedAt }) => {
+  const isOfFeed = ({ value }: Committed): boolean => textOf(value).startsWith(feedName)
+  const records = committedIn(logs.of(topic, partition)).filter((record) => !isSentMessage(record) && !isOfFeed(record))
+  return records.flatMap(({ offset, headers, producerId, markedAt }) => {
     const number = readStamp(headers)?.term ?? -1n
     const [term, writer] = [terms.get(number), writers.get(producerId)]
     const name = `the record at ${offset} of ${topic}-${partition} in term ${number}`

@@ -53,7 +53,7 @@ const lateIndexes: Fault = (world, ms) => {
   }
 }
 
-const lateMarkers: Fault = (world, ms) => {
+export const lateMarkers: Fault = (world, ms) => {
   world.lateMarkerMs = 200 + world.random() * 1_500
   world.tell(`markers are up to ${world.lateMarkerMs.toFixed(0)} ms late for ${ms.toFixed(0)} ms`)
   return () => {
@@ -118,7 +118,7 @@ const quickDoubts: Fault = (world) => {
   }
 }
 
-function together(...faults: readonly Fault[]): Fault {
+export function together(...faults: readonly Fault[]): Fault {
   return (world, ms) => {
     const ends = faults.map((fault) => fault(world, ms))
     return () => {

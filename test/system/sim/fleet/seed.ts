@@ -3,6 +3,8 @@ import type { Verdict } from '../seed.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { durableFaults, faults } from './faults.js'
+import { violationsOfMessages } from './messages/checkers.js'
+import { messageFaults } from './messages/faults.js'
 import { fleetPartition, fleetTopic } from './names.js'
 import { violationsOfPartitions } from './partition-checkers.js'
 import { partitionFaults } from './partition-faults.js'
@@ -28,6 +30,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   counts.add(ledger.counts)
   counts.note('log: stamped by another clock', world.logs.clockChangesIn(fleetTopic, fleetPartition))
   const violations = [
+    ...violationsOfMessages(world),
     ...violationsOf(world, ledger),
     ...violationsOfState(world),
     ...violationsOfPartitions(world, ledger),
@@ -40,9 +43,8 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
 /** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
 function schedule(world: FleetWorld): readonly (() => void)[] {
   const { setting, random, counts, clock } = world
-  const choices = { fleet: faults, durable: durableFaults, partition: partitionFaults }[world.kind].flatMap((fault) =>
-    Array.from({ length: fault.weight }, () => fault),
-  )
+  const byKind = { fleet: faults, durable: durableFaults, partition: partitionFaults, messages: messageFaults }
+  const choices = byKind[world.kind].flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
   return Array.from({ length: setting.faults }, () => {
     const fault = choices[Math.floor(random() * choices.length)]
     const drawnMs = random() < 0.5 ? random() * 1_000 : random() * 2.5 * setting.leaseMs

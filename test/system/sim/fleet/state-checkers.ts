@@ -1,7 +1,7 @@
 /** Holds the raw state topic against the records of updates, and against what their callers were told. */
 import type { Applied } from './codecs.js'
 import type { FleetHistory, UpdateCall } from './history.js'
-import { type Committed, committedIn } from './ledger.js'
+import { type Committed, committedIn, textOf } from './ledger.js'
 import { effectsTopic, stateTopic } from './names.js'
 import type { FleetWorld } from './world.js'
 
@@ -11,7 +11,6 @@ type Generation = readonly number[]
 /** Append times and the ages of stored ids are whole ms. */
 const roundingMs = 2
 
-const textOf = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
 const beginsWith = (list: Generation, start: Generation): boolean => start.every((one, index) => list[index] === one)
 
 export function violationsOfState(world: FleetWorld): readonly string[] {
@@ -143,6 +142,7 @@ function rewritten(entity: string, records: readonly Committed[]): readonly stri
     const [before, after] = [textOf(earlier), textOf(value)]
     const [was, is]: [Applied, Applied] = [JSON.parse(before), JSON.parse(after)]
     if (before === after || was.calls.length !== is.calls.length) return []
+    if (was.receives?.length !== is.receives?.length) return []
     const harm = typeof was.last === 'number' && was.last !== is.last ? 'lost a field' : 'got other bytes'
     return [`the state of ${entity} at ${offset} ${harm}, and no update had changed it`]
   })

@@ -8,6 +8,7 @@ import { isCoordinationError } from '../../../../src/index.js'
 import type { SimulatedProcess } from '../../../support/simulated-process.js'
 import { type Applied, truncated, type Version } from './codecs.js'
 import type { UpdateCall } from './history.js'
+import type { Post } from './messages/post.js'
 import { effectsTopic } from './names.js'
 import type { FleetWorld } from './world.js'
 
@@ -26,13 +27,15 @@ export class Updater {
   readonly #world: FleetWorld
   readonly #process: SimulatedProcess
   readonly #version: Version
+  readonly #post: Post
   /** By entity and term, the last call whose function has begun. */
   readonly #last = new Map<string, { readonly number: number; readonly turn: Turn; isRunning: boolean }>()
 
-  constructor(world: FleetWorld, process: SimulatedProcess, version: Version) {
+  constructor(world: FleetWorld, process: SimulatedProcess, version: Version, post: Post) {
     this.#world = world
     this.#process = process
     this.#version = version
+    this.#post = post
   }
 
   /** Resolves with whether it was answered. Once the world is whole, it is a plain change. */
@@ -63,6 +66,7 @@ export class Updater {
         state.calls.push(number)
         if (this.#version !== 'old') state.last = number
         turn.send({ topic: effectsTopic, messages: [{ value: String(number) }] })
+        if (this.#world.kind === 'messages') this.#post.sendIn(turn, String(number))
         if (kind === 'throw') throw new Declined(saw)
         return state.calls
       }
@@ -101,7 +105,7 @@ export class Updater {
     const { violations } = this.#world.history
     const before = this.#last.get(term)
     // Two lives of an entity can share the term of its partition. A function that the first gave up may run on.
-    const isGivenUp = this.#world.kind === 'partition' && before?.turn.signal.aborted === true
+    const isGivenUp = this.#world.isByPartition && before?.turn.signal.aborted === true
     if (before?.isRunning === true && !isGivenUp)
       violations.push(`the function of update ${number} overlaps that of ${before.number}`)
     if ((before?.number ?? -1) > number) violations.push(`update ${number} ran after ${before?.number}`)

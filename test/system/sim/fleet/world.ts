@@ -5,6 +5,7 @@
  */
 import { type Deferred, deferred } from '../../../../src/base/deferred.js'
 import { partitionShard } from '../../../../src/format/fleet/names.js'
+import { encodeLayout, partitionsKey, placementKey, placementValue } from '../../../../src/format/fleet/state.js'
 import { fleetPartitions } from '../../../../src/format/fleet/topic.js'
 import { keyPartition } from '../../../../src/format/partition.js'
 import { CoordinationClient } from '../../../../src/index.js'
@@ -22,7 +23,7 @@ import type { Version } from './codecs.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
-import { dataTopic, effectsTopic, fleetPartition, fleetTopic, stateTopic } from './names.js'
+import { dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
 
 const ignore = (): void => undefined
 
@@ -30,7 +31,7 @@ function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
   return <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
 }
 
-export type FleetKind = 'fleet' | 'durable' | 'partition'
+export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages'
 
 export interface FleetSetting {
   readonly seed: number
@@ -69,6 +70,18 @@ export interface FleetSetting {
   readonly lateIndexMs?: number
   /** The newcomer after the faults cannot read ahead. */
   readonly isNewcomerBlind?: boolean
+  /** What sends messages besides updates and `receive`. */
+  readonly feeder?: 'role' | 'shard'
+  /** The chance that `receive` throws for good on a message. */
+  readonly badLetters?: number
+  /** The first process has no `receive`. */
+  readonly isFirstDeaf?: boolean
+  /** How far the wall clock of every second process is ahead. */
+  readonly wallAheadMs?: number
+  /** The state topic has gained a partition since its count was stored. */
+  readonly hasGrown?: boolean
+  /** After the faults, more timers fall due at once than a member may receive. */
+  readonly hasFlood?: boolean
 }
 
 /** What differs in a fleet that is owned by partition. Most of these worlds load an entity again just after its commit. */
@@ -91,6 +104,32 @@ function byPartition(seed: number): Partial<FleetSetting> {
   }
 }
 
+/** What differs from `byPartition` in a fleet with messages. Its callers are fewer, because messages keep it busy. */
+function withMessages(seed: number): Partial<FleetSetting> {
+  const pick = pickerOf(seededRandom(seed ^ 0x1f83d9ab))
+  const statePartitions = pick(2, 2, 3)
+  const hasFlood = seed % 16 === 5
+  return {
+    statePartitions,
+    // The first and the last share a partition.
+    entities: statePartitions + 1,
+    faults: pick(4, 6, 8),
+    requestMs: pick(1_500, 3_000),
+    versions: ['plain'],
+    feeder: pick('role', 'shard'),
+    badLetters: pick(0, 0.01),
+    isFirstDeaf: pick(false, false, false, true),
+    hasGrown: pick(false, false, true),
+    wallAheadMs: pick(0, 0, 5_000),
+    hasFlood,
+    // The hooks know only the world's own entities.
+    ...(hasFlood && { hasHooks: false }),
+  }
+}
+
+/** A timer may be as late as the brokers' clocks differ, and a seed waits for all timers. */
+const spreadsWithTimersMs = [0, 0, 200, 2_000, 2_000]
+
 export class FleetWorld {
   readonly kind: FleetKind
   readonly setting: FleetSetting
@@ -108,6 +147,10 @@ export class FleetWorld {
     starts: [],
     finishes: [],
     forgets: [],
+    letters: [],
+    receives: [],
+    feeds: [],
+    discards: new Set(),
     transactionEnds: new Map(),
     violations: [],
   }
@@ -119,6 +162,12 @@ export class FleetWorld {
   isWhole = false
   /** Half of the markers take up to this long besides. */
   lateMarkerMs = 0
+  /** Every marker takes this long besides. */
+  extraMarkerMs = 0
+  /** While it is set, a long poll of the state topic brings about so many bytes. */
+  pollBytes: number | undefined
+  /** The most calls of `receive` that ran at a time in one process. */
+  mostAwaiting = 0
   /** Resolved and unset when the calls of `finish` that hang may return. */
   hangsEnd: Deferred<void> | undefined = deferred()
 
@@ -151,9 +200,10 @@ export class FleetWorld {
       versions: pickDurable<readonly Version[]>(['plain'], ['old', 'new'], ['new', 'old', 'plain']),
       statePartitions: isDurable ? 2 : 0,
       hasHooks: true,
-      ...(kind === 'partition' && byPartition(seed)),
+      ...((kind === 'partition' || kind === 'messages') && byPartition(seed)),
+      ...(kind === 'messages' && withMessages(seed)),
     }
-    const { brokers, transactionVersion, markerMs, entities, statePartitions } = this.setting
+    const { brokers, transactionVersion, markerMs, entities, statePartitions, hasGrown = false } = this.setting
     const upTo = (most: number) => () => random() * most
     this.clock = new ManualClock({ seed: seed ^ 0x5bd1e995 })
     this.cluster = new MemoryCluster({
@@ -163,7 +213,9 @@ export class FleetWorld {
       internalPartitions: 4,
       timings: {
         stateWriteMs: upTo(1),
-        markerMs: () => random() * (markerMs + (this.lateMarkerMs > 0 && random() < 0.5 ? this.lateMarkerMs : 0)),
+        markerMs: () =>
+          this.extraMarkerMs +
+          random() * (markerMs + (this.lateMarkerMs > 0 && random() < 0.5 ? this.lateMarkerMs : 0)),
         completeMs: upTo(markerMs),
         replicationMs: upTo(2),
         loadMs: upTo(100),
@@ -171,7 +223,7 @@ export class FleetWorld {
         timeoutScanMs: () => 1_000,
       },
     })
-    this.brokerClocks = new BrokerClocks(this.cluster, seed)
+    this.brokerClocks = new BrokerClocks(this.cluster, seed, kind === 'messages' ? spreadsWithTimersMs : undefined)
     const configs = {
       'cleanup.policy': 'compact',
       'message.timestamp.type': 'LogAppendTime',
@@ -182,19 +234,24 @@ export class FleetWorld {
     this.cluster.createTopic(dataTopic, { partitions: entities })
     const ofState = isDurable
       ? [
-          { topic: stateTopic, partitions: statePartitions, configs },
+          { topic: stateTopic, partitions: statePartitions + Number(hasGrown), configs },
           { topic: effectsTopic, partitions: 1, configs: {} },
         ]
       : []
     for (const { topic, ...shape } of ofState) this.cluster.createTopic(topic, shape)
+    if (hasGrown) this.#storeLayout()
     this.logs = new LogCopy(this.cluster, this.brokerClocks, [
       ...ofState,
       { topic: fleetTopic, partitions: fleetPartitions },
       { topic: dataTopic, partitions: entities },
     ])
     this.entities = Array.from({ length: entities }, (_, index) =>
-      kind === 'partition' ? this.#nameIn(index % statePartitions, index) : `e${index}`,
+      this.isByPartition ? this.nameIn(index % statePartitions, index) : `e${index}`,
     )
+  }
+
+  get isByPartition(): boolean {
+    return this.setting.placement === 'partition'
   }
 
   /** The lives whose process was not killed. */
@@ -219,7 +276,7 @@ export class FleetWorld {
 
   /** The name of the row that tells the entity's owner. */
   rowOf(entity: string): string {
-    return this.kind === 'partition' ? partitionShard(this.partitionOf(entity)) : entity
+    return this.isByPartition ? partitionShard(this.partitionOf(entity)) : entity
   }
 
   ledger(): Ledger {
@@ -245,7 +302,8 @@ export class FleetWorld {
     const { clock, cluster, random, counts } = this
     const born = this.lives.length
     const seed = (this.setting.seed * 1_000 + born) | 0
-    const process = new SimulatedProcess(`${memberId}/${born}`, clock, { seed, wallOffsetMs: 0 })
+    const wallOffsetMs = born % 2 === 1 ? (this.setting.wallAheadMs ?? 0) : 0
+    const process = new SimulatedProcess(`${memberId}/${born}`, clock, { seed, wallOffsetMs })
     const weather = { latencyMs: [0.1, 1.5], breaks: 0, late: 0, lateMs: 2_000, pollMs: 0, fleetPollMs: 0 } as const
     const network = new SimulatedNetwork({ clock, cluster, process, random, counts, weather: { ...weather } })
     if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
@@ -267,10 +325,18 @@ export class FleetWorld {
     return life
   }
 
-  #nameIn(partition: number, index: number): string {
+  nameIn(partition: number, index: number): string {
     for (let suffix = 0; ; suffix++) {
       if (this.partitionOf(`e${index}.${suffix}`) === partition) return `e${index}.${suffix}`
     }
+  }
+
+  #storeLayout(): void {
+    const layout = encodeLayout({ partitions: this.setting.statePartitions, isByPartition: true })
+    const records = Object.entries({ [placementKey]: placementValue, [partitionsKey]: layout }).map(([key, value]) => ({
+      ...{ key: Buffer.from(key), value: Buffer.from(value), headers: [], timestamp: 0n },
+    }))
+    this.cluster.append(stateTopic, 0, { records })
   }
 
   /** The cluster, with the open requests and the ends of transactions noted. No log tells when a coordinator decided one. */
@@ -286,7 +352,10 @@ export class FleetWorld {
       accepts: (nodeId) => cluster.accepts(nodeId),
       onBrokers: (listener) => cluster.onBrokers(listener),
       serve: (nodeId, request, context) => {
-        const served = cluster.serve(nodeId, request, context)
+        const { pollBytes: maxBytes } = this
+        const isCut = maxBytes !== undefined && isPollOfState(request as ServedRequest)
+        const asked = isCut ? (Object.assign({}, request, { maxBytes }) as typeof request) : request
+        const served = cluster.serve(nodeId, asked, context)
         const settled = (): void => void this.openRequests.delete(request as ServedRequest)
         this.openRequests.set(request as ServedRequest, process)
         served.then(() => note(request as ServedRequest), ignore)

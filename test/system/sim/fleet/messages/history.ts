@@ -1,0 +1,43 @@
+/** What the users of messages did, which the checkers hold against the logs. */
+
+/** The body of a message. `bad` throws until it is discarded, and `quiet` changes and sends nothing. */
+export interface Letter {
+  /** Its place in the history. So the letters of one sender are numbered in the order of their sending. */
+  readonly number: number
+  readonly kind: 'plain' | 'quiet' | 'bad'
+  /** `receive` throws before this true wall time. */
+  readonly failsUntil: number
+  /** `receive` awaits for this long. */
+  readonly pauseMs: number
+}
+
+/** A call of `message`. */
+export interface SentLetter extends Letter {
+  readonly sender: string
+  readonly entity: string
+  readonly afterMs: number
+  /** The value of a record that the same write sends to the topic of effects. */
+  readonly cause: string
+  /** How often that write sends the record of the message. */
+  readonly copies: number
+}
+
+/** A call of `receive`. */
+export interface Receive {
+  readonly letter: number
+  readonly entity: string
+  /** The true wall time. */
+  readonly at: number
+}
+
+export interface MessageHistory {
+  readonly letters: SentLetter[]
+  readonly receives: Receive[]
+  /** The calls of `send` by a leader or a shard. */
+  readonly feeds: { outcome: 'unknown' | 'acked' | 'refused' }[]
+  /** The keys of the messages whose discard was requested. */
+  readonly discards: Set<string>
+}
+
+export const causeOfReceive = (number: number): string => `receive ${number}`
+export const causeOfFeed = (number: number): string => `feed ${number}`

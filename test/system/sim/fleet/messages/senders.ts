@@ -1,0 +1,27 @@
+/** Sends chosen messages, for the orders of events that chance gives too seldom. */
+import type { FleetLife } from '../life.js'
+import { effectsTopic } from '../names.js'
+import type { FleetWorld } from '../world.js'
+import type { SentLetter } from './history.js'
+
+export type ChosenLetter = Pick<SentLetter, 'entity' | 'kind' | 'afterMs' | 'pauseMs'>
+
+/** Sends with an update of `sender`. Resolves with its owner, or with undefined after an error. */
+export async function sendAs(
+  world: FleetWorld,
+  sender: string,
+  letters: readonly ChosenLetter[],
+): Promise<FleetLife | undefined> {
+  const member = world.ledger().ownerOf(world.rowOf(sender))
+  const owner = world.living.find(({ client, process }) => client.memberId === member && process.isRunning)
+  const handle = await owner?.open(sender)
+  if (owner === undefined || handle === undefined || handle instanceof Error) return undefined
+  const update = handle.update((_, turn) => {
+    const cause = `chosen ${world.history.events++}`
+    turn.send({ topic: effectsTopic, messages: [{ value: cause }] })
+    for (const letter of letters) turn.send(owner.post.write({ ...letter, sender, cause, copies: 1, failsUntil: 0 }))
+  })
+  const answer = await owner.call('letters', update)
+  await handle.close()
+  return answer instanceof Error ? undefined : owner
+}
