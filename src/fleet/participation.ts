@@ -336,7 +336,7 @@ export class Participation<State> {
     }
     const entities =
       placement === 'partition' && durables !== undefined
-        ? new PartitionedEntities({ ...options, durables, isBare: !hasStart && !hasFinish })
+        ? new PartitionedEntities({ ...options, durables, diagnostics, isBare: !hasStart && !hasFinish })
         : new ClaimedEntities(options, placement === 'partition' ? 'load' : placement)
     const movable = entities instanceof ClaimedEntities ? entities : immovable
     const balancer = new Balancer({ services, member, entities: movable, capacity, cost })

@@ -4,6 +4,7 @@ import { inNoCallersContext } from '../../base/reentrancy.js'
 import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { StateStore } from '../durable/state-store.js'
 import { Slices } from '../entities/gates.js'
@@ -11,11 +12,11 @@ import type { Membership } from '../member/membership.js'
 import { Mailbox, type MailboxContext, type MailboxFailure, type Recipients } from './mailbox.js'
 
 export interface ReceiverOptions extends Recipients {
-  readonly membership: Pick<Membership, 'brokerNow'>
+  readonly membership: Pick<Membership, 'fleet' | 'brokerNow'>
   readonly runtime: Runtime
   readonly store: StateStore
   readonly receive: DurableSettings['receive']
-  warn(entity: EntityName, error: unknown, message: string): void
+  readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
 }
 
 interface OwnedPartition extends MailboxContext {
@@ -216,7 +217,10 @@ export class Receiver {
     this.#failing.add(mailbox)
     this.wake()
     const isNews = Number.isInteger(Math.log2(failure.attempts)) && this.#failing.size <= maxNamed
-    if (isNews) this.#options.warn(entity, failure.error, this.#explain(entity, failure))
+    if (!isNews) return
+    const { diagnostics, membership } = this.#options
+    const fields = { fleet: membership.fleet, entity, err: failure.error }
+    diagnostics[failure.attempts === 1 ? 'warn' : 'alert'](fields, this.#explain(entity, failure))
   }
 
   #explain(entity: EntityName, { id, attempts, error }: MailboxFailure): string {

@@ -2,6 +2,7 @@
 import { type EntityName, isShard, parseEntityName, partitionShard } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Durables } from '../durable/durables.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
 import type { Handle } from '../entities/handle.js'
@@ -14,6 +15,7 @@ import { Partitions } from './partitions.js'
 
 export interface PartitionedOptions<State> extends EntitiesOptions<State> {
   readonly durables: Durables
+  readonly diagnostics: Diagnostics
   /** The fleet has neither `start` nor `finish`. */
   readonly isBare: boolean
 }
@@ -28,10 +30,10 @@ export class PartitionedEntities<State> extends Entities<State> {
 
   constructor(options: PartitionedOptions<State>) {
     super({ ...options, hooks: withoutNotes(options) }, { includes: () => false })
-    const { membership, runtime, durables, isBare, warn } = options
+    const { membership, runtime, durables, isBare, warn, diagnostics } = options
     const { store, settings } = durables
     const receiver = new Receiver({
-      ...{ membership, runtime, store, warn, receive: settings.receive },
+      ...{ membership, runtime, store, diagnostics, receive: settings.receive },
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })
