@@ -2,7 +2,6 @@
 import { type OptionChecks, optionChecker, toleratesAllButNull } from '../base/option-checks.js'
 import { aBoolean, aSignal, aString, ifOwn, msFromZero, rule, tolerated, unchecked } from '../base/option-rules.js'
 import { askTable } from '../client/internals.js'
-import { longestAfterMs } from '../format/fleet/message.js'
 import type { AskOptions } from '../index.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { MessageOptions } from './messages/message-record.js'
@@ -38,6 +37,9 @@ interface FleetCalls {
   readonly leftovers: AskOptions & Pick<PruneOptions, 'contains'>
   readonly prune: AskOptions & PruneOptions
 }
+
+/** It lies below any `Date.now()`, so a point in time is not taken for a delay. */
+const longestAfterMs = 30 * 365.25 * 86_400_000
 
 const signal = ifOwn(aSignal)
 const flag = ifOwn(aBoolean)
@@ -76,7 +78,7 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
   open: optionChecker('fleet.open', { signal, exclusive: flag }),
   message: optionChecker('fleet.message', {
     afterMs: rule(
-      'milliseconds from 0 to a hundred years; for a time that may be past, use Math.max(0, time - Date.now())',
+      'a delay in ms, from 0 to 30 years; for a point in time, use Math.max(0, time - Date.now())',
       (value) => typeof value === 'number' && value >= 0 && value <= longestAfterMs,
     ),
   }),

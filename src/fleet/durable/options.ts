@@ -22,7 +22,7 @@ export interface DurableOptions<Stored, Body = unknown> {
    * called again for the same message, but only one call takes effect. If it throws, it is called again after a pause,
    * and the entity's later messages wait.
    */
-  readonly receive?: ((state: Stored, body: Body, turn: Turn) => void | PromiseLike<void>) | undefined
+  readonly receive?: ((state: Stored, body: Body, turn: NamedTurn) => void | PromiseLike<void>) | undefined
   /** Default: JSON, which refuses values that would not come back as they were. */
   readonly codec?: StateCodec<Stored> | undefined
   /** For how long the `id` of an update is remembered, in ms. Default 600000. */
@@ -45,12 +45,16 @@ export interface DurableOptions<Stored, Body = unknown> {
 
 /** What the function of an update can do besides changing the state. */
 export interface Turn {
-  /** The name of the entity. */
-  readonly name: string
   /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
   send<Value>(records: Sendable<Value>): void
   /** Aborts when the update is given up while its function runs, as when its handle ends. Pass it to whatever the function awaits. */
   readonly signal: AbortSignal
+}
+
+/** The `turn` of `receive`. */
+export interface NamedTurn extends Turn {
+  /** The name of the entity. */
+  readonly name: string
 }
 
 /** The function of an update. It changes `state` in place, and returns the answer. */
@@ -71,7 +75,7 @@ export interface UpdateOptions {
 
 export interface DurableSettings {
   readonly initial: (name: string) => unknown
-  readonly receive: ((state: never, body: never, turn: Turn) => unknown) | undefined
+  readonly receive: ((state: never, body: never, turn: NamedTurn) => unknown) | undefined
   readonly codec: StateCodec<unknown> | undefined
   readonly idMs: number
   readonly maxIds: number

@@ -2,11 +2,11 @@
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
 import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import type { PreparedSend } from '../../client/internals.js'
+import { isMessageRecord, type PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
-import type { Sendable } from '../../index.js'
+import type { GuardedRecord, Sendable } from '../../index.js'
 import { named } from './encoding.js'
-import type { Change, Turn, UpdateOptions } from './options.js'
+import type { Change, NamedTurn, Turn, UpdateOptions } from './options.js'
 import type { EntityStorage } from './storage.js'
 
 /** The handle through which an update was called. */
@@ -70,7 +70,8 @@ export class Update {
     this.#isTurnOpen = true
     this.#unlinkOuter?.()
     this.#unlinkOuter = undefined
-    const send = (records: Sendable): void => {
+    const send = (records: Sendable, ...rest: readonly unknown[]): void => {
+      if (rest.length > 0) checkNoMessageBeside(records, rest[0])
       if (!this.#isTurnOpen) {
         const message = `turn.send() was called after the function of an update of ${named(storage.names)} had ended; await all work inside the function`
         throw coordinationError('CLOSED', message, {})
@@ -119,8 +120,17 @@ export class Update {
   }
 }
 
+/** `send` ignores a second argument, as `forEach` passes one. But a message would be lost there, and so would its delay. */
+function checkNoMessageBeside(records: Sendable, second: unknown): void {
+  if (typeof second !== 'object' || second === null) return
+  if (![records, second].flat().some((record) => record && isMessageRecord(record as GuardedRecord))) return
+  const message =
+    'turn.send() takes one argument; give it several messages as a list, and give afterMs to fleet.message()'
+  throw coordinationError('CONFIG', message, { option: 'records' })
+}
+
 /** A class, so that the signal is made only if the function asks for it. */
-class UpdateTurn implements Turn {
+class UpdateTurn implements NamedTurn {
   readonly name: string
   readonly send: Turn['send']
   readonly #update: Update

@@ -9,7 +9,7 @@ import { decodeMessageValue, encodeDiscardKey, encodeMessageKey, type MessageKey
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { MessageQueue, type MessageRef } from '../durable/message-queue.js'
-import type { DurableSettings, Turn } from '../durable/options.js'
+import type { DurableSettings, NamedTurn, Turn } from '../durable/options.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import type { StateStore } from '../durable/state-store.js'
 import { isApplied } from '../durable/update.js'
@@ -37,6 +37,7 @@ export interface MailboxContext extends Recipients {
   /** Called when `failure` has changed. */
   failureChanged(mailbox: Mailbox): void
   emptied(mailbox: Mailbox): void
+  discarded(message: MessageKey): void
 }
 
 export interface MailboxFailure {
@@ -134,6 +135,7 @@ export class Mailbox {
     try {
       await commit(this.entity, deletionOf(store.topic, partition, keys))
       this.#discards = this.#discards.slice(discards.length)
+      for (const message of discards) this.#context.discarded(message)
       if (discards.some(({ id }) => id === this.failure?.id)) this.#setFailure(undefined)
     } catch (error) {
       this.#pauseAfter(discards[0]?.id ?? '', error)
@@ -164,7 +166,7 @@ export class Mailbox {
       const ref = this.#queue.earliest.take()
       if (ref === undefined) break
       const message = pending.find(ref)
-      if (message !== undefined) batch.push(message)
+      if (message !== undefined && ref.offset !== batch.at(-1)?.ref.offset) batch.push(message)
     }
     return batch
   }
@@ -190,7 +192,7 @@ export class Mailbox {
         return value ? [{ message, value }] : []
       })
       const results = await Promise.allSettled(
-        messages.map((one, index) => handle.update((state, turn) => this.#receiveOne(state, turn, one, chain, index))),
+        messages.map((one, index) => handle.update((state, turn) => this.#receiveOne(state, turn as NamedTurn, one, chain, index))),
       )
       const index = results.findIndex(({ status }, at) => status === 'rejected' || at >= chain.turns.length)
       if (index < 0) return { left: [] }
@@ -204,7 +206,7 @@ export class Mailbox {
   }
 
   /** The function of a message's update. It passes on the result of `receive`, because `update` warns of a returned state. */
-  #receiveOne(state: never, turn: Turn, loaded: LoadedMessage, chain: Chain, index: number): unknown {
+  #receiveOne(state: never, turn: NamedTurn, loaded: LoadedMessage, chain: Chain, index: number): unknown {
     const { runtime, store, partition, receive } = this.#context
     const before = chain.turns[index - 1]
     const isInOrder = index === 0 || (before !== undefined && isApplied(before))

@@ -86,7 +86,7 @@ export class Receiver {
 
   /** Call it when the entities of the partition can be opened. */
   start(partition: number): void {
-    const { runtime, store, receive, open, commit } = this.#options
+    const { runtime, store, receive, open, commit, diagnostics, membership } = this.#options
     const pending = store.messagesOf(partition)
     if (pending === undefined) return
     const mailboxes = new Map<EntityName, Mailbox>()
@@ -95,6 +95,11 @@ export class Receiver {
       gate: { pause: () => this.#slices.pause(0) },
       batchLimit: () => Math.ceil(maxReceiving / Math.max(1, this.#receiving)),
       failureChanged: (mailbox) => this.#noteFailure(mailbox),
+      discarded: ({ entity, id }) =>
+        diagnostics.warn(
+          { fleet: membership.fleet, entity },
+          `The message ${id} to '${entity}' is discarded, as an operator has asked`,
+        ),
       emptied: (mailbox) => {
         mailboxes.delete(mailbox.entity)
         this.#forget(mailbox)

@@ -193,6 +193,7 @@ describe('a sender is refused, and nothing is written', () => {
     ['a Date', { at: new Date(0) }, {}, 'SCHEMA', /body\.at is an instance of Date/],
     ['no body', undefined, {}, 'SCHEMA', /body is undefined/],
     ['a large body', 'x'.repeat(1_000_000), {}, 'SCHEMA', /its body has 1000002 bytes/],
+    ['a point in time', 1, { afterMs: 1_800_000_000_000 }, 'CONFIG', /time - Date.now\(\)/],
     ['a time in the past', 1, { afterMs: -1 }, 'CONFIG', /afterMs/],
   ])('for %s', (_, body, options, code, message) => {
     const fleet = new Fleet({ client: newClient(), name: 'wallets' })
@@ -213,6 +214,17 @@ describe('a sender is refused, and nothing is written', () => {
     await clock.settle(leader.send(order('other')))
     expect(await refused).toMatchObject({ code: 'TOPIC', topic: stateTopic, setting })
     expect(await notesAfter(100)).toEqual(['other'])
+  })
+
+  test('for a second argument of turn.send, which would be dropped', async () => {
+    const { fleet } = await receiving('a')
+    const entity = await clock.settle(fleet.open('x'))
+    for (const second of [{ afterMs: 60_000 }, fleet.message('y', 2)]) {
+      const refused = entity.update((_, turn) => Reflect.apply(turn.send, turn, [fleet.message('y', 1), second]))
+      expect(await failure(refused)).toMatchObject({ code: 'CONFIG', option: 'records' })
+    }
+    await clock.settle(entity.update((_, turn) => [fleet.message('y', 3)].forEach(turn.send)))
+    expect(await notesAfter(1_000)).toEqual(['y:3'])
   })
 
   test('if its own fleet is owned by entity', async () => {
