@@ -11,7 +11,15 @@ export type { EntityReason } from '../format/fleet/entity.js'
 export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
 export type { Leftover } from './cleanup/leftover-rows.js'
-export type { Change, DurableOptions, NamedTurn, StateCodec, Turn, UpdateOptions } from './durable/options.js'
+export type {
+  Change,
+  DurableOptions,
+  NamedChange,
+  NamedTurn,
+  StateCodec,
+  Turn,
+  UpdateOptions,
+} from './durable/options.js'
 export type { OpenOptions } from './entities/entities.js'
 export type { DurableEntity, OwnedEntity, Ownership, Updatable, WithUpdate } from './entities/handle.js'
 export { Fleet } from './fleet.js'

@@ -51,7 +51,7 @@ export interface Turn {
   readonly signal: AbortSignal
 }
 
-/** The `turn` of `receive`. */
+/** The `turn` that `update` and `receive` pass to their functions. */
 export interface NamedTurn extends Turn {
   /** The name of the entity. */
   readonly name: string
@@ -59,6 +59,9 @@ export interface NamedTurn extends Turn {
 
 /** The function of an update. It changes `state` in place, and returns the answer. */
 export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | PromiseLike<Answer>
+
+/** A `Change` that may also read `turn.name`. */
+export type NamedChange<Stored, Answer> = (state: Stored, turn: NamedTurn) => Answer | PromiseLike<Answer>
 
 /** Options of `update`. */
 export interface UpdateOptions {

@@ -5,7 +5,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
-import type { Change, UpdateOptions } from '../durable/options.js'
+import type { Change, NamedChange, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
 import type { Gate } from './gates.js'
 
@@ -45,7 +45,7 @@ export interface Updatable<Stored> {
    * `TRANSACTION_ABORTED` or a retriable `TRANSPORT`, after which it may be repeated. Only after `COMMIT_UNKNOWN` may
    * the update have taken effect.
    */
-  update<Answer>(change: Change<Stored, Answer>, options?: UpdateOptions): Promise<Answer>
+  update<Answer>(change: NamedChange<Stored, Answer>, options?: UpdateOptions): Promise<Answer>
 }
 
 /** `Base`, with `update` unless `Stored` is `never`, as it is in a fleet without the option `durable`. */
@@ -105,11 +105,11 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     return this.#tools.send(records, options)
   }
 
-  async update<Answer>(change: Change<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
+  async update<Answer>(change: NamedChange<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
     if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
     this.#updates += 1
     try {
-      return (await this.#tools.update(change, options, this)) as Answer
+      return (await this.#tools.update(change as Change<never, Answer>, options, this)) as Answer
     } finally {
       this.#updates -= 1
       if (this.#updates === 0 && this.#closed !== undefined) this.end(this.#closed)

@@ -192,7 +192,7 @@ export class Mailbox {
         return value ? [{ message, value }] : []
       })
       const results = await Promise.allSettled(
-        messages.map((one, index) => handle.update((state, turn) => this.#receiveOne(state, turn as NamedTurn, one, chain, index))),
+        messages.map((one, index) => handle.update((state, turn) => this.#receiveOne(state, turn, one, chain, index))),
       )
       const index = results.findIndex(({ status }, at) => status === 'rejected' || at >= chain.turns.length)
       if (index < 0) return { left: [] }

@@ -1,6 +1,6 @@
 /** The type of a message's body. The compiler judges these, when it builds the tests. */
 import { expect, expectTypeOf, test } from 'vitest'
-import { type DurableOptions, Fleet, type Turn } from '../../../src/fleet/index.js'
+import { type DurableOptions, Fleet, type NamedTurn } from '../../../src/fleet/index.js'
 import { fakeEntity } from '../../../src/testing/index.js'
 import { newClient, useCluster } from '../../support/memory.js'
 
@@ -65,7 +65,7 @@ test('a sender without `receive` takes any body, unless it names the type', () =
 })
 
 test("a fake entity takes the fleet's option `durable`", async () => {
-  const receive = (_state: Account, _body: Command, _turn: Turn): void => {}
+  const receive = (_state: Account, _body: Command, _turn: NamedTurn): void => {}
   const durable: DurableOptions<Account, Command> = { initial, receive }
   const balance = await fakeEntity({ name: 'bob', durable }).update((state) => state.balance)
   expectTypeOf(balance).toBeNumber()

@@ -1,5 +1,5 @@
 /** A pod that turns the orders of the feed into messages, and receives those of its wallets. */
-import { Fleet, type Shard, type Turn } from '../../../../src/fleet/index.js'
+import { Fleet, type NamedTurn, type Shard } from '../../../../src/fleet/index.js'
 import type { GuardedRecord } from '../../../../src/index.js'
 import { feedPartitions, feedTopic, type Posting, type Step, transferIdOf } from '../transfers/workload.js'
 import { walletTopics } from '../wallets/workload.js'
@@ -15,7 +15,7 @@ function messageOf(body: Step): GuardedRecord {
   return fleet.message(body.step === 'debit' ? body.from : body.to, body, { afterMs: body.afterMs[body.step] })
 }
 
-function book(state: State, body: Step, turn: Turn): void {
+function book(state: State, body: Step, turn: NamedTurn): void {
   const { id, step, amount } = body
   const post = (posting: Posting): void =>
     turn.send({ topic: walletTopics.ledger, messages: [{ key: turn.name, value: JSON.stringify(posting) }] })
@@ -32,7 +32,7 @@ function book(state: State, body: Step, turn: Turn): void {
   if (Math.random() < throwingShare) throw new Error('A failure that passes')
 }
 
-function receive(state: State, body: Step, turn: Turn): void | Promise<void> {
+function receive(state: State, body: Step, turn: NamedTurn): void | Promise<void> {
   const waiting = hangOf(turn.name) ?? (Math.random() < asyncShare ? briefly() : undefined)
   return waiting === undefined ? book(state, body, turn) : waiting.then(() => book(state, body, turn))
 }

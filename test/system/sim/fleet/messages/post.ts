@@ -1,6 +1,6 @@
 /** The users of messages in one process: its `receive`, and all that send. */
 import { sleep } from '../../../../../src/base/runtime.js'
-import type { Ownership, Turn } from '../../../../../src/fleet/index.js'
+import type { NamedTurn, Ownership } from '../../../../../src/fleet/index.js'
 import { type GuardedRecord, isCoordinationError } from '../../../../../src/index.js'
 import { aborted } from '../../../../support/aborted.js'
 import type { Applied } from '../codecs.js'
@@ -26,7 +26,7 @@ export class Post {
   }
 
   /** It changes the state and sends before it throws, so a failure has something to undo. */
-  readonly receive = (state: Applied, letter: Letter, turn: Turn): void | Promise<void> => {
+  readonly receive = (state: Applied, letter: Letter, turn: NamedTurn): void | Promise<void> => {
     const world = this.#world
     const { history, clock, counts } = world
     const number = history.receives.push({ letter: letter.number, entity: turn.name, at: clock.wallNow() }) - 1
@@ -51,7 +51,7 @@ export class Post {
   }
 
   /** May send messages with the update of this turn. */
-  sendIn(turn: Turn, cause: string): void {
+  sendIn(turn: NamedTurn, cause: string): void {
     while (this.#happens(0.25)) for (const record of this.#draw(turn.name, cause)) turn.send(record)
   }
 
