@@ -34,7 +34,7 @@ const route = (change) => async (request, response) => {
   if (await seats.forward(name, request, response)) return
   const seat = await seats.open(name)
   const run = (state, turn) => [change(state, turn, customer), state.status]
-  const [isAllowed, status] = await seat.update(run).finally(() => seat.close())
+  const [isAllowed, status] = await seat.update(run).finally(() => void seat.close())
   response.status(isAllowed ? 200 : 409).json({ status })
 }
 const look = () => true

@@ -6,13 +6,13 @@ import type { GuardedRecord } from '../../../src/index.js'
 import { clock, cluster, durationOf, failure, pause, useCluster, withOrders } from '../../support/memory.js'
 import { stateTopic } from '../durable/wallets.js'
 import { add, nameIn, namesIn, partitionPod } from '../partitions/pods.js'
-import { note, notesAfter, pendingKeys, receiving, sender, statsOf } from './inboxes.js'
+import { note, notesAfter, pendingKeys, type Receive, receiving, sender, statsOf } from './inboxes.js'
 
 useCluster(withOrders)
 
 describe('a receive', () => {
   test.each(['topic', 'fleet'])('that sends to a missing %s holds up no other entity', async (missing) => {
-    const receive: typeof note = (state, body, turn) => {
+    const receive: Receive = (state, body, turn) => {
       note(state, body, turn)
       if (body === 'topic') turn.send({ topic: 'missing', messages: [{ value: '' }] })
       if (body === 'fleet') turn.send(new Fleet({ client: a.client, name: 'missing' }).message('x', 1))
@@ -30,7 +30,7 @@ describe('a receive', () => {
 
   test('that throws what has no text is reported, and tried again', async () => {
     let isBroken = true
-    const receive: typeof note = (state, body, turn) => {
+    const receive: Receive = (state, body, turn) => {
       if (isBroken) throw Object.create(null)
       note(state, body, turn)
     }
@@ -43,8 +43,8 @@ describe('a receive', () => {
   })
 
   test('that hangs is reported with its own message, and not with an earlier one of its update', async () => {
-    const receive: typeof note = (state, body, turn) =>
-      body === 'hangs' ? new Promise(() => undefined) : note(state, body, turn)
+    const receive: Receive = (state, body, turn) =>
+      body === 'hangs' ? new Promise<void>(() => undefined) : note(state, body, turn)
     const [a, leader] = [await receiving('a', { receive, timeoutMs: 1_000 }), await sender()]
     await clock.settle(leader.send(['good', 'hangs'].map((body) => a.fleet.message('x', body))))
     await clock.advance(5_000)
@@ -54,7 +54,7 @@ describe('a receive', () => {
 
   test('that updates its own entity is refused at once, also the first time', async () => {
     const codes: unknown[] = []
-    const receive: typeof note = async (_state, _body, { name }) => {
+    const receive: Receive = async (_state, _body, { name }) => {
       await add(a, name, 1).catch(({ code }) => codes.push(code))
     }
     const [a, leader] = [await receiving('a', { receive }), await sender()]
@@ -64,7 +64,7 @@ describe('a receive', () => {
   })
 
   test('neither counts towards maxHandles nor is refused by it', async () => {
-    const receive: typeof note = async (state, body, turn) => {
+    const receive: Receive = async (state, body, turn) => {
       await pause(100)
       note(state, body, turn)
     }
@@ -79,7 +79,7 @@ describe('a receive', () => {
 
   test('that takes much CPU does not cost the lease, however many are due', async () => {
     let calls = 0
-    const receive: typeof note = (state, body, turn) => {
+    const receive: Receive = (state, body, turn) => {
       calls += 1
       clock.leap(50)
       note(state, body, turn)

@@ -6,6 +6,8 @@ import { clock, newClient, values } from '../../support/memory.js'
 import { type Pod, type PodOptions, stored, type Wallet } from '../durable/wallets.js'
 import { member } from '../partitions/pods.js'
 
+export type Receive = NonNullable<PodOptions['receive']>
+
 /** Counts the message in the balance, and writes `NAME:BODY` to `orders`. */
 export function note(state: Wallet, body: unknown, turn: NamedTurn): void {
   state.balance += 1

@@ -7,7 +7,7 @@ import { parseFleetName } from '../../../src/format/fleet/names.js'
 import { clock, cluster, failure, newClient, until, useCluster, withOrders } from '../../support/memory.js'
 import { overwrite, type Pod, stateTopic, stored } from '../durable/wallets.js'
 import { add, member, nameIn, namesIn, owners } from '../partitions/pods.js'
-import { note, notesAfter, pendingKeys, receiving, sender, statsOf } from './inboxes.js'
+import { note, notesAfter, pendingKeys, type Receive, receiving, sender, statsOf } from './inboxes.js'
 
 useCluster(withOrders)
 
@@ -18,7 +18,7 @@ const listOf = (entity = name) => clock.settle(outsider().messages(entity))
 const discard = (id: string, entity = name) => clock.settle(outsider().discard(entity, id))
 const firstId = async (): Promise<string> => (await listOf()).messages[0]?.id ?? ''
 
-const failsOnBad: typeof note = (state, body, turn) => {
+const failsOnBad: Receive = (state, body, turn) => {
   if (body === 'bad') throw new Error('Broken')
   note(state, body, turn)
 }
@@ -184,7 +184,7 @@ describe('discard', () => {
 
   test('of a message whose receive is running comes too late, and leaves no record', async () => {
     let finish: (() => void) | undefined
-    const receive: typeof note = async (state, body, turn) => {
+    const receive: Receive = async (state, body, turn) => {
       await new Promise<void>((resolve) => (finish = resolve))
       note(state, body, turn)
     }

@@ -15,7 +15,7 @@ import {
 } from '../../support/memory.js'
 import { joined, stateTopic, stored } from '../durable/wallets.js'
 import { add, member, nameIn, namesIn } from '../partitions/pods.js'
-import { note, notesAfter, pendingKeys, receiving, sender, statsOf } from './inboxes.js'
+import { note, notesAfter, pendingKeys, type Receive, receiving, sender, statsOf } from './inboxes.js'
 
 useCluster(withOrders)
 
@@ -81,7 +81,7 @@ describe('a message', () => {
   })
 
   test('gets a state of its own, as each update does', async () => {
-    const receive: typeof note = (state, body) => {
+    const receive: Receive = (state, body) => {
       const list: unknown[] = []
       if (body === 'share') state.more = { a: list, b: list }
       else (state.more as { a: unknown[] }).a.push(body)
@@ -93,7 +93,7 @@ describe('a message', () => {
   })
 
   test('whose state cannot be stored is not overtaken', async () => {
-    const receive: typeof note = (state, body, turn) => {
+    const receive: Receive = (state, body, turn) => {
       note(state, body, turn)
       state.more = body === 1 ? new Date(0) : undefined
     }
@@ -103,7 +103,7 @@ describe('a message', () => {
   })
 
   test('whose receive awaits is followed by the next only afterwards', async () => {
-    const receive: typeof note = async (state, body, turn) => {
+    const receive: Receive = async (state, body, turn) => {
       await pause(Number(body))
       note(state, body, turn)
     }
@@ -145,7 +145,7 @@ describe('a timer', () => {
 describe('a message that fails', () => {
   test("holds back only its entity's later messages, until it succeeds", async () => {
     let isBroken = true
-    const receive: typeof note = (state, body, turn) => {
+    const receive: Receive = (state, body, turn) => {
       note(state, body, turn)
       if (body === 3 && isBroken) throw new Error('Broken')
     }

@@ -46,7 +46,7 @@ function isFullCollection(entry: object): boolean {
 const commands = {
   join: (): Promise<void> => bank.fleet.join(),
   close: (): Promise<void> => bank.client.close(),
-  weigh: memoryInUse,
+  weigh: (): ReturnType<typeof memoryInUse> => memoryInUse(),
 
   async warmUp(messages: number): Promise<void> {
     await untilDrained(bank, () => counts.credits, messages)
