@@ -51,7 +51,7 @@ export class PendingMessages {
   readonly #discards = new Map<string, MessageKey>()
   readonly #options: PendingOptions
   #queue = new MessageQueue()
-  /** By `laneOf`. */
+  /** The messages that are held back, by `laneOf`. */
   readonly #held = new Map<string, Hold>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
   #isTurnOfTimers = false
@@ -75,7 +75,7 @@ export class PendingMessages {
     )
   }
 
-  /** A hold behind a record that was appended by this time of the broker. */
+  /** Finds messages that are held back by a record which was appended at or before this time of the broker. */
   heldSince(time: number): Omit<Hold, 'queue'> | undefined {
     return [...this.#held.values()].find(({ behind }) => Number(behind.appendTime) <= time)
   }

@@ -28,7 +28,7 @@ interface Page {
   readonly firstOffset: number
   /** Written bytes never change, so a load may keep views of them. Only slots do. */
   bytes: Buffer
-  /** Of `bytes`. The methods of a Buffer that write numbers are several times slower. */
+  /** A view of `bytes`. The methods of a Buffer that write numbers are several times slower. */
   view: DataView
   slots: number
   /** Where the next record would begin. */

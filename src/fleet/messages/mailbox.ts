@@ -53,7 +53,7 @@ interface LoadedMessage {
 
 /** What the updates of one batch share. */
 interface Chain {
-  /** Of the updates that have called `receive`. */
+  /** The turns of the updates that have called `receive`. */
   readonly turns: Turn[]
   endsAt: number | undefined
 }

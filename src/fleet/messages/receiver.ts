@@ -23,7 +23,7 @@ interface OwnedPartition extends MailboxContext {
   readonly mailboxes: Map<EntityName, Mailbox>
 }
 
-/** So many entities receive at a time, and share about so many messages. An `update` waits for no more than these. */
+/** The most entities that receive at a time. Their batches have about as many messages in all, which limits the wait of an `update`. */
 const maxReceiving = 512
 /** Further entities with a failing message count as receiving, so that memory stays bounded if all fail. */
 const maxFailing = 10_000
@@ -32,9 +32,9 @@ const stepsPerPartition = 128
 const stepsPerTurn = 4_096
 /** One Fetch brings the messages of hundreds of entities. After this long the rest wait, so that the lease is renewed. */
 const sliceMs = 200
-/** A wait for a timer is cut into these, because the broker's clock may be set meanwhile. */
+/** The member looks at its timers at least this often, because the broker's clock may be set meanwhile. */
 const longestSleepMs = 10_000
-/** Fewer failures are usually those of Kafka, and pass. */
+/** Health names a message after so many failures. One or two are usually caused by Kafka, and pass. */
 const attemptsUntilReport = 3
 /** Kafka ends the transaction of a crashed sender sooner, unless its lease is as long. */
 const longestHoldMs = 60_000
@@ -44,7 +44,7 @@ export class Receiver {
   readonly #options: ReceiverOptions
   /** The partition that has waited longest for its turn comes first. */
   readonly #partitions = new Map<number, OwnedPartition>()
-  /** In the order of their first failures. */
+  /** The mailboxes whose next message has failed, in the order of their first failures. */
   readonly #failing = new Set<Mailbox>()
   readonly #slices: Slices
   #mailboxes = 0
