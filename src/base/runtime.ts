@@ -169,6 +169,11 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
   })
 }
 
+/** Resolves in the runtime's next turn of the event loop. */
+export function nextTurnOf(runtime: Runtime): Promise<void> {
+  return runtime.nextTurn?.() ?? sleep(runtime, 0)
+}
+
 /** Settles as `task` does, or resolves with undefined after `delayMs`. The task itself goes on. */
 export function waitAtMost<T>(runtime: Runtime, delayMs: number, task: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

@@ -3,7 +3,7 @@ import { coordinationError, retriableError } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import { nextTurn, type Runtime, sleep, type Timer } from '../../base/runtime.js'
+import { nextTurn, nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import {
   decodeState,
   type Encoded,
@@ -455,8 +455,7 @@ async function rejectedInNextTurn(error: Error): Promise<never> {
 }
 
 function gathered(context: UpdatesContext): Promise<void> {
-  const { runtime } = context
-  context.gathering ??= (runtime.nextTurn?.() ?? sleep(runtime, 0)).then(() => {
+  context.gathering ??= nextTurnOf(context.runtime).then(() => {
     context.gathering = undefined
   })
   return context.gathering

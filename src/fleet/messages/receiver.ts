@@ -1,7 +1,7 @@
 /** Hands the due messages of a member's partitions to the mailboxes of their entities, a bounded number at a time. */
 import { thrownMessage } from '../../base/errors.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
-import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
+import { nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
@@ -128,9 +128,8 @@ export class Receiver {
   /** Looks for due messages in the next turn of the event loop. */
   wake(): void {
     if (this.#isRoundQueued || this.#partitions.size === 0) return
-    const { runtime } = this.#options
     this.#isRoundQueued = true
-    void (runtime.nextTurn?.() ?? sleep(runtime, 0)).then(() => {
+    void nextTurnOf(this.#options.runtime).then(() => {
       this.#isRoundQueued = false
       // The reader of the log has the context of whoever has joined, which may be a request.
       inNoCallersContext(() => this.#round())
