@@ -28,7 +28,7 @@ export interface FleetStats {
 
 /** The messages to the entities of a member's partitions. */
 export interface MessageStats {
-  /** It includes timers that are not due. */
+  /** The number of pending messages, with the timers that are not due. */
   readonly pending: number
   /** For how long the oldest due message has been due, or 0. */
   readonly overdueMs: number

@@ -173,7 +173,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    * sends nothing: give the record to the `send` of an update, a shard, a leader or a job. The message exists if and only
    * if that write is committed. Each `send` of the record makes another message.
    *
-   * That `send` rejects with `TOPIC` if the fleet has no state topic yet, or is not owned by partition.
+   * A `send` of the record rejects with `TOPIC` if the fleet has no state topic yet, or is not owned by partition.
    *
    * @example
    * ```ts
@@ -191,7 +191,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
 
   /**
    * Lists the committed messages that the entity has not received, also timers that are not due. It needs no membership.
-   * It reads the entity's whole partition and waits for open transactions, so a large partition needs a longer `timeoutMs`.
+   * The call reads the entity's whole partition and waits for open transactions, so a large partition needs a longer `timeoutMs`.
    *
    * @throws the signal's reason; `TRANSPORT` at the deadline; `TOPIC` if the fleet has no state topic; `CONFIG`,
    * `UNAUTHORIZED`, `CLOSED`.

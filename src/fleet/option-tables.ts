@@ -38,7 +38,7 @@ interface FleetCalls {
   readonly prune: AskOptions & PruneOptions
 }
 
-/** It lies below any `Date.now()`, so a point in time is not taken for a delay. */
+/** This limit lies below any `Date.now()`, so a point in time is not taken for a delay. */
 const longestAfterMs = 30 * 365.25 * 86_400_000
 
 const signal = ifOwn(aSignal)

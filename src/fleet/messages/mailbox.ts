@@ -24,7 +24,7 @@ export interface Recipients {
   commit(entity: EntityName, records: Sendable): Promise<unknown>
 }
 
-/** What the mailboxes of one partition share, for one term of it. */
+/** The context that the mailboxes of one partition share during one term. */
 export interface MailboxContext extends Recipients {
   readonly runtime: Runtime
   readonly store: StateStore
@@ -51,7 +51,7 @@ interface LoadedMessage {
   readonly value: Uint8Array
 }
 
-/** What the updates of one batch share. */
+/** The progress of one batch, which its updates share. */
 interface Chain {
   /** The turns of the updates that have called `receive`. */
   readonly turns: Turn[]

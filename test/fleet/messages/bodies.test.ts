@@ -1,4 +1,4 @@
-/** What a pending message costs its owner. */
+/** The memory that a pending message costs its owner. */
 import { expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
 import { clock, useCluster, withOrders } from '../../support/memory.js'

@@ -22,7 +22,7 @@ export function sender(role = 'sender'): Promise<Leadership> {
   return clock.settle(newClient({ memberId: role }).acquire(role))
 }
 
-/** What `note` has committed, after `ms`. */
+/** Moves the clock by `ms`, and returns the values that `note` has committed. */
 export async function notesAfter(ms: number): Promise<readonly string[]> {
   await clock.advance(ms)
   return values()

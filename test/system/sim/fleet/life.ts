@@ -32,7 +32,7 @@ export class FleetLife {
   readonly version: Version
   readonly fleet: Fleet<undefined, Applied, Letter>
   readonly post: Post
-  /** It has no `receive`, as an older version of the service. */
+  /** The member has no `receive`, as an older version of the service. */
   readonly isDeaf: boolean
   /** Calls of the API that have no answer yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()

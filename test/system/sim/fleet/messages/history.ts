@@ -1,4 +1,4 @@
-/** What the users of messages did, which the checkers hold against the logs. */
+/** The history of sends and receives, which the checkers compare with the logs. */
 
 /** The body of a message. `bad` throws until it is discarded, and `quiet` changes and sends nothing. */
 export interface Letter {

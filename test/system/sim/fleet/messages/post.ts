@@ -25,7 +25,7 @@ export class Post {
     this.#life = life
   }
 
-  /** It changes the state and sends before it throws, so a failure has something to undo. */
+  /** This `receive` changes the state and sends before it throws, so a failure has something to undo. */
   readonly receive = (state: Applied, letter: Letter, turn: NamedTurn): void | Promise<void> => {
     const world = this.#world
     const { history, clock, counts } = world
