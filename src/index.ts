@@ -10,6 +10,8 @@
 
 export type { CoordinationErrorOf, ErrorCode, ErrorDetails, FencedReason, TermDetails } from './base/errors.js'
 export { CoordinationError, isCoordinationError } from './base/errors.js'
+export type { HttpError } from './base/http-errors.js'
+export { httpErrorOf } from './base/http-errors.js'
 export type { Runtime, Timer } from './base/runtime.js'
 export { CoordinationClient } from './client/client.js'
 export type { ConsumedMessage, GroupBatch, ReadBatch, ReadMessage } from './consumer/messages.js'

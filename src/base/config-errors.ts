@@ -3,11 +3,16 @@
  *
  * The content of an object is never shown, because it may be a record's payload or credentials. Nor are the user and password of a URL.
  */
-import { type CoordinationError, coordinationError } from './errors.js'
+import { type CoordinationError, type CoordinationErrorOf, coordinationError } from './errors.js'
 import { similarName } from './similar-name.js'
 
 export function badValueError(name: string, value: unknown, wanted: string): CoordinationError {
   return coordinationError('CONFIG', `${name} is ${shown(value)}, wanted ${wanted}`, { option: name })
+}
+
+/** For a value that a service takes from a request, so that it responds with 400. */
+export function badInputError(name: string, value: unknown, wanted: string): CoordinationError {
+  return coordinationError('CONFIG', badValueError(name, value, wanted).message, { option: name, badInput: true })
 }
 
 /** For a value in place of an object. A text there is not shown, because it may be a connection string with a password. */
@@ -22,9 +27,10 @@ export function unknownNameError(
   owner: string,
   known: ReadonlySet<string>,
   remedy?: string,
-): CoordinationError {
+): CoordinationErrorOf<'CONFIG'> {
   return coordinationError('CONFIG', `${name} of ${owner} is not known; ${nameHint(name, known, remedy)}`, {
-    option: name,
+    // The option `fingerprint` stands for a reused id, to which a service responds with 422.
+    option: name === 'fingerprint' ? 'options.fingerprint' : name,
   })
 }
 

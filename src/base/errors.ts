@@ -44,11 +44,18 @@ export interface ErrorDetails {
   /** The handle was used after `resign()`. */
   RESIGNED: TermDetails
   /** The client was used after `close()`, or the handle on an entity has ended. */
-  CLOSED: Record<never, never>
+  CLOSED: {
+    /** False if the program used a handle that it had closed, or a `turn` after its function: fix the program. */
+    readonly retriable?: boolean
+  }
   /** A commit may or may not have happened: read before repeating. */
   COMMIT_UNKNOWN: { readonly role: string }
   /** The transaction was aborted and nothing of it is visible: may be repeated. */
-  TRANSACTION_ABORTED: { readonly role: string }
+  TRANSACTION_ABORTED: {
+    readonly role: string
+    /** False if the program used `transact` wrongly, as by a nested call: fix the program. */
+    readonly retriable?: boolean
+  }
   /** The broker refused this record or partition: fix the record. */
   REFUSED: { readonly topic: string; readonly partition: number; readonly kafkaCode: number }
   /** This process does not serve the entity: ask `address`. Without one nobody serves it now: try again after `retryAfterMs`. */
@@ -86,7 +93,14 @@ export interface ErrorDetails {
   /** A decoder got bytes outside its format. */
   FORMAT: { readonly part: string; readonly offset: number }
   /** A bad option, name, relation or record field, found before any I/O, or an `id` with another `fingerprint`: fix the call. */
-  CONFIG: { readonly option?: string }
+  CONFIG: {
+    readonly option?: string
+    /**
+     * True for values that usually come from a request: a text that is no valid entity name or `id` of an update, and
+     * a missing `id` beside a `fingerprint`.
+     */
+    readonly badInput?: boolean
+  }
   /** One of the library's topics is missing, has wrong settings, or lost records: fix the topic. */
   TOPIC: { readonly topic: string; readonly setting?: string; readonly found?: string; readonly wanted?: string }
   /** An ACL or credential is missing. */

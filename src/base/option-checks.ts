@@ -83,8 +83,8 @@ export function optionChecker<Options>(
 
   function reportUnknown(name: string, warnings: Warnings | undefined): void {
     const errorOf = (): Error => {
-      const { message } = unknownNameError(name, `the options of ${call}`, names, remedy?.(name))
-      return coordinationError('CONFIG', message, { option: blames ?? name })
+      const { message, option = name } = unknownNameError(name, `the options of ${call}`, names, remedy?.(name))
+      return coordinationError('CONFIG', message, { option: blames ?? option })
     }
     report(errorOf, name, toleratesNames, warnings)
   }

@@ -87,6 +87,8 @@ export interface NameRule {
   /** The option that the `CONFIG` error carries. */
   readonly option: string
   readonly maxBytes: number
+  /** The name usually comes from a request, so the error has `badInput`. */
+  readonly isInput?: boolean
   /** Ends the advice of a refusal where the rule has more to say. */
   readonly more?: () => string
 }
@@ -108,9 +110,10 @@ export function nameBytes(rule: NameRule, text: unknown): Uint8Array {
 }
 
 /** The `CONFIG` error for a name that breaks the rule. */
-export function nameError({ thing, option, maxBytes, more = () => '' }: NameRule, why: string): Error {
+export function nameError({ thing, option, maxBytes, isInput, more = () => '' }: NameRule, why: string): Error {
   return coordinationError('CONFIG', `${thing} ${why}; use 1 to ${maxBytes} bytes of well-formed text${more()}`, {
     option,
+    ...(isInput === true && { badInput: true }),
   })
 }
 

@@ -85,7 +85,7 @@ export class GuardedTransaction implements TransactionScope {
       timer.cancel()
       halfway.cancel()
       unlisten()
-      this.#closed ??= this.#aborted('it was used after its callback had ended')
+      this.#closed ??= this.#aborted('it was used after its callback had ended', { retriable: false })
       for (const call of this.#waiting.splice(0)) call.fail(this.#closed)
       await this.#pumping
     }
@@ -121,9 +121,12 @@ export class GuardedTransaction implements TransactionScope {
     return handled(this.send([], { offsets }).then(() => undefined))
   }
 
-  #aborted(why: string): Error {
+  #aborted(why: string, details: { readonly retriable?: boolean } = {}): Error {
     const { role } = this.#parts.term.won
-    return coordinationError('TRANSACTION_ABORTED', `A transaction of '${role}' was aborted: ${why}`, { role })
+    return coordinationError('TRANSACTION_ABORTED', `A transaction of '${role}' was aborted: ${why}`, {
+      role,
+      ...details,
+    })
   }
 
   async #pump(): Promise<void> {

@@ -188,7 +188,7 @@ export class Producer {
     const { won, state } = this.#parts.term
     if (this.isInTransact) {
       const message = `${call}() was called inside transact() of '${won.role}'; use the transaction it was given`
-      throw coordinationError('TRANSACTION_ABORTED', message, { role: won.role })
+      throw coordinationError('TRANSACTION_ABORTED', message, { role: won.role, retriable: false })
     }
     state.throwIfEnded()
     if (this.#refusal !== undefined) throw this.#refusal()

@@ -1,6 +1,6 @@
 /** The option `durable` of a fleet and the arguments of `update`: their types, defaults and checks. */
 
-import { badValueError } from '../../base/config-errors.js'
+import { badInputError, badValueError } from '../../base/config-errors.js'
 import { optionChecker } from '../../base/option-checks.js'
 import { aSignal, ofType, required, rule, wholeNumber, withMethods } from '../../base/option-rules.js'
 import type { Codec, Sendable } from '../../index.js'
@@ -89,6 +89,7 @@ export interface DurableSettings {
 }
 
 const maxIdLength = 255
+const anId = `a text of 1 to ${maxIdLength} characters`
 const someMs = wholeNumber(1, 2 ** 31 - 1)
 
 const checkDurable = optionChecker<DurableOptions<unknown>>(
@@ -107,10 +108,7 @@ const checkDurable = optionChecker<DurableOptions<unknown>>(
 )
 
 const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
-  id: rule(
-    `a text of 1 to ${maxIdLength} characters`,
-    (value) => typeof value === 'string' && value !== '' && value.length <= maxIdLength,
-  ),
+  id: rule(anId, (value) => typeof value === 'string'),
   // The error must not have the option `fingerprint`, because a service answers that one with 422.
   fingerprint: { ...ofType('string', 'a text, such as JSON.stringify(request)'), name: 'update.fingerprint' },
   signal: aSignal,
@@ -132,5 +130,6 @@ export function checkUpdate(change: unknown, options: UpdateOptions): void {
   if (typeof change !== 'function') throw badValueError('change', change, 'a function that changes the state')
   checkUpdateOptions(options)
   const { id, fingerprint } = options
-  if (fingerprint !== undefined && id === undefined) throw badValueError('id', id, 'a text, because fingerprint is set')
+  if (id !== undefined && (id === '' || id.length > maxIdLength)) throw badInputError('id', id, anId)
+  if (fingerprint !== undefined && id === undefined) throw badInputError('id', id, 'a text, because fingerprint is set')
 }

@@ -74,7 +74,7 @@ export class Update {
       if (rest.length > 0) checkNoMessageBeside(records, rest[0])
       if (!this.#isTurnOpen) {
         const message = `turn.send() was called after the function of an update of ${named(storage.names)} had ended; await all work inside the function`
-        throw coordinationError('CLOSED', message, {})
+        throw coordinationError('CLOSED', message, { retriable: false })
       }
       for (const one of storage.prepare(records)) this.sends.push(one)
     }

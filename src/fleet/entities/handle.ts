@@ -67,6 +67,8 @@ export interface HandleTools {
 /** Why a handle ended: an error, or the message for a `CLOSED` error. */
 type Reason = Error | string
 
+const closedByCaller = 'it was closed; open the entity again'
+
 export function notDurableError(entity: string): Error {
   const message = `update() of '${entity}' needs stored state; set the option durable, such as { initial: () => ({}) }`
   return coordinationError('CONFIG', message, { option: 'durable' })
@@ -143,7 +145,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   }
 
   async close(): Promise<void> {
-    this.#closed ??= 'it was closed; open the entity again'
+    this.#closed ??= closedByCaller
     if (this.#updates === 0) this.end(this.#closed)
     else this.askToStop(this.#closed)
   }
@@ -174,6 +176,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
 
   #errorOf(reason: Reason): Error {
     if (typeof reason !== 'string') return reason
-    return coordinationError('CLOSED', `The handle on '${this.name}' has ended: ${reason}`, {})
+    const details = reason === closedByCaller ? { retriable: false } : {}
+    return coordinationError('CLOSED', `The handle on '${this.name}' has ended: ${reason}`, details)
   }
 }

@@ -50,6 +50,7 @@ const passingCodes = new Set([
   'LEASE_EXPIRED',
   'TERM_ENDED',
   'SUPERSEDED',
+  'DECOMMISSIONED',
   'COMMIT_UNKNOWN',
   'TRANSACTION_ABORTED',
 ])

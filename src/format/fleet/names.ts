@@ -52,7 +52,7 @@ export function parseFleetName(text: string): FleetName {
  * @throws `CONFIG` for an empty name, one with a lone surrogate or a slash in front, or one with which `FLEET/ENTITY` has more than 249 bytes.
  */
 export function parseEntityName(fleet: FleetName, text: string): EntityName {
-  const rule = ruleInFleet(fleet, 'entity name', 'entity')
+  const rule = ruleInFleet(fleet, 'entity name', 'entity', typeof text === 'string')
   nameBytes(rule, text)
   if (text.startsWith('/')) throw nameError(rule, `${shown(text)} begins with a slash, as only shards do`)
   return text as EntityName
@@ -126,9 +126,9 @@ export function readEntity(reader: ByteReader, field: string, fleet: FleetName):
   return readName(reader, field, maxBytesIn(fleet)) as EntityName
 }
 
-function ruleInFleet(fleet: FleetName, thing: string, option: string): NameRule {
+function ruleInFleet(fleet: FleetName, thing: string, option: string, isInput = false): NameRule {
   const more = (): string => `, because the name and ${shown(`${fleet}/`)} have ${maxNameBytes} together`
-  return { thing, option, maxBytes: maxBytesIn(fleet), more }
+  return { thing, option, maxBytes: maxBytesIn(fleet), isInput, more }
 }
 
 function maxBytesIn(fleet: FleetName): number {

@@ -172,18 +172,20 @@ export class StoreTable {
   // after the transaction in doubt has ended, so it sees whether the first attempt was committed.
   async #repeat<T>(deadline: Deadline, step: () => Promise<T>): Promise<T> {
     const { runtime } = this.#services
+    let inDoubt: Error | undefined
     for (let attempt = 0; ; attempt++) {
       try {
         return await step()
       } catch (cause) {
         if (!isCoordinationError(cause)) throw cause
         if (cause.code !== 'COMMIT_UNKNOWN' && !(cause.code === 'TRANSPORT' && cause.retriable)) throw cause
+        if (cause.code === 'COMMIT_UNKNOWN') inDoubt = cause
         // All steps that fail now wait on one timer, so that they retry at the same moment and share one transaction.
         this.#pause ??= sleep(runtime, backoffMs(runtime, attempt), this.#writer.deadline().signal).finally(() => {
           this.#pause = undefined
         })
         await withSignal(this.#pause, deadline.signal)
-        if (isPast(runtime, deadline)) throw retriableError(cause.message, cause)
+        if (isPast(runtime, deadline)) throw retriableError(cause.message, inDoubt ?? cause)
       }
     }
   }

@@ -137,6 +137,7 @@ export class Term {
     if (this.producer.isInTransact && this.ended === undefined) {
       return Promise.reject(
         coordinationError('TRANSACTION_ABORTED', 'resign() was called inside transact(); call it after', {
+          retriable: false,
           role: this.role,
         }),
       )

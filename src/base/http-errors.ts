@@ -1,0 +1,80 @@
+/** Turns an error into the status and headers of an HTTP response, by whether the call took effect. */
+import { type CoordinationErrorOf, type ErrorCode, isCoordinationError } from './errors.js'
+
+/** The status and headers with which a service responds to an error. */
+export interface HttpError {
+  /**
+   * - 400: the request has an invalid entity name or `id`.
+   * - 422: its `id` belongs to another request.
+   * - 500: a retry will not help, or the error is not the library's. Log it.
+   * - 502: it is unknown whether the call took effect. Retry with the same `id`.
+   * - 503: the call had no effect. Retry it.
+   */
+  readonly status: 400 | 422 | 500 | 502 | 503
+  /** `retry-after` in seconds with 503, and otherwise empty. Each call creates a new object. */
+  readonly headers: Record<string, string>
+}
+
+type Status = HttpError['status']
+
+const statuses: { readonly [Code in ErrorCode]: Status | ((error: CoordinationErrorOf<Code>) => Status) } = {
+  // These end a term or a process, and not the service: the retry reaches the successor.
+  FENCED: 503,
+  LEASE_EXPIRED: 503,
+  TERM_ENDED: 503,
+  RESIGNED: 503,
+  SUPERSEDED: 503,
+  DECOMMISSIONED: 503,
+  NOT_OWNER: 503,
+  CLOSED: ({ retriable }) => (retriable === false ? 500 : 503),
+  TRANSACTION_ABORTED: ({ retriable }) => (retriable === false ? 500 : 503),
+  REGISTRY: ({ retriable }) => (retriable ? 503 : 500),
+  COMMIT_UNKNOWN: 502,
+  TRANSPORT: ({ retriable, kafkaCode, cause }) => {
+    // The lease store retries a commit in doubt, and reports its deadline as a retriable error.
+    if (retriable) return isCoordinationError(cause, 'COMMIT_UNKNOWN') ? 502 : 503
+    // With a code, a broker has refused for good. Without one, the request of `fleet.fetch` broke off.
+    return kafkaCode === undefined ? 502 : 500
+  },
+  CONFIG: ({ option, badInput }) => {
+    if (option === 'fingerprint') return 422
+    return badInput === true ? 400 : 500
+  },
+  REFUSED: 500,
+  SCHEMA: 500,
+  FORMAT: 500,
+  TOPIC: 500,
+  UNAUTHORIZED: 500,
+  WEDGED: 500,
+  UNSUPPORTED: 500,
+}
+
+/**
+ * Returns the HTTP status and headers for any thrown value, by whether the call that threw it took effect.
+ *
+ * An error that is not the library's gives 500, also if its `cause` is one: the code that wrapped it may have had effects
+ * of its own. Pass such errors on to the framework, which keeps the 400 and 413 of its body parser.
+ *
+ * @example
+ * ```js
+ * app.use((error, _request, response, next) => {
+ *   if (!isCoordinationError(error)) return next(error)
+ *   const { status, headers } = httpErrorOf(error)
+ *   if (status === 500) console.error(error)
+ *   response.set(headers).sendStatus(status)
+ * })
+ * ```
+ */
+export function httpErrorOf(error: unknown): HttpError {
+  // A newer copy of the package may have codes that this one lacks.
+  if (!isCoordinationError(error) || !Object.hasOwn(statuses, error.code)) return { status: 500, headers: {} }
+  const status = statusOf(error.code, error)
+  if (status !== 503) return { status, headers: {} }
+  const waitMs = error.code === 'NOT_OWNER' ? error.retryAfterMs : 0
+  return { status, headers: { 'retry-after': String(waitMs > 1_000 ? Math.ceil(waitMs / 1_000) : 1) } }
+}
+
+function statusOf<Code extends ErrorCode>(code: Code, error: CoordinationErrorOf<Code>): Status {
+  const status = statuses[code]
+  return typeof status === 'number' ? status : status(error)
+}
