@@ -68,6 +68,8 @@ export { StaleTermGuard } from './roles/stale-term-guard.js'
 export type { Leadership } from './roles/term/leadership.js'
 export type { ResignOutcome } from './roles/term/term.js'
 export type { ClientHealth, RoleActivity, RoleHealth } from './services/health.js'
+export { gracefulShutdown } from './shutdown/graceful-shutdown.js'
+export type { ShutdownOptions, ShutdownResult } from './shutdown/options.js'
 export type {
   AcquireSplit,
   DiagnosticMessages,

@@ -91,15 +91,26 @@ export class CoordinationClient implements AsyncDisposable {
     this.#services = openServices(settings, connection, diagnostics)
     this.#campaigns = new Campaigns(this.#services, this.#closing.signal)
     this.#leads = new Leads(this.#services, this.#campaigns, this.#closing.signal)
-    const fleets = new Set<() => FleetStats>()
+    const fleets = new Set<{ readonly stats: () => FleetStats; readonly leave: Closer }>()
+    let isShuttingDown = false
     lendInternals(this, {
       services: this.#services,
       closing: this.#closing.signal,
       ask: (options, what, question) => this.#ask(options, what, question),
       acquire: (role, signal) => this.#campaigns.acquire(role, { signal }),
       onClose: (closer) => addUntilUndone(this.#closers, closer),
-      registerFleet: (stats) => addUntilUndone(fleets, stats),
-      fleets: () => [...fleets].map((stats) => stats()),
+      registerFleet: (stats, leave) => addUntilUndone(fleets, { stats, leave }),
+      fleets: () => [...fleets].map(({ stats }) => stats()),
+      leaveFleets: async (timeoutMs) => {
+        isShuttingDown = true
+        await Promise.all([...fleets].map(({ leave }) => leave(timeoutMs)))
+      },
+      isShuttingDown: () => isShuttingDown,
+      closeWithin: (timeoutMs) => {
+        this.#closed ??= this.#closeWithin(timeoutMs)
+        // An earlier `close` with a bad option rejects, and its caller has got that error.
+        return this.#closed.catch(() => undefined)
+      },
     })
     if (!renewsWithMargin(settings.policy)) {
       const { renewIntervalMs, leaseMs } = settings.policy
@@ -486,6 +497,13 @@ export class CoordinationClient implements AsyncDisposable {
       await Promise.all([...this.#closers].map((close) => close(timeoutMs)))
       await this.#close(timeoutMs ?? defaultCloseTimeoutMs)
     }
+  }
+
+  async #closeWithin(timeoutMs: number): Promise<void> {
+    const { runtime } = this.#services
+    const endsAt = runtime.monotonicNow() + timeoutMs
+    await Promise.all([...this.#closers].map((close) => close(timeoutMs / 2)))
+    await this.#close(Math.max(0, endsAt - runtime.monotonicNow()))
   }
 
   async #close(timeoutMs: number): Promise<void> {

@@ -50,7 +50,13 @@ export interface ClientInternals {
   ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
   onClose(closer: Closer): () => void
-  registerFleet(stats: () => FleetStats): () => void
+  registerFleet(stats: () => FleetStats, leave: Closer): () => void
+  /** Leaves all fleets for good, as the first step of a shutdown. */
+  leaveFleets(timeoutMs: number): Promise<void>
+  /** Whether `leaveFleets` was called. No fleet may be joined after that. */
+  isShuttingDown(): boolean
+  /** As `CoordinationClient.close`, but the closers and the roles share `timeoutMs`. Never rejects. */
+  closeWithin(timeoutMs: number): Promise<void>
   /** The fleets of which the client is a member, for the metrics. */
   fleets(): readonly FleetStats[]
 }

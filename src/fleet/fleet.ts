@@ -78,7 +78,8 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Makes this process a member that gets entities. Call it when your server listens.
+   * Makes this process a member that gets entities. Call it when your server listens. Once the shutdown of
+   * `gracefulShutdown` has begun, it resolves without joining.
    *
    * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`,
    * `CLOSED`.

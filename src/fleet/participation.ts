@@ -180,7 +180,7 @@ export class Participation<State> {
     signal?.throwIfAborted()
     const leaveCalls = this.#leaveCalls
     if (this.#leaving !== undefined) await withSignal(this.#leaving.done, signal)
-    if (this.#leaveCalls > leaveCalls) throw leftError(this.#settings.fleet)
+    if (this.#leaveCalls > leaveCalls || this.#client.isShuttingDown()) throw leftError(this.#settings.fleet)
     this.#attempt ??= this.#beginAttempt(isJoined)
     const attempt = this.#attempt
     attempt.callers += 1
@@ -196,6 +196,15 @@ export class Participation<State> {
   }
 
   async join(signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await this.#join(signal)
+    } catch (error) {
+      // Programs await `join` at their top level, where a rejection would end the process in the middle of its shutdown.
+      if (!this.#client.isShuttingDown() || !isCoordinationError(error, 'CLOSED')) throw error
+    }
+  }
+
+  async #join(signal: AbortSignal | undefined): Promise<void> {
     const { fleet, facts } = this.#settings
     this.#checkJoin(undefined)
     const parts = await this.enter(signal, true)
@@ -232,6 +241,7 @@ export class Participation<State> {
   }
 
   async lead(set: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
+    if (this.#client.isShuttingDown()) return
     this.#client.closing.throwIfAborted()
     try {
       await this.#shardsOf(await this.enter(signal)).lead(set, signal)
@@ -296,7 +306,7 @@ export class Participation<State> {
 
   #beginAttempt(isJoined: boolean): JoinAttempt<State> {
     const unwanted = new AbortController()
-    this.#registrations = [this.#client.onClose(this.#closer), this.#client.registerFleet(this.#stats)]
+    this.#registrations = [this.#client.onClose(this.#closer), this.#client.registerFleet(this.#stats, this.#closer)]
     return { parts: this.#makeMember(isJoined, unwanted.signal), unwanted, callers: 0 }
   }
 

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { type OptionCheck, optionChecker } from '../../src/base/option-checks.js'
 import { aSignal } from '../../src/base/option-rules.js'
 import { Fleet, type Shard } from '../../src/fleet/index.js'
-import { type AskOptions, CoordinationClient, type Leadership } from '../../src/index.js'
+import { type AskOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { startTracing } from '../../src/opentelemetry/index.js'
@@ -160,6 +160,7 @@ const calls: readonly Call[] = [
   call('Updatable.update', 'entity.update', 'signal', (o) => entity.update(ignore, o)),
   ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
   ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
+  ofFunction('gracefulShutdown', 'timeoutMs', (o) => gracefulShutdown(o), { needs: { client, signals: [] } }),
   ofFunction('startTracing', 'tracerProvider', (o) => startTracing(o)),
   ofClass('SchemaRegistry', 'avroBytes', (o) => new SchemaRegistry(o), { needs: { url } }),
   call('SchemaRegistry.codec', 'registry.codec', 'version', (o) => new SchemaRegistry({ url }).codec('s', o)),

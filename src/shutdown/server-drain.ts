@@ -1,0 +1,154 @@
+/**
+ * Tracks the connections and requests of HTTP servers, and ends them without cutting off a request that can finish.
+ *
+ * It observes through Node's diagnostics channels. A listener for `upgrade` or `checkContinue` would change what a server
+ * does, and no listener reaches the second server that Fastify binds for `localhost`.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Server, ServerResponse } from 'node:http'
+import { Server as NetServer, Socket } from 'node:net'
+import { deferred } from '../base/deferred.js'
+import { type Runtime, waitAtMost } from '../base/runtime.js'
+
+/** Node sets these: the server that accepted the socket, and the response that is being written to it. */
+type ServerSocket = Socket & { readonly server?: NetServer; readonly _httpMessage?: ServerResponse | null }
+
+interface ChannelMessage {
+  readonly socket: ServerSocket
+  readonly response?: ServerResponse
+}
+
+/** How long connections without a request stay open. A request that is already on its way then gets a response. */
+const lingerMs = 250
+
+export class ServerDrain {
+  readonly #runtime: Runtime
+  readonly #given: readonly Server[]
+  readonly #servers: Set<NetServer>
+  /** The port of each given server, which `address` no longer reports after `close`. */
+  readonly #ports = new Map<Server, number | undefined>()
+  /** Each open connection, with its unfinished responses in the order of their requests. */
+  readonly #connections = new Map<Socket, Set<ServerResponse>>()
+  readonly #channels = Object.entries({
+    'net.server.socket': (message: unknown) => this.#track(message as ChannelMessage),
+    'http.server.request.start': (message: unknown) => this.#track(message as ChannelMessage),
+    'http.server.response.finish': (message: unknown) => this.#finish(message as Required<ChannelMessage>),
+  })
+  #isDraining = false
+  #changed: (() => void) | undefined
+
+  constructor(runtime: Runtime, servers: readonly Server[]) {
+    this.#runtime = runtime
+    this.#given = servers
+    this.#servers = new Set(servers)
+    for (const server of servers) {
+      this.#ports.set(server, portOf(server))
+      server.on('listening', () => {
+        this.#ports.set(server, portOf(server))
+        // The program's start-up goes on after an early signal. Its own listeners still need the server's address.
+        if (this.#isDraining) runtime.setTimer(0, () => stopListening(server))
+      })
+    }
+    for (const [name, listener] of this.#channels) subscribe(name, listener)
+    for (const socket of openSockets())
+      this.#track({ socket, ...(socket._httpMessage && { response: socket._httpMessage }) })
+  }
+
+  /** The requests that have begun, and whose responses are not complete. An `EventSource` does not count. */
+  get running(): number {
+    let count = 0
+    for (const responses of this.#connections.values()) {
+      for (const response of responses) if (!isEventSource(response)) count += 1
+    }
+    return count
+  }
+
+  /** Resolves with the number of requests that it cut off at `endsAt`. All connections are closed then. */
+  async drain(endsAt: number): Promise<number> {
+    this.#isDraining = true
+    for (const server of this.#servers) stopListening(server)
+    for (const responses of this.#connections.values()) {
+      // Closing after an earlier response would lose the pipelined ones behind it.
+      const last = [...responses].at(-1)
+      if (last !== undefined) closeAfter(last)
+    }
+    while (this.#connections.size > 0) {
+      const leftMs = endsAt - this.#runtime.monotonicNow()
+      if (leftMs <= 0) break
+      const wasIdle = this.running === 0
+      const change = deferred<true>()
+      this.#changed = () => change.resolve(true)
+      const hasChanged = await waitAtMost(this.#runtime, Math.min(leftMs, lingerMs), change.promise)
+      if (wasIdle && !hasChanged && this.running === 0) break
+    }
+    const cut = this.running
+    for (const [name, listener] of this.#channels) unsubscribe(name, listener)
+    for (const socket of this.#connections.keys()) socket.destroy()
+    for (const server of this.#given) server.closeAllConnections()
+    this.#connections.clear()
+    return cut
+  }
+
+  #track({ socket, response }: ChannelMessage): void {
+    let responses = this.#connections.get(socket)
+    if (responses === undefined) {
+      if (socket.destroyed || !this.#isOurs(socket.server)) return
+      responses = new Set()
+      this.#connections.set(socket, responses)
+      socket.once('close', () => {
+        this.#connections.delete(socket)
+        if (this.#connections.size === 0) this.#changed?.()
+      })
+    }
+    if (response === undefined) return
+    responses.add(response)
+    if (this.#isDraining) closeAfter(response)
+  }
+
+  #finish({ socket, response }: Required<ChannelMessage>): void {
+    if (this.#connections.get(socket)?.delete(response) === true) this.#changed?.()
+  }
+
+  /** A server with the port and the handler of a given one is a further binding of it, and is drained too. */
+  #isOurs(server: NetServer | undefined): boolean {
+    if (server === undefined) return false
+    if (this.#servers.has(server)) return true
+    const handlers = server.listeners('request')
+    const isBinding = this.#given.some(
+      (given) =>
+        given.listeners('request').some((handler) => handlers.includes(handler)) &&
+        portOf(server) !== undefined &&
+        portOf(server) === this.#ports.get(given),
+    )
+    if (!isBinding) return false
+    this.#servers.add(server)
+    if (this.#isDraining) stopListening(server)
+    return true
+  }
+}
+
+function portOf(server: NetServer): number | undefined {
+  const address = server.address()
+  return typeof address === 'object' ? address?.port : undefined
+}
+
+/** The `close` of an HTTP server also destroys connections whose response has ended but is not yet sent in full. */
+function stopListening(server: NetServer): void {
+  if (server.listening) NetServer.prototype.close.call(server)
+}
+
+/** Node then sends `Connection: close`. After a `setHeader`, `writeHead` would drop repeated headers of a list. */
+function closeAfter(response: ServerResponse): void {
+  if (!response.headersSent) response.shouldKeepAlive = false
+}
+
+/** Such a stream never finishes, and its client reconnects by itself. */
+function isEventSource({ req, headersSent, writableEnded }: ServerResponse): boolean {
+  return headersSent && !writableEnded && req.method === 'GET' && req.headers.accept === 'text/event-stream'
+}
+
+/** Finds the connections that were accepted before the tracking began. Node has no documented list of them. */
+function openSockets(): readonly ServerSocket[] {
+  const handles = (process as { _getActiveHandles?: () => unknown[] })._getActiveHandles?.() ?? []
+  return handles.filter((handle) => handle instanceof Socket)
+}
