@@ -1,4 +1,5 @@
 /** Reads a list of brokers as people write it, for the option `kafka` and for the command line. */
+import { isIPv6 } from 'node:net'
 
 export interface Protocol {
   readonly tls: boolean
@@ -25,6 +26,11 @@ export const defaultConnectionTimeoutMs = 4_000
 const defaultPort = 9_092
 const wanted = 'wanted host:port; several with commas between them'
 
+/** `host:port`, with an IPv6 address in brackets. */
+export function addressOf({ host, port }: { readonly host: string; readonly port: number }): string {
+  return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`
+}
+
 /** @throws what `refusal` makes of the rest of a sentence about the list. */
 export function brokerListOf(text: string, refusal: (predicate: string) => Error): BrokerList {
   // A password may stand before the last @ of a URL, or behind the first = of a connection string, and may hold commas.
@@ -38,11 +44,13 @@ export function brokerListOf(text: string, refusal: (predicate: string) => Error
   const names = new Set<string>()
   const brokers = addresses.map((address) => {
     const [, protocol = '', host = '', port = String(defaultPort)] =
-      /^(?:(\w+):\/\/)?([^\s/@:="'[\]]+)(?::(\d{1,5}))?$/.exec(address) ?? []
+      /^(?:(\w+):\/\/)?([^\s/@:="'[\]]+|\[[^\]]+\])(?::(\d{1,5}))?$/.exec(address) ?? []
     names.add(protocol.toUpperCase())
     const isKnown = protocol === '' || protocols[protocol.toUpperCase()] !== undefined
-    if (host !== '' && isKnown && Number(port) >= 1 && Number(port) <= 65_535) return `${host}:${port}`
-    throw refusal(`names ${JSON.stringify(address)}, ${wanted}`)
+    const isHost = host.startsWith('[') ? isIPv6(host.slice(1, -1)) : host !== ''
+    if (isHost && isKnown && Number(port) >= 1 && Number(port) <= 65_535) return `${host}:${port}`
+    const hint = /::|(:[\da-f]+){7}/i.test(address) ? '; write an IPv6 address as in [::1]:9092' : ''
+    throw refusal(`names ${JSON.stringify(address)}, ${wanted}${hint}`)
   })
   const [protocol = '', ...others] = names
   if (others.length > 0) throw refusal('names brokers with different protocols; give all the same one')

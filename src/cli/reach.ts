@@ -42,8 +42,8 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
   const { signal, unlink } = linkedSignal([options.signal, over.signal])
   const attempts: Attempt[] = []
   const unanswered = (afterMs: number): string => {
-    const problem = attempts.map(({ kafka }) => kafka.lastProblem()).find((one) => one !== undefined)
-    const why = problem === undefined ? '' : `: ${problem}`
+    const problems = new Set(attempts.flatMap(({ kafka }) => kafka.lastProblem() ?? []))
+    const why = problems.size === 0 ? '' : `: ${[...problems].join('; ')}`
     return `The cluster of ${brokers.join(', ')} gave no answer within ${afterMs / 1_000} s${why}`
   }
   const slow = systemRuntime.setTimer(explainAfterMs, () => {

@@ -57,6 +57,11 @@ export class LostMarkers {
     }
   }
 
+  /** Call it when the sequence numbers of a partition restart: they no longer identify the last commit. */
+  forgetCommit(name: string): void {
+    this.#options.lastCommits.delete(name)
+  }
+
   /**
    * Whether one of the partitions holds open records of unknown outcome. Call it after AddPartitionsToTxn, which succeeds
    * only when the coordinator has written its last markers. False where the broker does not tell this principal.

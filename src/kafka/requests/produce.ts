@@ -7,7 +7,7 @@
 import type { Cluster } from './cluster.js'
 import { RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
-import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
+import { dispositionOf, isOutOfSequence, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
 import type { ProducedBatch } from './record-types.js'
@@ -34,7 +34,12 @@ export type ProduceOutcome =
       /** An earlier sending of the batch went unanswered. */
       readonly answerLost: boolean
     }
-  | { readonly kind: 'permanent'; readonly error: Error }
+  | {
+      readonly kind: 'permanent'
+      readonly error: Error
+      /** The broker refused the batch for its sequence number, and no copy of it can still arrive. */
+      readonly isOutOfSequence?: boolean
+    }
   /** The deadline passed; `mayBeAppended` when a sending of it was written. */
   | { readonly kind: 'unanswered'; readonly mayBeAppended: boolean; readonly message: string; readonly cause: unknown }
 
@@ -202,6 +207,7 @@ async function produceOnce(
           outcomes.set(entry.index, {
             kind: 'permanent',
             error: refusalError('Produce', answer.errorCode, { operation: 'Write', resource: `topic '${topic}'` }),
+            isOutOfSequence: isOutOfSequence(answer.errorCode) && !entry.answerLost,
           })
           break
       }

@@ -118,6 +118,8 @@ export interface ProducerEpoch {
   readonly pair: ProducerPair
   /** Next sequence number by partition. */
   readonly sequences: Map<string, number>
+  /** Offset of the last appended batch by partition. */
+  readonly lastBatchOffsets: Map<string, bigint>
   /** The most that a batch may hold, by topic, where the broker refused a larger one. */
   readonly batchLimits: Map<string, number>
   /** Why the epoch may begin no further transaction (I9), or undefined. */
@@ -127,7 +129,15 @@ export interface ProducerEpoch {
 }
 
 export function producerEpoch(transactionalId: string, pair: ProducerPair): ProducerEpoch {
-  return { transactionalId, pair, sequences: new Map(), batchLimits: new Map(), taint: undefined, additionLost: false }
+  return {
+    transactionalId,
+    pair,
+    sequences: new Map(),
+    lastBatchOffsets: new Map(),
+    batchLimits: new Map(),
+    taint: undefined,
+    additionLost: false,
+  }
 }
 
 /** The most that one batch may hold, below the broker's default message.max.bytes of 1,048,588. */
@@ -567,6 +577,8 @@ export class Transaction {
       )
     let outcomes = await send(batches)
     try {
+      if (outcomes.some(({ kind }) => kind === 'permanent'))
+        outcomes = await this.#restartSequences(batches, outcomes, send)
       const doubtful = outcomes.find((outcome) => outcome.kind === 'check-fence')
       if (doubtful?.kind === 'check-fence') {
         await this.#askWhetherFenced(doubtful.errorCode, deadline)
@@ -594,10 +606,41 @@ export class Transaction {
     return outcomes
   }
 
+  /**
+   * Retries with sequence number 0 where the first batch for a partition was out of sequence. A partition that has forgotten the producer
+   * and then gets a marker accepts no other number. One that remembers the producer refuses 0 too, or takes the batch for a duplicate.
+   */
+  async #restartSequences(
+    batches: readonly PartitionBatch[],
+    outcomes: readonly ProduceOutcome[],
+    send: (again: readonly PartitionBatch[]) => Promise<readonly ProduceOutcome[]>,
+  ): Promise<readonly ProduceOutcome[]> {
+    const refused = batches.filter(({ topic, partition, batch }, index) => {
+      const outcome = outcomes[index]
+      const isFirst = this.lastOffset(topic, partition) === undefined
+      return outcome?.kind === 'permanent' && outcome.isOutOfSequence === true && isFirst && batch.baseSequence > 0
+    })
+    if (refused.length === 0) return outcomes
+    const retried = await send(refused.map((target) => ({ ...target, batch: { ...target.batch, baseSequence: 0 } })))
+    return outcomes.map((outcome, index) => {
+      const target = batches[index]
+      const second = target && retried[refused.indexOf(target)]
+      if (target === undefined || second === undefined) return outcome
+      if (second.kind !== 'appended') return second
+      const name = nameOf(target.topic, target.partition)
+      // A duplicate is acknowledged with the offset of the old batch, and nothing is appended.
+      if (second.baseOffset <= (this.#epoch.lastBatchOffsets.get(name) ?? -1n)) return outcome
+      this.#epoch.sequences.set(name, recordCountOf(target.batch))
+      this.#lostMarkers?.forgetCommit(name)
+      return second
+    })
+  }
+
   /** Keeps the epoch's sequences true: a definite refusal frees its numbers, doubt taints the epoch (I9). */
   #account({ topic, partition, batch }: PartitionBatch, outcome: ProduceOutcome): void {
     const name = nameOf(topic, partition)
-    if (outcome.kind === 'refused') {
+    if (outcome.kind === 'appended') this.#epoch.lastBatchOffsets.set(name, outcome.baseOffset)
+    else if (outcome.kind === 'refused') {
       if (outcome.answerLost) this.#taintByWrite(`an answer to Produce to ${name} was lost before it was refused`)
       this.#epoch.sequences.set(name, batch.baseSequence)
     } else if (outcome.kind === 'unanswered') {

@@ -5,6 +5,7 @@
  * credentials, and refuses `onlyIfIdle` requests that would have to wait (I10). Nothing is repeated: after a failure the next request opens
  * a new link. Every rejection is a `RequestFailure`; its `written` is false only while no byte was handed to the socket (I9).
  */
+import { addressOf } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../requests/api-table.js'
@@ -43,6 +44,10 @@ export interface ChannelOptions {
   readonly idleCloseMs: number | undefined
   readonly logIns: LogIns
   readonly onThrottled: OnThrottled
+  /** Called before each request is queued, and before each response is handled. */
+  readonly onTraffic: () => void
+  /** Called when a request that was written has timed out. */
+  readonly onSilence: () => void
 }
 
 /** Called when a broker asks for a pause of `pauseMs`, because this client has exceeded a quota. */
@@ -84,6 +89,7 @@ export class Channel {
     request: ApiRequest<A>,
     { expiresAt, onlyIfIdle }: RequestOptions,
   ): Promise<ApiResponse<A>> {
+    this.#options.onTraffic()
     const label = `${codec.name} to ${this.#target()} on channel ${this.#options.name}`
     const busy = onlyIfIdle === true ? this.#whyNotIdle() : undefined
     if (busy !== undefined) return rejected('not-idle', `${label} was not sent: ${busy}`)
@@ -119,6 +125,13 @@ export class Channel {
     this.#onClosed?.()
   }
 
+  /** Closes the link if no request uses it. The next request dials again. */
+  dropIfIdle(): void {
+    // A new link would escape the pause that a quota asks for.
+    if (!this.isConnected || this.#inFlight.size > 0 || this.#waiting.length > 0 || this.#isThrottled()) return
+    this.reset('closed', 'the idle connection may have been dropped by the network')
+  }
+
   /** Closes the link and fails what was sent through it. Requests that wait stay. */
   #disconnect(kind: RequestFailureKind, message: string, cause?: unknown): void {
     const link = this.#link
@@ -148,7 +161,7 @@ export class Channel {
     const { destination } = this.#options
     if (this.#link !== undefined) return this.#link.address
     if (destination === 'seed') return 'a broker of the list'
-    return `broker ${destination.id} (${destination.host}:${destination.port})`
+    return `broker ${destination.id} (${addressOf(destination)})`
   }
 
   /** Why a request may not be sent in this very tick on a socket where nothing is in its way (I10). */
@@ -297,6 +310,7 @@ export class Channel {
   }
 
   #onAnswer(exchange: Exchange, version: number, payload: Buffer): void {
+    this.#options.onTraffic()
     if (!this.#inFlight.delete(exchange)) return
     exchange.timer?.cancel()
     try {
@@ -325,6 +339,7 @@ export class Channel {
     else if (!this.#inFlight.has(exchange)) return
     const outcome = exchange.written ? 'had no answer' : 'could not be sent'
     const message = `${exchange.label} ${outcome} within ${waitedMs} ms`
+    if (exchange.written) this.#options.onSilence()
     // Keep it in flight: the broker still has to answer it.
     if (resetCostsAnother(exchange, this.#inFlight, this.#runtime.monotonicNow())) {
       this.#fail(exchange, 'timeout', message)

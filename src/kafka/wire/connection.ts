@@ -4,7 +4,7 @@
  * `channel.ts` keeps the deadlines and `link.ts` the socket. The user's `Kafka` lends its configuration and nothing else: its own
  * connections and cluster metadata are not touched.
  */
-import type { Runtime } from '../../base/runtime.js'
+import { type Instant, instantOf, longestSince, type Runtime } from '../../base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../requests/api-table.js'
 import {
   type ChannelName,
@@ -23,8 +23,11 @@ import type { Destination } from './link.js'
 import { type DebugLog, ownBrokerPool } from './own-kafkajs.js'
 import type { ApiCodec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
+import { withEscapedIPv6 } from './seed-broker.js'
 
 const mintIdleCloseMs = 60_000
+/** A client without any traffic for so long was paused or unused, and a proxy may have forgotten its connections. */
+const longPauseMs = 60_000
 
 /**
  * Sends requests with the sockets, TLS, SASL and brokers of the option `kafka`. Opens nothing until the first request.
@@ -40,7 +43,9 @@ export function openKafkaConnection(options: {
   readonly debug?: DebugLog
 }): ClusterConnection {
   const { kafka, runtime, decoders = {}, onThrottled = () => undefined, debug = () => undefined } = options
-  const brokers = isSettings(kafka) ? ownBrokerPool(kafkajsConfigOf(kafka), debug) : brokerPoolOf(kafka)
+  const brokers = isSettings(kafka)
+    ? ownBrokerPool(withEscapedIPv6(kafkajsConfigOf(kafka)), debug)
+    : brokerPoolOf(kafka)
   return new KafkaConnection(brokers, runtime, onThrottled, decoders)
 }
 
@@ -54,6 +59,7 @@ class KafkaConnection implements ClusterConnection {
   readonly #left = new Set<Channel>()
   readonly #logIns: LogIns = { accepted: false }
   #closed = false
+  #lastTrafficAt: Instant | undefined
 
   constructor(brokers: KafkajsBrokerPool, runtime: Runtime, onThrottled: OnThrottled, decoders: Decoders) {
     this.#decoders = decoders
@@ -118,6 +124,17 @@ class KafkaConnection implements ClusterConnection {
     this.#channels.clear()
   }
 
+  #noteTraffic(): void {
+    const last = this.#lastTrafficAt
+    this.#lastTrafficAt = instantOf(this.#runtime)
+    if (last !== undefined && longestSince(this.#runtime, last) > longPauseMs) this.#dropIdleLinks()
+  }
+
+  /** A proxy that forgets connections sends no reset. Each of them would cost a timeout, and a new one costs only a dial. */
+  #dropIdleLinks(): void {
+    for (const channel of this.#channels.values()) channel.dropIfIdle()
+  }
+
   #channel(destination: Destination, name: ChannelName): Channel {
     const key = keyOf(destination, name)
     const known = this.#channels.get(key)
@@ -130,6 +147,8 @@ class KafkaConnection implements ClusterConnection {
       idleCloseMs: name === 'mint' ? mintIdleCloseMs : undefined,
       logIns: this.#logIns,
       onThrottled: this.#onThrottled,
+      onTraffic: () => this.#noteTraffic(),
+      onSilence: () => this.#dropIdleLinks(),
     })
     this.#channels.set(key, channel)
     return channel

@@ -8,6 +8,7 @@
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import { addressOf } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
 import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.js'
 import type { ApiRange, Node } from '../requests/api-table.js'
@@ -23,6 +24,7 @@ import {
 import { LargeFrames } from './large-frames.js'
 import { guardLogIn } from './log-in.js'
 import { nextSeedBroker } from './seed-broker.js'
+import { certificateProblemOf, explained } from './socket-errors.js'
 
 /** A broker, or any broker of the user's list. */
 export type Destination = Node | 'seed'
@@ -68,9 +70,7 @@ export class Link {
     this.#destination = destination
     this.#observer = observer
     this.#address =
-      destination === 'seed'
-        ? 'a broker of the list'
-        : `broker ${destination.id} (${destination.host}:${destination.port})`
+      destination === 'seed' ? 'a broker of the list' : `broker ${destination.id} (${addressOf(destination)})`
   }
 
   /** The broker's name in messages. */
@@ -85,8 +85,11 @@ export class Link {
       const pool =
         destination === 'seed'
           ? await nextSeedBroker(this.#brokers)
-          : await this.#brokers.connectionPoolBuilder.build({ host: destination.host, port: destination.port })
-      if (destination === 'seed') this.#address = `seed broker ${pool.host}:${pool.port}`
+          : await this.#brokers.connectionPoolBuilder.build({
+              host: destination.host.replace(/^\[(.+)\]$/, '$1'),
+              port: destination.port,
+            })
+      if (destination === 'seed') this.#address = `seed broker ${addressOf(pool)}`
       const connection = connectionOf(pool)
       this.#takeOver(connection)
       const broker = this.#brokers.createBroker({
@@ -259,9 +262,14 @@ export class Link {
     const socket = create({ ...options, onConnect })
     this.#socket = socket
     socket.setNoDelay(true)
-    socket.once('end', () => this.#fail(new Error(`${this.#address} closed the connection${this.#hintFor(socket)}`)))
-    socket.once('close', () => this.#fail(new Error(`the connection to ${this.#address} closed`)))
-    socket.once('error', (error) => this.#fail(error))
+    const certificateProblem = certificateProblemOf(socket, this.#runtime.wallNow())
+    const fail = (error: Error): void => {
+      if (this.#downBecause !== undefined) return
+      this.#fail(explained(error, this.#connection === undefined ? certificateProblem : undefined))
+    }
+    socket.once('end', () => fail(new Error(`${this.#address} closed the connection${this.#hintFor(socket)}`)))
+    socket.once('close', () => fail(new Error(`the connection to ${this.#address} closed`)))
+    socket.once('error', fail)
     return socket
   }
 

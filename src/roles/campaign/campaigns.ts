@@ -41,6 +41,8 @@ export class Campaigns {
   /** Aborted campaigns whose last requests are in flight. */
   readonly #windingUp = new Map<Role, Promise<unknown>>()
   readonly #terms = new Set<Term>()
+  /** By role, the campaign whose term ended without a resignation. Its registration is still in the log. */
+  readonly #stillRegistered = new Map<Role, Campaign>()
   readonly #inFlight = new Set<Promise<void>>()
 
   /** `closing` aborts every campaign. */
@@ -72,10 +74,11 @@ export class Campaigns {
     await Promise.all(terms.map((term) => term.resign().catch(() => undefined)))
   }
 
-  /** Resigns every leadership and resolves when no request of any campaign is in flight. */
+  /** Resigns every leadership, removes the registrations of lost terms, and resolves when no request of any campaign is in flight. */
   async resignAll(): Promise<void> {
     await this.resignAllBut(new Set())
     while (this.#inFlight.size > 0) await Promise.all(this.#inFlight)
+    await Promise.all([...this.#stillRegistered.values()].map((campaign) => campaign.withdraw()))
   }
 
   /** Resolves when the resignations that have begun are over. */
@@ -163,13 +166,17 @@ export class Campaigns {
     try {
       const log = await this.#openLog(signal, onePass, health)
       opened = log
-      const won = await this.#runToItsEnd(new Campaign(this.#services, log, role, policy, signal, health), onePass)
+      const campaign = new Campaign(this.#services, log, role, policy, signal, health)
+      const won = await this.#runToItsEnd(campaign, onePass)
       if (won === undefined) {
         health.gone()
         return undefined
       }
+      this.#stillRegistered.delete(role)
       const term: Term = new Term(this.#services, won, () => {
         this.#terms.delete(term)
+        const code = term.ended?.code
+        if (code !== 'RESIGNED' && code !== 'SUPERSEDED') this.#stillRegistered.set(role, campaign)
         if (term.ended === undefined || term.isResigning) health.gone()
         else health.stopped(term.ended)
         onEnd()

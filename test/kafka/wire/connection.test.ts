@@ -943,8 +943,11 @@ describe('SASL', () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: saslScript(0n), runtime, config: { sasl } })
     await send()
-    await runtime.advance(10_000_000)
-    await send()
+    // In steps, because a long pause drops idle connections.
+    for (let step = 0; step < 200; step++) {
+      await runtime.advance(50_000)
+      await send()
+    }
     expect(broker.requests.filter(({ api }) => api === 'SaslAuthenticate')).toHaveLength(1)
   })
 })
