@@ -11,7 +11,7 @@ import { deferred } from '../base/deferred.js'
 import { type Runtime, waitAtMost } from '../base/runtime.js'
 
 /** Node sets these: the server that accepted the socket, and the response that is being written to it. */
-type ServerSocket = Socket & { readonly server?: NetServer; readonly _httpMessage?: ServerResponse | null }
+type ServerSocket = Socket & { readonly server?: NetServer | null; readonly _httpMessage?: ServerResponse | null }
 
 interface ChannelMessage {
   readonly socket: ServerSocket
@@ -110,8 +110,8 @@ export class ServerDrain {
   }
 
   /** A server with the port and the handler of a given one is a further binding of it, and is drained too. */
-  #isOurs(server: NetServer | undefined): boolean {
-    if (server === undefined) return false
+  #isOurs(server: NetServer | null | undefined): boolean {
+    if (!(server instanceof NetServer)) return false
     if (this.#servers.has(server)) return true
     const handlers = server.listeners('request')
     const isBinding = this.#given.some(
