@@ -1,6 +1,6 @@
 /** The kafkajs client that the library makes for `kafka: { brokers, ssl, sasl }`. */
 import type { KafkaConfig, LogEntry } from 'kafkajs'
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { brokerPoolOf, type KafkajsBrokerPool } from './kafkajs-internals.js'
 
 export type DebugLog = (fields: object, message: string) => void
@@ -28,14 +28,30 @@ export function ownBrokerPool(config: KafkaConfig, debug: DebugLog): KafkajsBrok
   }
 }
 
+/** Does no I/O, so no failure here is an outage. @throws `UNSUPPORTED` */
 async function load(config: KafkaConfig, debug: DebugLog): Promise<KafkajsBrokerPool> {
-  const { Kafka, logLevel } = await import('kafkajs').catch((cause: unknown) => {
-    const remedy = 'pass a `Kafka` of kafkajs 2.2.4, or under Jest set NODE_OPTIONS=--experimental-vm-modules'
-    const message = `the package 'kafkajs' cannot be loaded (${cause}): ${remedy}`
-    throw coordinationError('UNSUPPORTED', message, { wanted: 'kafkajs' }, { cause })
-  })
   // All levels become `debug`, because the library reports each failure itself, and repeats most requests.
   const log = ({ namespace, log: { message, timestamp: _timestamp, logger: _logger, ...fields } }: LogEntry): void =>
     debug({ component: 'kafkajs', namespace, ...fields }, message)
-  return brokerPoolOf(new Kafka({ ...config, logLevel: logLevel.DEBUG, logCreator: () => log }))
+  try {
+    const loaded = await import('kafkajs')
+    // kafkajs is CommonJS. In a chunk of its own, a bundler gives it only a default export.
+    const { Kafka, logLevel } = Object.hasOwn(loaded, 'Kafka') ? loaded : loaded.default
+    return brokerPoolOf(new Kafka({ ...config, logLevel: logLevel.DEBUG, logCreator: () => log }))
+  } catch (cause) {
+    if (isCoordinationError(cause)) throw cause
+    const why = thrownMessage(cause)
+    const message = `the package 'kafkajs' cannot be loaded (${why}): ${remedyFor(why)}`
+    throw coordinationError('UNSUPPORTED', message, { wanted: 'kafkajs' }, { cause })
+  }
+}
+
+const banner =
+  "import { createRequire as createBundleRequire } from 'node:module'; const require = createBundleRequire(import.meta.url);"
+
+function remedyFor(why: string): string {
+  if (/Dynamic require of|require is not defined|expose the `require`/.test(why)) {
+    return `an ES module bundle has no \`require\`; give esbuild --banner:js="${banner}" (docs/guides/bundling.md)`
+  }
+  return 'pass a `Kafka` of kafkajs 2.2.4; for a bundle see docs/guides/bundling.md; under Jest set NODE_OPTIONS=--experimental-vm-modules'
 }
