@@ -1,5 +1,5 @@
 /** Runs the updates of one entity, one at a time and in call order, each on the state that the one before it left. */
-import { coordinationError, retriableError } from '../../base/errors.js'
+import { coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
@@ -109,7 +109,7 @@ export class EntityUpdates {
     const calledAt = this.#context.runtime.monotonicNow()
     const given = change as Update['change']
     const update = new Update(given, this.#bound(given), options, caller, calledAt)
-    const { signal } = options
+    const { signal, onReplay } = options
     if (signal !== undefined) {
       update.unlink = whenAborted(signal, () => {
         this.#waiting.delete(update)
@@ -120,7 +120,21 @@ export class EntityUpdates {
     this.#cancelWithOuter(update)
     if (this.#isRunning) this.#startTimer()
     else void this.#runAll()
-    return update.answer
+    if (onReplay === undefined) return update.answer
+    return update.answer.then((answer) => {
+      if (update.isReplay) void this.#reportReplay(onReplay)
+      return answer
+    })
+  }
+
+  /** Never rejects. The update has taken effect, so a failure of the callback must not tell its caller otherwise. */
+  async #reportReplay(onReplay: () => unknown): Promise<void> {
+    try {
+      await onReplay()
+    } catch (error) {
+      const { names } = this.#storage
+      this.#context.warn(names, `onReplay of an update of ${named(names)} has thrown: ${thrownMessage(error)}`)
+    }
   }
 
   /** Deletes expired id records, while `mayWrite` holds. It calls no function and no codec. @throws the error of a write */
@@ -310,6 +324,7 @@ export class EntityUpdates {
   #answersById(update: Update, id: string): boolean {
     const known = this.#writes.findId(id, update.calledAt)
     if (known !== undefined) {
+      update.isReplay = true
       this.#end(update, this.#outcomeOfRepeat(update, known))
       return true
     }

@@ -72,6 +72,11 @@ export interface UpdateOptions {
    * the update runs nothing, and rejects with `CONFIG` whose `option` is `'fingerprint'`.
    */
   readonly fingerprint?: string | undefined
+  /**
+   * Called if the `id` was known, so that the update resolves with the stored response and its function has not run.
+   * It is called once, before the promise resolves, and never if it rejects. What it throws is only logged.
+   */
+  readonly onReplay?: (() => void) | undefined
   /** Cancels the update, unless its function has returned. */
   readonly signal?: AbortSignal | undefined
 }
@@ -111,6 +116,7 @@ const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
   id: rule(anId, (value) => typeof value === 'string'),
   // The error must not have the option `fingerprint`, because a service answers that one with 422.
   fingerprint: { ...ofType('string', 'a text, such as JSON.stringify(request)'), name: 'update.fingerprint' },
+  onReplay: ofType('function', 'a function without arguments'),
   signal: aSignal,
 })
 

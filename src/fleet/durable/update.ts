@@ -32,6 +32,8 @@ export class Update {
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false
+  /** Set if its id was known, so that it resolves with the stored response. */
+  isReplay = false
   /** Stops listening to the caller's signal. */
   unlink: (() => void) | undefined
   #resolve!: (answer: unknown) => void
