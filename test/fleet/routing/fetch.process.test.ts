@@ -3,6 +3,7 @@ import { getEventListeners } from 'node:events'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { httpErrorOf } from '../../../src/index.js'
 import { clock, useCluster, withOrders } from '../../support/memory.js'
 import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-members.js'
 
@@ -32,7 +33,9 @@ test('goes straight to the owner with all headers, and streams the answer until 
 test('does not repeat a request that broke off', async () => {
   const { owner, fleet } = await stage()
   owner.serve = (_, response) => response.destroy()
-  await expect(driven(fleet.fetch('acme', '/acme', { method: 'POST', body: 'x' }))).rejects.toMatchObject(unknown)
+  const broken = driven(fleet.fetch('acme', '/acme', { method: 'POST', body: 'x' }))
+  await expect(broken).rejects.toMatchObject(unknown)
+  expect(await broken.catch(httpErrorOf)).toEqual({ status: 502, headers: {} })
   expect(owner.seen).toHaveLength(1)
 })
 
