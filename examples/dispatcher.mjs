@@ -2,11 +2,11 @@
 // to the topic `dispatched`. Both topics must exist. Start several copies, and kill the one that leads.
 //
 //   KAFKA_BROKERS=localhost:9092 node examples/dispatcher.mjs
-import { CoordinationClient } from 'mandate'
+import { CoordinationClient, gracefulShutdown } from 'mandate'
 
 const brokers = (process.env.KAFKA_BROKERS ?? 'localhost:9092').split(',')
 const client = new CoordinationClient({ kafka: { brokers } })
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
+gracefulShutdown({ client })
 
 const dispatch = async (leadership) => {
   const done = new Set((await leadership.table('dispatched')).keys()) // All that earlier terms committed.

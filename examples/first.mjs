@@ -7,7 +7,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
-import { CoordinationClient } from 'mandate'
+import { CoordinationClient, gracefulShutdown } from 'mandate'
 
 const brokers = (process.env.KAFKA_BROKERS ?? 'localhost:9092').split(',')
 // kafkajs throws what it logs, and more quietly.
@@ -20,8 +20,8 @@ await admin.createTopics({ topics: [{ topic: 'greetings', numPartitions: 1 }] })
 await admin.disconnect()
 
 const client = new CoordinationClient({ kafka })
-// Resigns, so that the next process need not wait for the lease to expire, and ends `lead`.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
+// Closes the client at Ctrl-C or SIGTERM. That resigns, so that the next process leads at once, and ends `lead`.
+gracefulShutdown({ client })
 
 console.log(`${client.memberId} waits for its turn`)
 

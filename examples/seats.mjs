@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import express from 'express'
-import { CoordinationClient } from 'mandate'
+import { CoordinationClient, gracefulShutdown, httpErrorOf } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 
 const { KAFKA_BROKERS = 'localhost:9092', POD_NAME, POD_IP = '127.0.0.1', PORT = 3000, HOLD_MS = 600_000 } = process.env
@@ -40,10 +40,12 @@ const route = (change) => async (request, response) => {
 const look = () => true
 const app = express().get('/seats/:name', route(look))
 app.post('/seats/:name/hold/:customer', route(hold)).post('/seats/:name/buy/:customer', route(buy))
+app.use((error, _request, response, next) => {
+  const { status, headers } = httpErrorOf(error)
+  return status === 500 ? next(error) : response.set(headers).sendStatus(status)
+})
 
 const server = app.listen(Number(PORT), POD_IP)
+gracefulShutdown({ client, server })
 await once(server, 'listening')
 await seats.join()
-// This cuts the requests that are running. docs/guides/routing.md#stop lets them end.
-const stop = () => client.close().then(() => server.close().closeAllConnections())
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void stop())

@@ -1,6 +1,6 @@
 // Moves money as another team's topic asks. Each command gets one result, however these processes crash. They need the
 // topics `transfers` (12 partitions) and `transfer-results`. docs/guides/messages.md#run-the-examples has the steps.
-import { CoordinationClient } from 'mandate'
+import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 
 const { KAFKA_BROKERS = 'localhost:9092', POD_NAME } = process.env
@@ -35,8 +35,8 @@ function recordFor(id, value) {
   }
 }
 
+gracefulShutdown({ client })
 await accounts.join()
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
 await accounts.lead('transfers', 12, async (shard) => {
   for await (const { messages, offsets } of shard.read('transfers', { groupId: 'accounts', from: 'earliest' })) {
     const records = messages.map(({ offset, value }) => recordFor(`${shard.number}-${offset}`, value))

@@ -1,17 +1,14 @@
-// The provider that holds the client and the fleet, and ends them around the closing of Nest's server.
-import type { Server } from 'node:http'
-import { BeforeApplicationShutdown, HttpException, Injectable, Logger, OnApplicationShutdown } from '@nestjs/common'
-import { HttpAdapterHost } from '@nestjs/core'
-import { CoordinationClient, isCoordinationError } from 'mandate'
+// The provider that holds the client and the fleet.
+import { HttpException, Injectable, Logger, OnApplicationShutdown } from '@nestjs/common'
+import { CoordinationClient } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 
 export const host = process.env.POD_IP ?? '127.0.0.1'
 export const port = Number(process.env.PORT ?? 3000)
-const stopMs = Number(process.env.STOP_MS ?? 10_000)
 
 @Injectable()
-export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdown {
-  private readonly client = new CoordinationClient({
+export class Accounts implements OnApplicationShutdown {
+  readonly client = new CoordinationClient({
     kafka: { brokers: process.env.KAFKA_BROKERS ?? 'localhost:9092' },
     memberId: process.env.POD_NAME,
     logger: new Logger('mandate'),
@@ -23,14 +20,6 @@ export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdow
     placement: 'partition',
     durable: { initial: () => ({ balance: 100 }) },
   })
-
-  constructor(private readonly http: HttpAdapterHost) {}
-
-  async join() {
-    await this.fleet.join().catch((error: unknown) => {
-      if (!isCoordinationError(error, 'CLOSED')) throw error // CLOSED: the signal came first.
-    })
-  }
 
   async debit(name: string, amount: number, id: string) {
     await using account = await this.fleet.open(name)
@@ -45,15 +34,7 @@ export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdow
     )
   }
 
-  async beforeApplicationShutdown() {
-    await this.fleet.leave()
-    // Nest closes the server next, which ends only the connections that are idle at that moment.
-    const server: Server = this.http.httpAdapter.getHttpServer()
-    server.prependListener('request', (_request, response) => response.setHeader('Connection', 'close'))
-    setInterval(() => server.closeIdleConnections(), 250).unref()
-    setTimeout(() => server.closeAllConnections(), stopMs).unref()
-  }
-
+  // For an `app.close()` without a signal, as in a test.
   async onApplicationShutdown() {
     await this.client.close()
   }

@@ -4,6 +4,7 @@
 //   curl localhost:3000/debits -H 'Idempotency-Key: 1' -H 'Content-Type: application/json' -d '{"account":"ann","amount":30}'
 import { NestFactory } from '@nestjs/core'
 import type { NestExpressApplication } from '@nestjs/platform-express'
+import { gracefulShutdown } from 'mandate'
 import { Accounts, host, port } from './accounts.js'
 import { WalletModule } from './wallet.module.js'
 
@@ -12,11 +13,13 @@ async function bootstrap() {
   const app = await NestFactory.create<NestExpressApplication>(WalletModule, {
     logger: ['log', 'warn', 'error', 'fatal'],
   })
-  // Without `useProcessExit` Nest ends by raising the signal again, which gives the exit code 143.
-  app.enableShutdownHooks(['SIGTERM', 'SIGINT'], { useProcessExit: true })
-  app.getHttpServer().keepAliveTimeout = 65_000
+  const { client, fleet } = app.get(Accounts)
+  const server = app.getHttpServer()
+  server.keepAliveTimeout = 65_000
+  // This replaces `enableShutdownHooks`. `app.close` runs Nest's hooks, after the last request.
+  gracefulShutdown({ client, server, timeoutMs: Number(process.env.STOP_MS ?? 20_000), cleanup: () => app.close() })
   await app.listen(port, host)
   // `onApplicationBootstrap` would be too early: Nest calls it before the server listens.
-  await app.get(Accounts).join()
+  await fleet.join()
 }
 void bootstrap()

@@ -13,7 +13,7 @@ test('debits once for a key, and never below zero', async () => {
   const app = await module.createNestApplication().init()
   try {
     const accounts = app.get(Accounts)
-    await accounts.join()
+    await accounts.fleet.join()
     expect(await accounts.debit('ann', 70, 'first')).toEqual({ balance: 30 })
     expect(await accounts.debit('ann', 70, 'first')).toEqual({ balance: 30 })
     await expect(accounts.debit('ann', 70, 'second')).rejects.toThrow('Not enough money')

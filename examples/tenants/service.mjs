@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fastify } from 'fastify'
 import { Kafka, logLevel } from 'kafkajs'
-import { CoordinationClient } from 'mandate'
+import { CoordinationClient, gracefulShutdown, httpErrorOf } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 
 const { KAFKA_BROKERS, SERVICE, POD_NAME, POD_IP, PORT, VERSION, LEASE_MS = 30_000 } = process.env
@@ -45,14 +45,11 @@ app.put('/tenants/:id/orders/:number', { onRequest: toOwner }, async ({ params }
 })
 app.get('/ready', (_request, reply) => reply.code(fleet.health().isReady ? 200 : 503).send())
 
-async function stop() {
-  // Requests still come while the tenants move, so the server closes second.
-  await fleet.leave()
-  // A connection whose request is running would stay open until its keep-alive time is over.
-  setInterval(() => app.server.closeIdleConnections(), 250).unref()
-  await app.close()
-  await client.close()
-}
-process.once('SIGTERM', () => void stop())
+app.setErrorHandler((error, _request, reply) => {
+  const { status, headers } = httpErrorOf(error)
+  return status === 500 ? reply.send(error) : reply.code(status).headers(headers).send()
+})
+
+gracefulShutdown({ client, server: app.server, cleanup: () => app.close() })
 await app.listen({ host: POD_IP, port: Number(PORT) })
 await fleet.join()

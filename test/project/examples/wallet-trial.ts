@@ -96,9 +96,9 @@ async function untilShared(brokers: readonly string[]): Promise<void> {
 }
 
 /** The bound is below the pods' `keepAliveTimeout`, at which an idle connection ends by itself. */
-async function expectExit({ program }: Pod): Promise<void> {
+async function expectExit({ program }: Pod, code: number): Promise<void> {
   const late = delay(60_000, 'still running', { ref: false })
-  expect(await Promise.race([program.ended, late]), program.output).toBe(0)
+  expect(await Promise.race([program.ended, late]), program.output).toBe(code)
 }
 
 /** Callers that stay on their connection for as long as their pod answers, and then repeat at `spare`. */
@@ -157,10 +157,10 @@ export async function tryWallet(path: string): Promise<string> {
   const broker = await startDevBroker({ cluster })
   onTestFinished(() => broker.close())
   await makeTopics(broker.bootstrap, [{ topic: 'debits', numPartitions: 3, replicationFactor: 1 }])
-  // The stop of a has to end without its last resort, and that of b by it.
+  // The stop of a has to end before its timeout, and that of b by it.
   const [a, b] = await Promise.all([
     startPod(path, broker.bootstrap, 'a', 3_600_000),
-    startPod(path, broker.bootstrap, 'b', 100),
+    startPod(path, broker.bootstrap, 'b', 2_000),
   ])
   await untilShared(broker.bootstrap)
 
@@ -190,6 +190,8 @@ export async function tryWallet(path: string): Promise<string> {
   const running = await beginDebit(a, 'slow', 'body')
   await beginDebit(b, 'stalled', 'body')
   const arriving = await beginDebit(a, 'late', 'head')
+  const silent = connect(a.port, a.host).resume()
+  await once(silent, 'connect')
   const load = new Load(a, b)
   onTestFinished(() => load.stop())
   await load.untilMore()
@@ -198,14 +200,12 @@ export async function tryWallet(path: string): Promise<string> {
   a.program.signal('SIGTERM')
   await eventually(() => load.moved === callersForEachPod)
   expect(await arriving()).toMatch(/^HTTP\/1.1 200 .*\r\nConnection: close\r\n.*\{"balance":99\}/is)
-  const [answer] = await Promise.all([running(), expectExit(a)])
+  const [answer] = await Promise.all([running(), expectExit(a, 0)])
   expect(answer).toMatch(/^HTTP\/1.1 200 .*\{"balance":99\}/s)
 
   await load.untilMore()
   await load.stop()
   expect(await post(b, first)).toEqual(answered)
-  b.program.signal('SIGTERM')
-  await expectExit(b)
 
   expect([...load.failures].filter((failure) => !allowedFailure.test(failure))).toEqual([])
   const committed = (await readCommittedLog(broker.bootstrap, 'debits'))
@@ -214,5 +214,10 @@ export async function tryWallet(path: string): Promise<string> {
   expect(committed.toSorted()).toEqual([...load.acknowledged, 'first', 'refused', 'late', 'slow'].toSorted())
   for (const balances of load.balances.values())
     expect(balances.toSorted((x, y) => y - x)).toEqual(balances.map((_, index) => 99 - index))
+
+  await broker.close()
+  b.program.signal('SIGTERM')
+  await expectExit(b, 1)
+  expect(b.program.output).toContain('cut off 1 request that was still running')
   return a.program.output + b.program.output
 }

@@ -1,0 +1,168 @@
+/** The function that `gracefulShutdown` returns, on servers in each state. */
+import dns from 'node:dns'
+import { once } from 'node:events'
+import { createServer, type Server, type ServerResponse } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
+import { type AddressInfo, connect, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { connect as connectSecurely } from 'node:tls'
+import { fastify } from 'fastify'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient, gracefulShutdown, type ShutdownOptions } from '../../src/index.js'
+import { MemoryCluster } from '../../src/testing/index.js'
+import { selfSignedCertificate } from '../support/certificate.js'
+import { eventually } from '../support/eventually.js'
+import { warningsTo } from '../support/logger.js'
+import { ownLoopback } from '../support/own-loopback.js'
+
+const clean = { cutRequests: 0, isClean: true }
+const closedResponse = /^HTTP\/1.1 200 .*\r\nConnection: close\r\n.*ok$/is
+const portOf = (server: Server): number => (server.address() as AddressInfo).port
+
+function shutdownOf(options: Partial<ShutdownOptions>) {
+  const warnings: string[] = []
+  const kafka = new MemoryCluster()
+  const client = options.client ?? new CoordinationClient({ kafka, logger: warningsTo(warnings) })
+  return { kafka, client, warnings, stop: gracefulShutdown({ client, signals: [], timeoutMs: 3_600_000, ...options }) }
+}
+
+async function listening(server: Server = createServer()): Promise<Server> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return server
+}
+
+async function request(server: Server, socket: Socket = connect(portOf(server), '127.0.0.1')) {
+  socket.write('GET / HTTP/1.1\r\nHost: pod\r\n\r\n')
+  const [, response] = await once(server, 'request')
+  return { socket, response: response as ServerResponse }
+}
+
+async function silentConnection(server: Server): Promise<{ readonly closed: Promise<unknown> }> {
+  const socket = connect(portOf(server), '127.0.0.1').resume()
+  await once(server, 'connection')
+  return { closed: once(socket, 'close') }
+}
+
+test('leaves the fleets, resigns, and joins no fleet afterwards', async () => {
+  const { kafka, client, stop } = shutdownOf({ server: createServer() })
+  const fleet = new Fleet({ client, name: 'tenants' })
+  await Promise.all([fleet.join(), client.acquire('role')])
+  const stopped = stop()
+  expect(stop()).toBe(stopped)
+  await new Fleet({ client, name: 'tenants' }).join()
+  expect(await stopped).toEqual(clean)
+  await using other = new CoordinationClient({ kafka })
+  expect(await new Fleet({ client: other, name: 'tenants' }).members()).toEqual([])
+  expect(await other.tryAcquire('role')).toBeDefined()
+})
+
+test('closes a server that listens only after the shutdown', async () => {
+  const server = createServer()
+  await shutdownOf({ server }).stop()
+  await once(await listening(server), 'close')
+  expect(server.listening).toBe(false)
+})
+
+test.each(['http', 'https'])('drains %s connections that are older than the call', async (scheme) => {
+  const { key, cert } = scheme === 'https' ? selfSignedCertificate('pod') : { key: '', cert: '' }
+  const server = await listening(scheme === 'https' ? createSecureServer({ key, cert }) : createServer())
+  const secure = scheme === 'https' ? connectSecurely(portOf(server), '127.0.0.1', { ca: cert }) : undefined
+  const { socket, response } = await request(server, secure)
+  const silent = await silentConnection(server)
+  const stopped = shutdownOf({ server }).stop()
+  await eventually(() => !server.listening)
+  response.end('ok')
+  expect(await text(socket)).toMatch(closedResponse)
+  expect(await stopped).toEqual(clean)
+  await silent.closed
+})
+
+test('drains a server that its framework has closed', async () => {
+  const server = await listening()
+  const { stop } = shutdownOf({ server })
+  const silent = await silentConnection(server)
+  server.close()
+  expect(await stop()).toEqual(clean)
+  await silent.closed
+})
+
+test('sends all of a response that has ended but is not yet read', async () => {
+  const server = await listening()
+  const { stop } = shutdownOf({ server })
+  const { socket, response } = await request(server)
+  response.end(Buffer.alloc(32_000_000, 'x'))
+  const stopped = stop()
+  await eventually(() => !server.listening)
+  expect((await text(socket)).length).toBeGreaterThan(32_000_000)
+  expect(await stopped).toEqual(clean)
+})
+
+test('drains both addresses that Fastify binds for localhost', async () => {
+  const second = process.platform === 'linux' ? { address: ownLoopback(), family: 4 } : { address: '::1', family: 6 }
+  const { lookup } = dns
+  const both = (host: string, options: { all?: boolean }, found: (...result: unknown[]) => void): void => {
+    if (host !== 'localhost') Reflect.apply(lookup, dns, [host, options, found])
+    else if (options.all) found(null, [{ address: '127.0.0.1', family: 4 }, second])
+    else found(null, '127.0.0.1', 4)
+  }
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(both as typeof lookup)
+  onTestFinished(() => spy.mockRestore())
+  const responses: ServerResponse[] = []
+  const app = fastify().get('/', (_request, reply) => void responses.push(reply.hijack().raw))
+  const { stop } = shutdownOf({ server: app.server, cleanup: () => app.close() })
+  await app.listen({ host: 'localhost', port: 0 })
+  const silent = connect(portOf(app.server), second.address).resume()
+  const socket = connect(portOf(app.server), second.address)
+  socket.write('GET / HTTP/1.1\r\nHost: pod\r\n\r\n')
+  await eventually(() => responses.length === 1)
+  const ended = Promise.all([stop(), once(silent, 'close')])
+  await eventually(() => !app.server.listening)
+  responses[0]?.end('ok')
+  expect(await text(socket)).toMatch(closedResponse)
+  expect((await ended)[0]).toEqual(clean)
+})
+
+test('keeps the client open for the server of a second call', async () => {
+  const server = await listening()
+  const { client, stop } = shutdownOf({})
+  const second = shutdownOf({ client, server })
+  const { response } = await request(server)
+  const stopped = Promise.all([stop(), second.stop()])
+  await eventually(() => !server.listening)
+  expect(await client.roles()).toEqual([])
+  response.end().once('finish', () => server.closeAllConnections())
+  expect(await stopped).toEqual([clean, clean])
+})
+
+test('cuts off an endless response, and reports it', async () => {
+  const server = await listening()
+  const { stop, warnings } = shutdownOf({ server, timeoutMs: 300 })
+  const { socket, response } = await request(server)
+  response.write('more')
+  const [result] = await Promise.all([stop(), once(socket.resume(), 'close')])
+  expect(result).toEqual({ cutRequests: 1, isClean: false })
+  expect(warnings).toEqual([expect.stringContaining('cut off 1 request')])
+})
+
+test.each([
+  ['failed', () => Promise.reject(new Error('The pool is broken'))],
+  ['did not end', () => new Promise(() => undefined)],
+])('reports a cleanup that %s', async (what, cleanup) => {
+  const { stop, warnings } = shutdownOf({ cleanup, timeoutMs: 200 })
+  expect(await stop()).toEqual({ cutRequests: 0, isClean: false })
+  expect(warnings).toEqual([expect.stringContaining(what)])
+})
+
+test('removes its signal listeners', async () => {
+  const before = process.listenerCount('SIGHUP')
+  const { stop } = shutdownOf({ signals: ['SIGHUP'] })
+  expect(process.listenerCount('SIGHUP')).toBe(before + 1)
+  await stop()
+  expect(process.listenerCount('SIGHUP')).toBe(before)
+})
+
+test.each([{ server: fastify() }, { signals: ['SIGKILL'] }, { signals: 'SIGTERM' }, { timeoutMs: 0 }, { cleanup: 1 }])(
+  'refuses the bad option %#',
+  (options) => expect(() => shutdownOf(options as never)).toThrow(Object.keys(options)[0]),
+)
