@@ -8,7 +8,8 @@ import { CoordinationClient, gracefulShutdown, httpErrorOf, isCoordinationError 
 import { Fleet } from 'mandate/fleet'
 
 const { KAFKA_BROKERS, POD_NAME, POD_IP = '127.0.0.1', PORT = 3000, STOP_MS = 20_000 } = process.env
-const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME })
+const logger = { ...console, debug() {} }
+const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
 const durable = { initial: () => ({ balance: 100 }) }
 const address = `http://${POD_IP}:${PORT}`
 const accounts = new Fleet({ client, name: 'accounts', address, placement: 'partition', durable })

@@ -50,7 +50,7 @@ export class ServerDrain {
       })
     }
     for (const [name, listener] of this.#channels) subscribe(name, listener)
-    for (const socket of openSockets())
+    for (const socket of openSockets(servers))
       this.#track({ socket, ...(socket._httpMessage && { response: socket._httpMessage }) })
   }
 
@@ -147,8 +147,18 @@ function isEventSource({ req, headersSent, writableEnded }: ServerResponse): boo
   return headersSent && !writableEnded && req.method === 'GET' && req.headers.accept === 'text/event-stream'
 }
 
-/** Finds the connections that were accepted before the tracking began. Node has no documented list of them. */
-function openSockets(): readonly ServerSocket[] {
+/**
+ * Finds the connections that were accepted before the tracking began. Node has no documented list of them. The handles
+ * of the process lack the TLS sockets, and the parsers of a server lack the upgraded ones.
+ */
+function openSockets(servers: readonly Server[]): readonly ServerSocket[] {
   const handles = (process as { _getActiveHandles?: () => unknown[] })._getActiveHandles?.() ?? []
-  return handles.filter((handle) => handle instanceof Socket)
+  const parsed = servers.flatMap((server) => {
+    const key = Object.getOwnPropertySymbols(server).find(
+      ({ description }) => description === 'http.server.connections',
+    )
+    const parsers: { all?(): readonly { readonly socket?: unknown }[] } | undefined = key && Reflect.get(server, key)
+    return parsers?.all?.().map(({ socket }) => socket) ?? []
+  })
+  return [...handles, ...parsed].filter((socket) => socket instanceof Socket)
 }

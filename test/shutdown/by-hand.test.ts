@@ -102,7 +102,7 @@ test('drains both addresses that Fastify binds for localhost', async () => {
   const second = process.platform === 'linux' ? { address: ownLoopback(), family: 4 } : { address: '::1', family: 6 }
   const { lookup } = dns
   const both = (host: string, options: { all?: boolean }, found: (...result: unknown[]) => void): void => {
-    if (host !== 'localhost') Reflect.apply(lookup, dns, [host, options, found])
+    if (host !== 'localhost' || typeof options === 'function') Reflect.apply(lookup, dns, [host, options, found])
     else if (options.all) found(null, [{ address: '127.0.0.1', family: 4 }, second])
     else found(null, '127.0.0.1', 4)
   }

@@ -108,7 +108,8 @@ test.each(['node:http', 'express', 'fastify'])('%s stops under load, and no conn
   expect(await finishEcho()).toMatch(closedEcho)
   expect(await a.program.ended, a.program.output).toBe(0)
   tell(`${kind} exited after ${Math.round(performance.now() - signalledAt)} ms`)
-  expect([a.program.lines.at(-1), a.program.stderr]).toEqual(['cleaned up', ''])
+  expect(a.program.lines.at(-1)).toBe('cleaned up')
+  expect(a.program.stderr).not.toContain('still alive')
   isLoaded = false
   await Promise.all(callers)
   const committed = cluster.committed('counted').map(({ value }) => String(value))

@@ -7,11 +7,13 @@ import { fastify } from 'fastify'
 import { WebSocketServer } from 'ws'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, gracefulShutdown, httpErrorOf } from '../../../src/index.js'
+import { silentLogger } from '../../support/logger.js'
 
 const [framework, fault] = process.argv.slice(2)
 const { KAFKA_BROKERS = '', HOST: host = '', PORT, STOP_MS } = process.env
 const port = Number(PORT)
-const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS } })
+const logger = { ...silentLogger, warn: (_fields: object, message: string) => console.error(message) }
+const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, logger })
 const durable = { initial: () => ({ count: 0 }) }
 const fleet = new Fleet({ client, name: 'counters', address: `http://${host}:${port}`, placement: 'here', durable })
 
