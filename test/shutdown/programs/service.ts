@@ -1,6 +1,7 @@
 /** A pod with `gracefulShutdown`, on the framework that its first argument names. The second names a fault of its own. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import express from 'express'
 import { fastify } from 'fastify'
@@ -51,11 +52,12 @@ const app = framework === 'fastify' ? fastify() : undefined
 app?.addHook('onRequest', async ({ raw }, reply) => handle(raw, reply.hijack().raw))
 const server: Server = app?.server ?? createServer(framework === 'express' ? express().use(handle) : handle)
 const sockets = new WebSocketServer({ noServer: true })
-server.on('upgrade', async (request, socket, head) => {
+async function upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
   const name = String(request.url).slice(1)
   if (name !== '' && (await fleet.forwardUpgrade(name, request, socket, head))) return
   sockets.handleUpgrade(request, socket, head, (webSocket) => webSocket.on('error', () => undefined))
-})
+}
+server.on('upgrade', (request, socket, head) => void upgrade(request, socket, head))
 
 if (fault === 'timer') setInterval(() => undefined, 1_000)
 async function cleanup(): Promise<void> {
