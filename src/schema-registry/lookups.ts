@@ -8,6 +8,8 @@ import { compileJson } from './json-compile.js'
 import { replaceLargeIntegers } from './json-integers.js'
 import { jsonSchema } from './json-schema.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
+import { outlineOf } from './protobuf-outline.js'
+import { untypedSchema } from './protobuf-schema.js'
 import { requestSchema, type SchemaAnswer } from './requests.js'
 import { type Rules, rulesOf } from './rules.js'
 import type { Schema, WarnOnce } from './schemas.js'
@@ -58,8 +60,8 @@ export async function lookUpSchema(
     return { schema, rules: rulesOf(name, answer, [answer.schema, ...references.map(({ text }) => text)], warn) }
   } catch (cause) {
     if (isCoordinationError(cause)) throw cause
-    const message = `${name} cannot be compiled (${String(cause)}); see the options avro and json`
-    throw coordinationError('UNSUPPORTED', message, { wanted: 'a schema that avsc or Ajv compiles' }, { cause })
+    const message = `${name} cannot be compiled (${String(cause)}); for Avro and JSON Schema, see the options avro and json`
+    throw coordinationError('UNSUPPORTED', message, { wanted: 'a schema that compiles' }, { cause })
   }
 }
 
@@ -70,6 +72,7 @@ async function compile(
   references: readonly Reference[],
   warn: WarnOnce,
 ): Promise<Schema> {
+  if (answer.schemaType === 'PROTOBUF') return untypedSchema(id, outlineOf(answer.schema))
   if (answer.schemaType === 'JSON') {
     const named = new Map<string, unknown>(references.map(({ name, text }) => [name, JSON.parse(text)]))
     const compiled = await compileJson(JSON.parse(answer.schema), named, settings.json ?? {})
@@ -105,14 +108,13 @@ async function referencesOf(
   return found
 }
 
-/** The package's Protobuf leaves out the message indexes that other clients need to read a record. */
 async function request(settings: RegistrySettings, path: string, deadline: Deadline): Promise<SchemaAnswer> {
   const url = settings.url + path
   const answer = await requestSchema(settings, url, deadline)
   const type = answer.schemaType ?? 'AVRO'
-  if (type === 'AVRO' || type === 'JSON') return answer
-  const message = `The schema at ${url} is of type ${type}; use Avro or JSON Schema, or give send a codec of your own`
-  throw coordinationError('UNSUPPORTED', message, { wanted: 'Avro or JSON Schema' })
+  if (type === 'AVRO' || type === 'JSON' || type === 'PROTOBUF') return answer
+  const message = `The schema at ${url} is of type ${type}; use Avro, JSON Schema or Protobuf, or give send a codec of your own`
+  throw coordinationError('UNSUPPORTED', message, { wanted: 'Avro, JSON Schema or Protobuf' })
 }
 
 function versionPath(subject: string, version: number | string): string {

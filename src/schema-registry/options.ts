@@ -14,6 +14,7 @@ import {
   oneOf,
   orNull,
   required,
+  rule,
   unchecked,
   wholeNumber,
   withMethods,
@@ -21,6 +22,7 @@ import {
 import { type Runtime, systemRuntime } from '../base/runtime.js'
 import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import { asLogger, isTextLogger } from '../telemetry/text-logger.js'
+import type { ProtobufOptions } from './protobuf-types.js'
 
 /** Options of a `SchemaRegistry`. */
 export interface SchemaRegistryOptions {
@@ -93,10 +95,18 @@ const checkAuth = optionChecker<Record<'username' | 'password', unknown>>(
   { isNested: true, toleratesNames: true, tolerates: () => true },
 )
 
-const checkCodecOptions = optionChecker<CodecOptions>('registry.codec', {
+const checkCodecOptions = optionChecker<CodecOptions & ProtobufOptions<unknown>>('registry.codec', {
   version: { ...wholeNumber(1), wanted: 'a whole number from 1, or nothing for the latest' },
   unknownFields: oneOf('drop', 'refuse'),
   signal: aSignal,
+  protobuf: withMethods(
+    ['encode', 'decode'],
+    'a message type of protobufjs or ts-proto, or { encode, decode } around toBinary and fromBinary',
+  ),
+  messageName: rule(
+    "the full name of a message, such as 'shop.Order'",
+    (name) => typeof name === 'string' && name !== '',
+  ),
 })
 
 /** @throws `CONFIG` */
@@ -114,11 +124,18 @@ export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySett
 }
 
 /** @throws `CONFIG` */
-export function checkCodecArguments(subject: string, options: CodecOptions): void {
+export function checkCodecArguments(subject: string, options: CodecOptions & ProtobufOptions<unknown>): void {
   if (typeof subject !== 'string' || subject === '') {
     throw badValueError('subject', subject, "a subject of the registry, such as 'orders-value'")
   }
   checkCodecOptions(options)
+  if (options.protobuf !== undefined && options.unknownFields === 'refuse') {
+    throw badValueError(
+      'unknownFields',
+      'refuse',
+      'nothing for Protobuf, where the generated type decides what is written',
+    )
+  }
 }
 
 function headersOf(given: SchemaRegistryOptions['headers'] = {}): RegistrySettings['headers'] {

@@ -17,14 +17,17 @@ import {
   registrySettingsOf,
   type SchemaRegistryOptions,
 } from './options.js'
+import { missingTypeError, protobufSchema } from './protobuf-schema.js'
+import { namedTypeOf, type ProtobufOptions } from './protobuf-types.js'
 import { SchemaCache } from './schema-cache.js'
 import type { Schema } from './schemas.js'
 import { decodeValue, encodeValue, type RecordSource, unframe } from './values.js'
 
 /**
  * The codec of one version of a subject, for `send` and for durable state. `Value` is the caller's type for its values.
+ * `Decoded` differs from it where a Protobuf type takes plain objects and gives instances of a class.
  */
-export interface RegistryCodec<Value> extends Codec<Value> {
+export interface RegistryCodec<Value, Decoded = Value> extends Codec<Value> {
   readonly subject: string
   readonly schemaId: number
   /**
@@ -34,7 +37,7 @@ export interface RegistryCodec<Value> extends Codec<Value> {
    */
   encode(value: Value): Buffer
   /** As `SchemaRegistry.decode`, but gives a value of this version, whichever compatible version wrote the bytes. */
-  decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<Value | null>
+  decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<Decoded | null>
 }
 
 const maxSchemas = 1_000
@@ -62,13 +65,23 @@ export class SchemaRegistry {
   /**
    * Fetches a version of a subject. Call it when the process starts.
    *
-   * @throws `REGISTRY`; `UNSUPPORTED` for Protobuf; `CONFIG`; the signal's reason.
+   * @example
+   * const codec = await registry.codec('orders-value', { protobuf: Order, messageName: 'shop.Order' })
+   *
+   * @throws `REGISTRY`; `UNSUPPORTED` for a schema that does not compile, or for Protobuf without the option `protobuf`;
+   * `CONFIG`; the signal's reason.
    */
-  async codec<Value = unknown>(subject: string, options: CodecOptions = {}): Promise<RegistryCodec<Value>> {
+  async codec<Value = unknown, Decoded = Value>(
+    subject: string,
+    options: CodecOptions & ProtobufOptions<Value, Decoded> = {},
+  ): Promise<RegistryCodec<Value, Decoded>> {
     checkCodecArguments(subject, options)
+    const type = namedTypeOf(options)
     refuseInTransaction('codec')
     const { schemaId, scope } = await lookUpVersion(this.#settings, subject, options)
-    const registered = await withSignal(this.#schema(schemaId, scope), options.signal)
+    const { schema, rules } = await withSignal(this.#schema(schemaId, scope), options.signal)
+    if (schema.protobuf && !type) throw missingTypeError(schemaId)
+    const registered = { schema: type ? protobufSchema(subject, schema, type) : schema, rules }
     const refusesUnknownFields = options.unknownFields === 'refuse'
     return {
       subject,
@@ -77,7 +90,7 @@ export class SchemaRegistry {
         registered.rules.checkWrite()
         return encodeValue(subject, registered.schema, value, refusesUnknownFields)
       },
-      decode: (bytes, source) => this.#decode(bytes, source, registered, scope) as Promise<Value | null>,
+      decode: (bytes, source) => this.#decode(bytes, source, registered, scope) as Promise<Decoded | null>,
     }
   }
 
@@ -85,7 +98,7 @@ export class SchemaRegistry {
    * Reads a key or a value by the schema that wrote it, which is fetched at its first record. Null stays null.
    *
    * @throws `SCHEMA` where the record is at fault, or with `incompatible` the reader;
-   * `REGISTRY` or `UNSUPPORTED` where its schema is not to be had; `CONFIG`.
+   * `REGISTRY` or `UNSUPPORTED` where its schema is not to be had; `UNSUPPORTED` for Protobuf, which only a codec reads; `CONFIG`.
    */
   decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<unknown> {
     return this.#decode(bytes, source)
@@ -103,6 +116,7 @@ export class SchemaRegistry {
     const { schemaId } = framed
     const writer = reader?.schema.id === schemaId ? reader : await this.#schema(schemaId, scope)
     writer.rules.checkRead()
+    if (writer.schema.protobuf && !reader?.schema.protobuf) throw missingTypeError(schemaId)
     return decodeValue(framed, writer.schema, (reader ?? writer).schema)
   }
 

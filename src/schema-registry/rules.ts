@@ -1,5 +1,6 @@
 /** The rules of a Confluent data contract. None is run here, so those that keep data secret refuse the work. */
 import { coordinationError } from '../base/errors.js'
+import { descriptorIn } from './protobuf-outline.js'
 import type { SchemaAnswer } from './requests.js'
 import { isObject, type WarnOnce } from './schemas.js'
 
@@ -13,7 +14,13 @@ export interface Rules {
 export function rulesOf(name: string, answer: SchemaAnswer, texts: readonly string[], warn: WarnOnce): Rules {
   const { domainRules, encodingRules } = isObject(answer.ruleSet) ? answer.ruleSet : ({} as Record<string, unknown>)
   const tagged = [...texts, JSON.stringify(answer.metadata ?? {})]
-  const isUsed = (tag: unknown): boolean => tagged.some((text) => text.includes(JSON.stringify(tag)))
+  // Protobuf has two kinds of quotes, and a descriptor has none.
+  const isUsed = (tag: unknown): boolean =>
+    tagged.some((text) =>
+      answer.schemaType === 'PROTOBUF'
+        ? (descriptorIn(text)?.includes(String(tag)) ?? [`"${tag}"`, `'${tag}'`].some((form) => text.includes(form)))
+        : text.includes(JSON.stringify(tag)),
+    )
   const rules = [domainRules, encodingRules]
     .flat()
     .filter(isObject)

@@ -1,15 +1,23 @@
-/** Avro and JSON Schema behind one interface. Pure: a compiled schema needs no registry. */
+/** Avro, JSON Schema and Protobuf behind one interface. Pure: a compiled schema needs no registry. */
 import type { AvroType } from './avsc.js'
+import type { Outline } from './protobuf-outline.js'
 
 /** Writes and reads the bytes behind the schema id. Both throw a `Misfit` where they can name the field. */
 export interface Schema {
   /** The registry's number, or the GUID that a header gave. */
   readonly id: number | string
-  /** Absent for JSON Schema. */
+  /** Only for Avro. */
   readonly avro?: AvroType
+  /** Only for Protobuf. */
+  readonly protobuf?: Outline
   write(value: unknown, refusesUnknownFields?: boolean): Uint8Array
-  /** Reads what `writer` wrote, as a value of this schema. Both are Avro, or both are JSON Schema. */
-  read(bytes: Buffer, writer: Schema): unknown
+  /** Reads what `writer` wrote, as a value of this schema. Both have the same format. */
+  read(bytes: Buffer, writer: Schema, afterHeaderId?: Buffer): unknown
+}
+
+export function formatOf({ avro, protobuf }: Schema): string {
+  if (protobuf) return 'Protobuf'
+  return avro ? 'Avro' : 'JSON'
 }
 
 /** Warns once for each `key`. Keys come from the schema and never from a value, so their number is bounded. */

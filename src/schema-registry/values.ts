@@ -1,7 +1,7 @@
 /** Confluent's wire format: a zero byte, the schema id in four bytes, then the body. A header may hold the id. */
 import { badValueError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError, type ErrorDetails, thrownMessage } from '../base/errors.js'
-import { Misfit, type Schema } from './schemas.js'
+import { formatOf, Misfit, type Schema } from './schemas.js'
 
 /** Where bytes were read, for errors and for a schema id in a header. */
 export interface RecordSource {
@@ -17,10 +17,13 @@ export interface RecordSource {
 export interface Framed {
   readonly schemaId: Schema['id']
   readonly body: Buffer
+  /** The rest of the header that held the id. Protobuf has its message indexes there. */
+  readonly afterHeaderId?: Buffer
   readonly source: RecordSource | undefined
 }
 
 const headerBytes = 5
+const guidHeaderBytes = 17
 
 /** @throws `SCHEMA` */
 export function encodeValue(subject: string, schema: Schema, value: unknown, refusesUnknownFields = false): Buffer {
@@ -49,7 +52,8 @@ export function unframe(given: Uint8Array, source: RecordSource | undefined): Fr
   if (ArrayBuffer.isView(header)) {
     const schemaId = idAtStart(bufferOf(header)) ?? guidOf(bufferOf(header))
     if (schemaId === undefined) throw refusal(`has no schema id in its header ${name}`)
-    return { schemaId, body: bytes, source }
+    const afterHeaderId = bufferOf(header).subarray(typeof schemaId === 'number' ? headerBytes : guidHeaderBytes)
+    return { schemaId, body: bytes, afterHeaderId, source }
   }
   const schemaId = idAtStart(bytes)
   if (schemaId !== undefined) return { schemaId, body: bytes.subarray(headerBytes), source }
@@ -70,17 +74,20 @@ function idAtStart(bytes: Buffer): number | undefined {
 
 /** The byte 1, then a UUID. */
 function guidOf(header: Buffer): string | undefined {
-  if (header.length < 17 || header[0] !== 1) return undefined
-  return header.toString('hex', 1, 17).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+  if (header.length < guidHeaderBytes || header[0] !== 1) return undefined
+  return header.toString('hex', 1, guidHeaderBytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 /** @throws `SCHEMA` */
-export function decodeValue({ schemaId, body, source }: Framed, writer: Schema, reader: Schema): unknown {
+export function decodeValue(
+  { schemaId, body, afterHeaderId, source }: Framed,
+  writer: Schema,
+  reader: Schema,
+): unknown {
   try {
-    if ('avro' in writer !== 'avro' in reader) {
-      throw new Misfit([], `is ${writer.avro ? 'Avro, wanted JSON' : 'JSON, wanted Avro'}`, true)
-    }
-    return reader.read(body, writer)
+    const [written, wanted] = [formatOf(writer), formatOf(reader)]
+    if (written !== wanted) throw new Misfit([], `is ${written}, wanted ${wanted}`, true)
+    return reader.read(body, writer, afterHeaderId)
   } catch (error) {
     const problem = `${recordName(source)} names schema ${schemaId} and cannot be read by schema ${reader.id}`
     throw schemaError(problem, { ...sourceDetails(source), ...(typeof schemaId === 'number' && { schemaId }) }, error)

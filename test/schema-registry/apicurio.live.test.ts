@@ -14,6 +14,8 @@ import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { apicurio } from './apicurio.js'
 import { avroCustomer, avroOrder, avroOrderWithNote, avroRecord, jsonOrder, type Order, order } from './orders.js'
+import { startConfluent, type Written } from './protobuf/judge.js'
+import * as shop from './protobuf/shop.js'
 
 let server: Server
 let url: string
@@ -93,6 +95,33 @@ function suite(cluster: () => { readonly bootstrap: readonly string[] }): void {
     expect(await second.decode(first.encode(order(1)))).toEqual({ ...order(1), note: '-' })
     expect((await reader.codec('evolving', { version: 1 })).schemaId).toBe(first.schemaId)
   })
+
+  test.each(['text', 'descriptors'])(
+    "Protobuf that is registered as %s travels to and from Confluent's serializer",
+    async (form) => {
+      const { topic, values, leadership } = await stage(cluster().bootstrap)
+      const judge = await startConfluent()
+      onTestFinished(() => judge.stop())
+      const subject = `${topic}-value`
+      const registers = form === 'descriptors'
+      const imported = { name: 'money.proto', subject: 'money-text', version: 1 }
+      if (!registers) await register(imported.subject, {}, { schemaType: 'PROTOBUF', schema: shop.money })
+      for (const text of [shop.v1, shop.v2]) {
+        if (!registers) await register(subject, {}, { schemaType: 'PROTOBUF', schema: text, references: [imported] })
+        const task = { text, name: 'shop.Order.Line', topic, url }
+        const { hex } = await judge.ask<Written>({ ...task, do: 'write', value: shop.line, registers })
+        for (const { ofLine } of shop.libraries) {
+          const pinned = await patientRegistry().codec(subject, { ...ofLine, version: 1 })
+          expect(await pinned.decode(Buffer.from(hex, 'hex'))).toMatchObject(shop.line)
+          const codec = await patientRegistry().codec(subject, ofLine)
+          await leadership.send({ topic, messages: [{ value: shop.line }], codec })
+        }
+        const written = (await values()).slice(-shop.libraries.length).map((value) => value.toString('hex'))
+        expect(written).toEqual(shop.libraries.map(() => hex))
+        expect(await judge.ask({ ...task, do: 'read', hex: written[0] })).toEqual({ name: task.name, value: shop.line })
+      }
+    },
+  )
 
   const ofUnknownSchema = Buffer.of(0, 0, 9, 9, 9)
   test('an unknown subject or id is not worth a retry', async () => {

@@ -12,6 +12,8 @@ interface Answer {
   readonly id: number
   readonly guid?: string
   readonly deleted?: boolean
+  /** A Protobuf schema as a descriptor, for clients that ask for that format. */
+  readonly serialized?: string
 }
 
 const contextOf = (subject: string | null): string => /^:[^:]+:/.exec(subject ?? '')?.[0] ?? ''
@@ -72,6 +74,8 @@ export class StubRegistry {
         ? this.#schemas.find(({ answer }) => answer.guid === id)
         : this.#inContextOf(searchParams.get('subject'))[Number(id) - 1]
     const found = route === 'schemas' ? ofId : ofSubject
-    response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify(found?.answer ?? { message: 'Not found' }))
+    const format = searchParams.get('format') === 'serialized' && { schema: found?.answer.serialized }
+    const body = found ? { ...found.answer, ...format } : { message: 'Not found' }
+    response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify(body))
   }
 }

@@ -98,7 +98,7 @@ test('a JSON Schema may have formats, foreign keywords and another draft; the te
   expect(() => codec.encode({ at, level: Number.NaN })).toThrow(/level \w+ be number/)
 })
 
-test.each(['PROTOBUF', 'AVRO'])('a message of Protobuf is unsupported as %s', async (type) => {
+test.each(['XML', 'AVRO'])('a message of Protobuf is unsupported as %s', async (type) => {
   stub.register('orders', 'message Order {}', type)
   await expect(stub.client().codec('orders')).rejects.toMatchObject({ code: 'UNSUPPORTED' })
   await expect(stub.client().decode(Buffer.of(0, 0, 0, 0, 1))).rejects.toMatchObject({ code: 'UNSUPPORTED' })

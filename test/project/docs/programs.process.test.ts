@@ -37,12 +37,16 @@ declare const consumer: import('kafkajs').Consumer
 /** The compiler's error for a parameter without a type, which JavaScript cannot write. */
 const untypedParameter = 7006
 
+/** The guide's generated Protobuf types are those of the tests. */
+const withGenerated = (code: string): string =>
+  code.replaceAll("'./generated/", "'../../schema-registry/protobuf/generated/")
+
 function compileErrors(snippets: readonly Block[]): readonly string[] {
   // As if they lay in a folder of tests, whose support some of them import.
   const folder = projectPath('test/project/docs')
   const sources = new Map([[`${folder}/introduced.d.cts`, introduced]])
   for (const [index, { page, language, code }] of snippets.entries())
-    sources.set(`${folder}/${page.replace(/\W/g, '-')}-${language}-${index}.mts`, `export {}\n${code}`)
+    sources.set(`${folder}/${page.replace(/\W/g, '-')}-${language}-${index}.mts`, `export {}\n${withGenerated(code)}`)
   const { config } = ts.readConfigFile(projectPath('tsconfig.json'), ts.sys.readFile)
   const { options } = ts.parseJsonConfigFileContent(
     { ...config, include: [], files: ['src/index.ts'] },

@@ -19,7 +19,12 @@ export async function startJudge(): Promise<Judge> {
   await promisify(execFile)('mvn', ['-q', '-B', '-f', file('pom.xml'), 'dependency:copy-dependencies'])
   const classpath = projectPath('build', 'schema-judge', 'dependency', '*')
   const options = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', classpath]
-  const child = spawn(java ?? 'java', [...options, file('Judge.java')])
+  return spawnJudge(java ?? 'java', [...options, file('Judge.java')])
+}
+
+/** A program that reads one task a line, and prints one result a line. */
+export function spawnJudge(program: string, args: readonly string[], env: NodeJS.ProcessEnv = process.env): Judge {
+  const child = spawn(program, args, { env })
   const closed = once(child, 'close')
   let stderr = ''
   child.stderr.on('data', (chunk) => (stderr += chunk))
@@ -31,7 +36,7 @@ export async function startJudge(): Promise<Judge> {
       const { done, value } = await lines.next()
       if (!done) return JSON.parse(value)
       await closed
-      throw new Error(`Java ended at ${JSON.stringify(task)}\n${stderr}`)
+      throw new Error(`${program} ended at ${JSON.stringify(task)}\n${stderr}`)
     },
     async stop() {
       child.kill()

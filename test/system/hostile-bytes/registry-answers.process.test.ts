@@ -13,6 +13,7 @@ test('a damaged answer gives a codec or an error of the library', async () => {
   const answers = [
     { id: 1, schema: JSON.stringify(avroOrder), references: [] },
     { id: 1, schema: JSON.stringify(jsonOrder), schemaType: 'JSON' },
+    { id: 1, schema: 'package a; message B { map<string, B> c = 1; /* d */ message E {} }', schemaType: 'PROTOBUF' },
   ]
   const decoder = {
     name: 'answers',

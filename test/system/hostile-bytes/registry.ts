@@ -1,10 +1,13 @@
 /** Values in the wire format of a schema registry, read by their own schema and by one that skips fields. */
 import avsc from 'avsc'
+import protobuf from 'protobufjs'
 import { isCoordinationError } from '../../../src/base/errors.js'
 import { compileAvro } from '../../../src/schema-registry/avro-compile.js'
 import { avroSchema } from '../../../src/schema-registry/avro-schema.js'
 import type { Avsc } from '../../../src/schema-registry/avsc.js'
 import { jsonSchema } from '../../../src/schema-registry/json-schema.js'
+import { outlineOf } from '../../../src/schema-registry/protobuf-outline.js'
+import { protobufSchema, untypedSchema } from '../../../src/schema-registry/protobuf-schema.js'
 import type { Schema } from '../../../src/schema-registry/schemas.js'
 import { decodeValue, encodeValue, unframe } from '../../../src/schema-registry/values.js'
 import { avroRecord } from '../../schema-registry/orders.js'
@@ -24,6 +27,12 @@ const fields = {
 }
 const avro = orderSchema(1, fields)
 const json = jsonSchema(3, { read: () => true, write: () => true }, () => undefined)
+
+const protoText = `syntax = "proto3"; message Shop { message Other {} message Order {
+  message Line { string article = 1; double price = 2; float tax = 3; }
+  repeated Line lines = 1; string state = 2; bytes hash = 3; Order earlier = 4; int64 id = 5; } }`
+const protoType = { name: 'Shop.Order', type: protobuf.parse(protoText).root.lookupType('Shop.Order') }
+const proto = protobufSchema('orders', untypedSchema(5, outlineOf(protoText)), protoType)
 
 const order = (lines: number, earlier: object | null = null): object => ({
   lines: Array(lines).fill({ article: 'größe', price: 9.5, tax: 0.25 }),
@@ -49,4 +58,5 @@ export const decoders: readonly Decoder[] = [
   values('Avro of another version', avro, orderSchema(2, { id: 'long' })),
   values('Avro with a promoted field', avro, orderSchema(4, { ...fields, id: 'double' })),
   values('JSON', json, json),
+  values('Protobuf', proto, proto),
 ]
