@@ -14,7 +14,14 @@ import { ownerOf, placesIn, type Report, toText } from './promise-line.js'
 
 const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
 /** With their defaults. A released program can give any type for one that the release has, and gets the default of a newer one. */
-const typeParameters = { State: 'undefined', Stored: 'never', Body: 'unknown', Answer: 'unknown' }
+const typeParameters = {
+  State: 'undefined',
+  Stored: 'never',
+  Body: 'unknown',
+  Answer: 'unknown',
+  Value: 'unknown',
+  Decoded: 'Value',
+}
 
 /**
  * A sentence for each promise that is broken without a reason, and for each reason that is not needed.

@@ -58,7 +58,7 @@ def run(task):
     if not task.get("registers"):
         # The option use.latest.version raises KeyError for a nested message.
         config["auto.register.schemas"] = False
-        client.lookup_schema = lambda subject, *_, **__: client.get_latest_version(subject)
+        client.lookup_schema = lambda *_, **__: client.get_latest_version(f"{task['topic']}-value")
     if task.get("inHeader"):
         config["schema.id.serializer"] = header_schema_id_serializer
     written = ProtobufSerializer(kind, client, config)(json_format.ParseDict(task["value"], kind()), context)
