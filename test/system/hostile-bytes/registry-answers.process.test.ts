@@ -7,6 +7,7 @@ import { rounds } from '../../support/form.js'
 import { fuzz } from './fuzz.js'
 
 const jsonOrder = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] }
+const ofProtobuf = { protobuf: { encode: () => Buffer.alloc(0), decode: () => ({}) }, messageName: 'a.B.E' }
 
 test('a damaged answer gives a codec or an error of the library', async () => {
   const stub = await StubRegistry.start()
@@ -20,7 +21,7 @@ test('a damaged answer gives a codec or an error of the library', async () => {
     samples: answers.map((answer) => Buffer.from(JSON.stringify(answer))),
     decode: (bytes: Buffer) => {
       stub.fault = (response) => response.end(bytes)
-      return stub.client().codec('orders')
+      return stub.client().codec('orders', bytes.includes('PROTOBUF') ? ofProtobuf : {})
     },
     limitBytes: 16 * 2 ** 20,
     isOwnError: (error: unknown) => isCoordinationError(error),
