@@ -23,7 +23,7 @@ import type { Entities, EntitiesOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
 import { type FleetLog, staleView } from './log/fleet-log.js'
-import { atSameAddress, loadOf } from './log/fleet-view.js'
+import { loadOf } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { partitionsOwnedBy } from './log/partitions.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
@@ -43,12 +43,21 @@ import { Shards } from './shards/shards.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
-  /** For a readiness probe: this process is a member, and is neither drained nor leaving. It may own nothing yet. */
+  /**
+   * For a readiness probe: true from `join` or `lead` until `leave`, unless the member id is superseded or decommissioned.
+   * It stays true during a drain, and through faults that hit all members at once, such as an outage of Kafka.
+   * `health()` always sets it.
+   */
+  readonly hasJoined?: boolean
+  /**
+   * This process can own entities now: it holds its lease, and is neither drained nor leaving. An outage of Kafka makes
+   * it false on all members at once, so give a readiness probe `hasJoined`.
+   */
   readonly isReady: boolean
   /**
    * For an alert, not for a probe: a restart mends few of the causes. False if this process has no lease or cannot read
-   * the fleet's log, if nobody takes entities or shards, if `unservedMs` exceeds both `leaseMs` and 10 s, if a shard cannot read, or
-   * if calls have failed for a lease. `problem` then gives the reason.
+   * the fleet's log, if nobody takes entities or shards, if `unservedMs` exceeds both `leaseMs` and 10 s, if a shard cannot read,
+   * if a live member has the same `address`, or if calls have failed for a lease. `problem` then gives the reason.
    */
   readonly isHealthy: boolean
   /**
@@ -205,7 +214,6 @@ export class Participation<State> {
   }
 
   async #join(signal: AbortSignal | undefined): Promise<void> {
-    const { fleet, facts } = this.#settings
     this.#checkJoin(undefined)
     const parts = await this.enter(signal, true)
     const { member } = parts
@@ -216,10 +224,6 @@ export class Participation<State> {
       await member.updateRow({ isJoined: true }, signal)
       signal?.throwIfAborted()
     }
-    const twin = facts.address === undefined ? undefined : atSameAddress(member.log.view, member.member)
-    if (twin === undefined) return
-    const message = `'${twin}' has the same address as this member, ${facts.address}; give each process one at which the others reach it`
-    this.#client.services.diagnostics.warn({ fleet, member: member.member }, message)
   }
 
   /** Leaves the fleet. A second call can only shorten the timeout. Never throws. */
@@ -268,6 +272,7 @@ export class Participation<State> {
         : undefined) ??
       member?.ended?.message ??
       lapse ??
+      member?.sharedAddress.problem ??
       (log && problemOfReading(log, leaseMs)) ??
       workloads.find((workload) => workload.problem !== undefined)?.problem ??
       orphansIn(log) ??
@@ -277,7 +282,8 @@ export class Participation<State> {
       this.calls.problem
     const reading = this.#client.services.firstReads.slow
     const details = { ...(problem !== undefined && { problem }), ...(reading.length > 0 && { reading }) }
-    return { isReady, isHealthy: problem === undefined, unservedMs, ...details }
+    const hasJoined = member !== undefined && !isOusted(member.ended)
+    return { hasJoined, isReady, isHealthy: problem === undefined, unservedMs, ...details }
   }
 
   #checkJoin(log: FleetLog | undefined): void {
@@ -393,6 +399,11 @@ async function vacate<State>(
   balancer.stop()
   await member.leave(signal)
   for (const workload of workloads) workload.close()
+}
+
+/** Whether the membership has ended for a cause that concerns this process alone. */
+function isOusted(ended: unknown): boolean {
+  return isCoordinationError(ended, 'SUPERSEDED') || isCoordinationError(ended, 'DECOMMISSIONED')
 }
 
 /** The view cannot be trusted. An idle partition answers only once in a long poll, however short the lease is. */

@@ -1,5 +1,6 @@
 /** Judges the rows of the members of fleets: their addresses, and their ways of owning. Pure: `log-checks.ts` reads the topic. */
 
+import { endpointOf } from '../format/fleet/address.js'
 import { decodeFleetKey } from '../format/fleet/key.js'
 import { decodeMemberRow, type MemberRow } from '../format/fleet/member.js'
 import { partitionSet } from '../format/fleet/names.js'
@@ -60,9 +61,11 @@ function flawsOf(members: Members): readonly string[] {
   for (const [member, { address: text = '' }] of members) {
     if (!URL.canParse(text)) continue
     const { origin, pathname, hostname } = new URL(text)
-    const address = origin + pathname.replace(/\/$/, '')
-    const first = firstAt.get(address)
-    if (first === undefined) firstAt.set(address, member)
+    const path = pathname.replace(/\/$/, '')
+    const address = origin + path
+    const key = `${endpointOf(text)}${path}`
+    const first = firstAt.get(key)
+    if (first === undefined) firstAt.set(key, member)
     else flaws.push(`'${first}' and '${member}' have the same address ${address}`)
     if (loopback.test(hostname)) flaws.push(`'${member}' has the loopback address ${address}`)
   }

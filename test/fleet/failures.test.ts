@@ -11,7 +11,6 @@ import { diagnosticChannelName } from '../../src/telemetry/diagnostics.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
 import { rounds } from '../support/form.js'
-import { warningsTo } from '../support/logger.js'
 import { clock, cluster, failure, newClient, record, useCluster, values, withOrders } from '../support/memory.js'
 import { fleet } from './fleet-member.js'
 import { join, open } from './members.js'
@@ -54,17 +53,6 @@ describe('an option that cannot be used is refused before any request, and named
     const handle = await open(one, 'e'.repeat(241))
     await clock.settle(handle.send(record('of a long name')))
   })
-})
-
-test('a member with the address of another one is reported, because callers reach only one of them', async () => {
-  const warnings: string[] = []
-  for (const memberId of ['one', 'two']) {
-    const client = newClient({ memberId, logger: warningsTo(warnings) })
-    await clock.settle(new Fleet({ client, name: 'tenants', address: 'http://localhost:3000' }).join())
-  }
-  expect(warnings).toEqual([
-    expect.stringContaining("'one' has the same address as this member, http://localhost:3000"),
-  ])
 })
 
 test('of two processes with one member id the later one stays', async () => {

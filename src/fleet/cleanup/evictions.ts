@@ -29,6 +29,8 @@ export interface EvictionsOptions {
   readonly member: MemberId
   /** Returns this member's leadership of its own role, if any. Only a member that renews its lease may evict others. */
   readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
+  /** Called at each check, when the leases of all members have been read. */
+  readonly leasesRead?: (coordination: CoordinationLog) => void
 }
 
 /** Another member whose lease has expired, or that holds no lease at all. It may be evicted from `since` on. */
@@ -131,6 +133,7 @@ export class Evictions {
       if (expiry !== undefined && expiry > now) next = Math.min(next, expiry)
     }
     for (const peer of this.#absences.keys()) if (sessionOf(log.view, peer) === undefined) this.#absences.delete(peer)
+    this.#options.leasesRead?.(coordination)
 
     if (this.#absences.size === 0) this.#headStarts.clear()
 

@@ -76,12 +76,6 @@ export function loadOf(view: FleetView, member: MemberId): LoadRow | undefined {
   return row !== undefined && row.session === sessionOf(view, member) ? row : undefined
 }
 
-/** Finds another member that has published the same address as `member`. */
-export function atSameAddress({ members }: FleetView, member: MemberId): MemberId | undefined {
-  const address = members.newest.get(member)?.row?.address
-  return [...members.newest].find(([other, { row }]) => other !== member && row?.address === address)?.[0]
-}
-
 /** The offset of the entity's newest row, or of the tombstone that deleted it. Undefined if the view holds neither. */
 export function newestOffsetOf({ entities }: FleetView, entity: EntityName): bigint | undefined {
   return entities.newest.get(entity)?.offset ?? entities.tombstones.get(entity)

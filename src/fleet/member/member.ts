@@ -37,6 +37,7 @@ import { RoleTerms } from './role-terms.js'
 import { commitRows, type RowCommit, type RowPlace, transactRows } from './row-commit.js'
 import { lastRowsOf, type RowWriter, rowWriter } from './rows.js'
 import { type SendProgress, Sends } from './sends.js'
+import { SharedAddress } from './shared-address.js'
 import { Traffic } from './traffic.js'
 
 export type { MemberFacts }
@@ -51,6 +52,7 @@ export class Member implements Membership {
   readonly diagnostics: Observed
   readonly leaseMs: number
   readonly traffic: Traffic = new Traffic()
+  readonly sharedAddress: SharedAddress
   readonly #client: ClientInternals
   readonly #rows: RowWriter
   readonly #place: RowPlace
@@ -135,11 +137,13 @@ export class Member implements Membership {
       commit: (rows) => this.commitRows(rows),
     })
     this.#hanging = new HangingTransactions(client.services, log)
+    this.sharedAddress = new SharedAddress(client.services, this, facts.address)
     this.#evictions = new Evictions({
       services: client.services,
       log,
       member: this.member,
       roleTerm: () => this.#terms.current,
+      leasesRead: (coordination) => this.sharedAddress.check(coordination),
     })
     this.#ageing = new Ageing({
       services: client.services,
