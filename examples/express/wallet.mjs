@@ -35,7 +35,7 @@ app.post('/debits', async (request, response) => {
     await account.close()
   }
 })
-app.get('/ready', (_request, response) => response.sendStatus(accounts.health().isReady ? 200 : 503))
+app.get('/ready', (_request, response) => response.sendStatus(accounts.health().hasJoined ? 200 : 503))
 
 // As from `forward`, 503 means "no effect" and 502 "unknown". After both the caller repeats with the same key.
 app.use((error, _request, response, _next) => {

@@ -2,7 +2,7 @@
 //
 //   KAFKA_BROKERS=localhost:9092 node examples/kubernetes/role.mjs
 import { createServer } from 'node:http'
-import { CoordinationClient, gracefulShutdown } from 'mandate'
+import { CoordinationClient, gracefulShutdown, isCoordinationError } from 'mandate'
 
 const { KAFKA_BROKERS, POD_NAME, PORT = 3000, LEASE_MS = 15_000, STOP_MS = 20_000 } = process.env
 const { ROLE = 'copier', FROM_TOPIC = 'orders', TO_TOPIC = 'dispatched' } = process.env
@@ -26,12 +26,6 @@ const server = createServer((request, response) => {
 }).listen(Number(PORT))
 gracefulShutdown({ client, server, timeoutMs: Number(STOP_MS) })
 
-// The first status of a watch waits for Kafka. A pod with wrong settings never gets it, and so stops the rollout.
-for await (const _status of client.watch([ROLE])) {
-  hasReachedKafka = true
-  break
-}
-
 async function copy(leadership) {
   console.log(`leading: term ${leadership.term}`)
   for await (const { messages, offsets } of leadership.read(FROM_TOPIC, { groupId: ROLE })) {
@@ -39,4 +33,12 @@ async function copy(leadership) {
     await leadership.send({ topic: TO_TOPIC, messages: copies }, { offsets })
   }
 }
-await client.lead(ROLE, copy, { onError: 'retry' })
+
+try {
+  // The first status of a watch waits for Kafka. A pod with wrong settings never gets it, and so stops the rollout.
+  for await (const _status of client.watch([ROLE])) break
+  hasReachedKafka = true
+  await client.lead(ROLE, copy, { onError: 'retry' })
+} catch (error) {
+  if (!isCoordinationError(error, 'CLOSED')) throw error // CLOSED: the pod was stopped while it waited for Kafka.
+}

@@ -22,6 +22,6 @@ export class WalletController {
 
   @Get('ready')
   ready() {
-    if (!this.accounts.fleet.health().isReady) throw new ServiceUnavailableException()
+    if (!this.accounts.fleet.health().hasJoined) throw new ServiceUnavailableException()
   }
 }

@@ -43,7 +43,7 @@ app.put('/tenants/:id/orders/:number', { onRequest: toOwner }, async ({ params }
     await tenant.close()
   }
 })
-app.get('/ready', (_request, reply) => reply.code(fleet.health().isReady ? 200 : 503).send())
+app.get('/ready', (_request, reply) => reply.code(fleet.health().hasJoined ? 200 : 503).send())
 
 app.setErrorHandler((error, _request, reply) => {
   const { status, headers } = httpErrorOf(error)

@@ -77,7 +77,7 @@ async function freezeKafka(proxy: FrameProxy, deployment: Deployment, meanwhile?
   expect(deployment.pods.flatMap(({ failedProbes }) => failedProbes)).toEqual([])
 }
 
-describeWithKafka('the manifests', { nodes: 1 }, (cluster) => {
+describeWithKafka('the manifests', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   async function proxied(): Promise<FrameProxy & AsyncDisposable> {
     const proxy = await startFrameProxy(cluster().bootstrap)
     return Object.assign(proxy, { [Symbol.asyncDispose]: () => proxy.close() })

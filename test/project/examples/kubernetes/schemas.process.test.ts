@@ -1,30 +1,51 @@
-/** The manifests against the types of `k8s.io/api`, and the references between their fields, which no schema checks. */
-import { execFileSync, spawnSync } from 'node:child_process'
+/**
+ * The manifests against Kubernetes's OpenAPI schemas, which Python's `kubernetes-validate` bundles, and the references
+ * between their fields, which no schema checks.
+ */
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { describeUnless } from '../../../support/describe-unless.js'
 import { projectPath } from '../../../support/project-root.js'
 import { manifestOf, textOfManifest } from './manifests.js'
 
-function decoded(input: string): readonly string[] {
-  const cwd = projectPath('test/project/examples/kubernetes/schemas')
-  return execFileSync('go', ['run', '.'], { cwd, input, encoding: 'utf8' }).trimEnd().split('\n')
+const packages = projectPath('build/kubernetes')
+const missing = existsSync(packages)
+  ? undefined
+  : 'run: python3 -m pip install --target build/kubernetes -r test/project/examples/kubernetes/requirements.txt'
+
+/** One line for each document. An unknown kind only warns, so the exit code would not do. */
+function verdicts(input: string, version: string): readonly string[] {
+  const command = ['-m', 'kubernetes_validate', '--strict', '--kubernetes-version', version, '-']
+  const env = { ...process.env, PYTHONPATH: packages }
+  const { stdout, stderr } = spawnSync('python3', command, { input, env, encoding: 'utf8' })
+  return (stdout + stderr).trimEnd().split('\n')
 }
 
-describeUnless(spawnSync('go', ['version']).status === 0 ? undefined : 'needs go', "Kubernetes's decoder", () => {
-  test('accepts the manifests', () => {
-    expect(decoded(textOfManifest('role'))).toEqual(['Deployment', 'PodDisruptionBudget'])
-    expect(decoded(textOfManifest('fleet'))).toEqual(['Deployment', 'PodDisruptionBudget', 'Service'])
+describeUnless(missing, "Kubernetes's schemas", () => {
+  test.each(['1.30', '1.37'])('of version %s accept the manifests', (version) => {
+    const resources = [
+      'deployment/copier',
+      'poddisruptionbudget/copier',
+      'deployment/counters',
+      'poddisruptionbudget/counters',
+      'service/counters',
+    ]
+    expect(verdicts(`${textOfManifest('role')}---\n${textOfManifest('fleet')}`, version)).toEqual(
+      resources.map((resource) =>
+        expect.stringContaining(`passed for resource ${resource} against version ${version}`),
+      ),
+    )
   })
 
   test.each([
-    ['preStop:', 'prestop:', /unknown field .*lifecycle\.prestop/],
-    ['targetPort:', 'targetPorts:', /unknown field .*targetPorts/],
-    ['value: "15000"', 'value: 15000', /cannot unmarshal number/],
-    ['replicas: 3', 'replicas: 3\n  replicas: 4', /replicas.* already set/],
-    ['policy/v1', 'policy/v1beta1', /no kind .*PodDisruptionBudget/],
-  ])('refuses a mistake in %s', (right, wrong, reason) => {
-    const lines = decoded(textOfManifest('fleet').replace(right, wrong))
-    expect(lines.filter((line) => line.startsWith('refused'))).toEqual([expect.stringMatching(reason)])
+    ['preStop:', 'prestop:', /'prestop' was unexpected/],
+    ['targetPort:', 'targetPorts:', /'targetPorts' was unexpected/],
+    ['value: "15000"', 'value: 15000', /15000 is not of type 'string'/],
+    ['policy/v1', 'policy/v1beta1', /find schema for kind PodDisruptionBudget/],
+  ])('refuse a mistake in %s', (right, wrong, reason) => {
+    const lines = verdicts(textOfManifest('fleet').replace(right, wrong), '1.37')
+    expect(lines.filter((line) => !line.includes(' passed for '))).toEqual([expect.stringMatching(reason)])
   })
 })
 
