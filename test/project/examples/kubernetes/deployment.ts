@@ -12,13 +12,11 @@ import { isLongForm } from '../../../support/form.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { ownLoopback } from '../../../support/own-loopback.js'
 import { Program } from '../../../support/program.js'
-import { type Container, type Manifest, manifestOf, type Probe } from './manifests.js'
+import { type Container, type Manifest, manifestOf, type Probe, proxyLagSeconds } from './manifests.js'
 
 type Variables = Readonly<Record<string, string>>
 
 const msPerSecond = isLongForm ? 1_000 : 100
-/** How long the Service goes on sending requests to a deleted pod. */
-const proxyLagSeconds = 2
 const hasIPv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'))
 
 export class Pod {

@@ -2,6 +2,9 @@
 import { parseAllDocuments } from 'yaml'
 import { textOf } from '../../docs/pages.js'
 
+/** How long the tests assume that a Service goes on sending requests to a deleted pod. */
+export const proxyLagSeconds = 2
+
 type Labels = Readonly<Record<string, string>>
 
 export interface Probe {

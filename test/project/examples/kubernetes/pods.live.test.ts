@@ -118,7 +118,8 @@ describeWithKafka('the manifests', { nodes: 1, transactionVersion: 2 }, (cluster
       async [Symbol.asyncDispose](): Promise<void> {
         stopping.abort()
         await deployment[Symbol.asyncDispose]()
-        await feeding.finally(() => producer.disconnect())
+        await feeding
+        await producer.disconnect()
       },
     }
   }

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { describeUnless } from '../../../support/describe-unless.js'
 import { projectPath } from '../../../support/project-root.js'
-import { manifestOf, textOfManifest } from './manifests.js'
+import { manifestOf, proxyLagSeconds, textOfManifest } from './manifests.js'
 
 const packages = projectPath('build/kubernetes')
 const missing = existsSync(packages)
@@ -63,6 +63,8 @@ test.each(['role', 'fleet'])('the selectors, ports and times of the %s fit toget
   for (const port of [...probed, ...(Service?.ports.map(({ targetPort }) => targetPort) ?? [])])
     expect(ports).toContainEqual({ name: port, containerPort: numberOf('PORT') })
 
-  const stopSeconds = (lifecycle?.preStop.sleep.seconds ?? 0) + numberOf('STOP_MS') / 1_000
+  const hookSeconds = lifecycle?.preStop.sleep.seconds ?? 0
+  if (Service !== undefined) expect(hookSeconds).toBeGreaterThan(proxyLagSeconds)
+  const stopSeconds = hookSeconds + numberOf('STOP_MS') / 1_000
   expect(spec.terminationGracePeriodSeconds).toBeGreaterThan(stopSeconds)
 })
