@@ -317,7 +317,7 @@ export function programOf(
       waitMs: waitUntilDone,
       ...fleetFlags,
     },
-    example: 'mandate fleet drain tenants pod-2 --wait-ms 60000',
+    example: 'mandate fleet drain tenants pod-2 --keep-serving --wait-ms 60000',
     act: async ([name = '', member = ''], flags) =>
       (await import('./subcommands/fleet-requests.js')).drainMember(name, member, flags),
   })

@@ -85,6 +85,7 @@ export class Loop {
       this.#change.notify()
     })
     if (plan.warning !== undefined) owner.warn(plan.warning)
+    this.#reading.checkBatchSize(plan.maxMessages)
     // Ends and `latest` count from the call, although the user may begin to iterate later.
     if (plan.stopsAtEnd || plan.startOf('', 0) === 'latest') this.#chosen = handled(this.#choose())
   }

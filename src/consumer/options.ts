@@ -13,6 +13,7 @@ import { aSignal, required, rule, unchecked, wholeNumber } from '../base/option-
 import { maxInt16, maxInt32 } from '../format/bytes.js'
 import type { ReadPosition } from '../kafka/requests/source.js'
 import { checkTopicName } from '../producer/records.js'
+import { maxBatchMessages } from './fetch/read-budget.js'
 
 /** Options of `table`. */
 export interface TableOptions {
@@ -40,7 +41,7 @@ export interface ReadOptions extends TableOptions {
   readonly from?: 'earliest' | 'latest' | Date | number | readonly StartOffset[] | undefined
   /** `end` stops at the ends that the partitions have when `read` is called. Default: the loop waits for more. */
   readonly until?: 'end' | undefined
-  /** The most messages in one batch. Default and at most 5000; fewer if the client reads many partitions. */
+  /** The most messages in one batch. Default and at most 5000; fewer if the client reads many partitions. More gets a warning. */
   readonly maxMessages?: number | undefined
 }
 
@@ -147,7 +148,7 @@ export function readPlanOf(
     startOf: startsOf(from, topics),
     listed: Array.isArray(from) ? from.map(({ topic, partition }: StartOffset) => ({ topic, partition })) : [],
     stopsAtEnd: until === 'end' || isTable,
-    maxMessages: options.maxMessages ?? maxInt32,
+    maxMessages: options.maxMessages ?? maxBatchMessages,
     keepsNullHeaders: call !== 'shard.read',
     signal,
     warning: typeof from === 'number' ? unlikelyTimeWarning(from) : undefined,

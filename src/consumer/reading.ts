@@ -5,6 +5,7 @@ import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Services } from '../services/services.js'
 import { Fetcher } from './fetch/fetcher.js'
 import { OldTransactions } from './fetch/old-transactions.js'
+import { maxBatchMessages } from './fetch/read-budget.js'
 import { Group } from './group.js'
 import { PositionLookups } from './positions.js'
 
@@ -35,6 +36,7 @@ export class Reading {
   readonly #groups = new Map<string, Group>()
   readonly #watched = new Set<WatchedLoop>()
   #nextCheck: Timer | undefined
+  #hasWarnedOfBatchSize = false
 
   constructor({ cluster, diagnostics, firstReads }: Services) {
     this.#warn = (text) => diagnostics.alert({}, text)
@@ -48,6 +50,15 @@ export class Reading {
     const group = this.#groups.get(id) ?? new Group(this.#cluster, id, this.#transactions, this.#warn)
     this.#groups.set(id, group)
     return group
+  }
+
+  /** Warns once for the client, however many loops, terms and shards ask for too much. */
+  checkBatchSize(maxMessages: number): void {
+    if (maxMessages <= maxBatchMessages || this.#hasWarnedOfBatchSize) return
+    this.#hasWarnedOfBatchSize = true
+    this.#warn(
+      `maxMessages is ${maxMessages}, but a batch holds at most ${maxBatchMessages} messages. Lower it, or leave it out`,
+    )
   }
 
   /** Returns how to stop watching. */

@@ -43,7 +43,14 @@ export type LeadershipStatus = WithJson<{
   readonly state: LeadershipState
   /** The member that the lease names. */
   readonly holder?: MemberId
+  /** The token that the lease names. */
   readonly token?: FencingToken
+  /**
+   * The producer id and epoch that the transaction coordinator has for the role. It differs from `token` after another
+   * process has bumped the epoch. `describe` and `roles` give it, unless the coordinator does not know the role or could
+   * not be asked. It belongs to no term until a lease names it, so do not fence with it.
+   */
+  readonly coordinatorToken?: FencingToken
   readonly term?: bigint
   /** False if `term` is only the smallest offset at which the token was seen, or if there is no term. */
   readonly termExact: boolean
@@ -72,16 +79,19 @@ export interface StatusContext {
   /** Monotonic ms at which the partition was first read to its end; undefined until then. Only what came later was watched live. */
   readonly liveSince: number | undefined
   readonly authority: Authority
+  readonly coordinatorToken?: FencingToken | undefined
 }
 
 /** The status of the role; an undefined `state` is one that is being read again. */
 export function leadershipStatus(state: RoleState | undefined, context: StatusContext): LeadershipStatus {
-  const { role, observedAt } = context
+  const { role, observedAt, coordinatorToken } = context
+  const atCoordinator = coordinatorToken && { coordinatorToken }
   const lease = state?.lease
   if (state === undefined || lease?.kind !== 'lease') {
     return withJson<StatusFields>({
       role,
       state: withoutLease(state),
+      ...atCoordinator,
       termExact: false,
       authority: 'unknown',
       current: false,
@@ -99,6 +109,7 @@ export function leadershipStatus(state: RoleState | undefined, context: StatusCo
     state: remainingMs <= 0 ? 'expired' : isUnproven ? 'unproven' : 'held',
     holder: lease.member,
     token: lease.token,
+    ...atCoordinator,
     term: lease.term,
     termExact: lease.termExact,
     authority,

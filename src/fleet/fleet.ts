@@ -24,7 +24,7 @@ import type { EntityStatus, MemberStatus } from './observe/status.js'
 import { earliestMessages, type MessageList, statusOfMessage } from './observe/stored-messages.js'
 import { EntityWatch } from './observe/watch.js'
 import { requestDiscard } from './operate/discard.js'
-import { Operator } from './operate/operator.js'
+import { type DrainResult, Operator } from './operate/operator.js'
 import { listLeftovers, type PruneOptions, prune } from './operate/prune.js'
 import { checkOptionsOf } from './option-tables.js'
 import { aWeight, type FleetOptions, type FleetSettings, fleetSettingsOf } from './options.js'
@@ -341,16 +341,19 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   /**
    * Asks a member to give everything away and to take nothing new until it restarts. With `forGood`, its id can never
    * join again; this works even if the member is not running. With `keepServing`, the member serves on until another
-   * can take its work. Resolves when the request is written; `members` shows the progress.
+   * can take its work. Resolves when the request is written; `members` shows the progress. The result has `unserved`
+   * if no other member can take the work. Its type includes `void`, so the promise still fits a `Promise<void>`.
    *
    * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.
    */
   async drain(
     member: string,
     options: AskOptions & { readonly forGood?: boolean | undefined; readonly keepServing?: boolean | undefined } = {},
-  ): Promise<void> {
+    // biome-ignore lint/suspicious/noConfusingVoidType: released programs use the result as a `Promise<void>`.
+  ): Promise<DrainResult & void> {
     checkOptionsOf.drain(options, this.#client.services.diagnostics)
-    await this.#operator.drain(parseMemberId(member), options, options)
+    // biome-ignore lint/suspicious/noConfusingVoidType: as above.
+    return (await this.#operator.drain(parseMemberId(member), options, options)) as DrainResult & void
   }
 
   /**

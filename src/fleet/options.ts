@@ -70,6 +70,12 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
    */
   readonly idleMs?: number | undefined
   /**
+   * When this member is drained, open handles can still write for this time, in ms, after their `signal` has aborted.
+   * Default 30000; `Infinity` waits until they are closed. It does not apply to `leave`, to shards, or with
+   * `placement: 'partition'`.
+   */
+  readonly drainGraceMs?: number | undefined
+  /**
    * After this time, in ms, the fleet forgets that an entity without an owner and without a note did not end cleanly.
    * Its next `start` gets no `last`. Use one value in all processes. Default 7 days; `Infinity` keeps everything.
    */
@@ -126,6 +132,7 @@ const checkOptions = optionChecker<FleetOptions<unknown>>('Fleet', {
   start: aFunction,
   finish: aFunction,
   idleMs: msFromZero,
+  drainGraceMs: msFromZero,
   forgetAfterMs: msFromZero,
   weight: aWeight,
   location: aLabel,
@@ -142,6 +149,7 @@ export interface FleetSettings<State> {
   readonly hooks: EntityHooks<State>
   readonly durable: DurableSettings | undefined
   readonly idleMs: number
+  readonly drainGraceMs: number
   readonly forgetAfterMs: number | undefined
   readonly placement: Placement
   readonly hasStart: boolean
@@ -173,6 +181,7 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) } as EntityHooks<State>,
     durable,
     idleMs,
+    drainGraceMs: options.drainGraceMs ?? 30_000,
     forgetAfterMs: options.forgetAfterMs,
     placement: placement ?? 'load',
     hasStart: start !== undefined,

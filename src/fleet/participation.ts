@@ -26,12 +26,12 @@ import { type FleetLog, staleView } from './log/fleet-log.js'
 import { loadOf } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { partitionsOwnedBy } from './log/partitions.js'
+import { drainedWork } from './log/successors.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import type { Connection } from './member/traffic.js'
 import { isSeenExpired, orphansIn } from './observe/peers.js'
 import { Reconciler } from './operate/reconciler.js'
-import { drainedWork } from './operate/successors.js'
 import type { FleetSettings } from './options.js'
 import { PartitionedEntities } from './partitions/partitioned-entities.js'
 import { problemOfPartitions, refusalOfJoin } from './partitions/problems.js'
@@ -360,7 +360,14 @@ export class Participation<State> {
     function* terms(): Generator<TermControl> {
       for (const workload of workloads) yield* workload.terms?.() ?? []
     }
-    const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities: movable, terms })
+    const reconciler = new Reconciler({
+      member,
+      runtime,
+      weight: facts.weight,
+      drainGraceMs: this.#settings.drainGraceMs,
+      entities: movable,
+      terms,
+    })
     const parts = { member, entities, workloads, reconciler, balancer }
     try {
       await member.joined(signal)

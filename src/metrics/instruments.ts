@@ -9,6 +9,7 @@ export interface Instruments {
   readonly acquisitions: Counter<'role' | 'outcome'>
   readonly losses: Counter<'role' | 'reason'>
   readonly lateRenewals: Counter<'role'>
+  readonly healed: Counter<'cause'>
   readonly writes: Counter<'role' | 'outcome'>
   readonly runs: Counter<'role' | 'outcome' | 'reason'>
   readonly entitySteps: Counter<'fleet' | 'step' | 'outcome'>
@@ -30,7 +31,10 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     new Counter({ name, help, labelNames, registers })
   const histogram = <Label extends string>(name: string, labelNames: Label[], help: string, buckets = requestSeconds) =>
     new Histogram({ name, help, labelNames, buckets, registers })
+  const healed = counter('mandate_healed_transactions_total', ['cause'], 'Open transactions that this process aborted.')
+  for (const cause of ['left-open', 'lost-marker']) healed.inc({ cause }, 0)
   return {
+    healed,
     acquisitions: counter('mandate_acquisitions_total', ['role', 'outcome'], 'Campaigns that ended.'),
     losses: counter('mandate_losses_total', ['role', 'reason'], 'Terms that ended without a resignation.'),
     lateRenewals: counter('mandate_late_renewals_total', ['role'], 'Times that half a lease passed without a renewal.'),

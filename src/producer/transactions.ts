@@ -252,10 +252,12 @@ function lostMarkersOf({ cluster, settings, memory, diagnostics }: ClientService
     pair: epoch.pair,
     lastCommits,
     covers: (topic, isGuarded) => topic === notes || (isGuarded && topic === fleet) || topic.startsWith(state),
-    found: ({ topic, partition }, offset) =>
+    found: ({ topic, partition }, offset) => {
+      diagnostics.emit('healed', { transactionalId: role, topic, partition, cause: 'lost-marker' })
       diagnostics.warn(
         { role, topic, partition, offset: String(offset), transactionalId: role },
         `Aborting the transaction of '${role}' at offset ${offset} of ${topic}-${partition}, because Kafka has left it without a marker. Its records may have been acknowledged; the runbook is in docs/operations/runbooks.md#hanging-transactions`,
-      ),
+      )
+    },
   })
 }

@@ -87,6 +87,14 @@ export interface DiagnosticMessages {
   'foreign-record': RecordFields
   /** A record of one of the library's topics cannot be decoded. */
   'unreadable-record': RecordFields
+  /** This process aborts a transaction that holds readers back. `topic` and `partition` are where it was found. */
+  healed: {
+    readonly transactionalId: string
+    readonly topic: string
+    readonly partition: number
+    /** `left-open`: its writer has frozen or died. `lost-marker`: Kafka has ended it without a marker there. */
+    readonly cause: 'left-open' | 'lost-marker'
+  }
   /** The reader of a shard has been held up for 5 s, or goes on. */
   'shard-waiting': {
     readonly fleet: string
@@ -147,6 +155,8 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   challenge: 'debug',
   'foreign-record': 'warn',
   'unreadable-record': 'warn',
+  // Each place that heals logs a warning of its own, with the remedy.
+  healed: 'debug',
   'shard-waiting': 'debug',
   scheduled: 'info',
   run: 'info',

@@ -33,6 +33,24 @@ test('drain warns of an id that is no member and of the last member, and show te
   expect((await fleet('show')).stdout).toContain('one is being drained for good')
 })
 
+test.each([[[]], [['--for-good']]])(
+  'drain %j of the last member ends with 0, and says that nobody serves',
+  async (flags) => {
+    const { join, fleet, brokers } = await stage()
+    await join('one')
+    const words = ['fleet', 'drain', 'tenants', 'one', ...flags, '--wait-ms', '60000', '-b', brokers]
+    const json = await mandate(words)
+    expect([json.code, JSON.parse(json.stdout)]).toMatchObject([0, { done: true, unserved: 'the entities' }])
+    await join('two')
+    const text = await fleet('drain', 'two', ...flags, '--wait-ms', '60000')
+    expect([text.code, text.stdout]).toEqual([
+      0,
+      expect.stringContaining('It is drained, and nobody serves the entities'),
+    ])
+    expect((await fleet('show')).stdout).toContain(flags.length === 0 ? 'Nobody serves the entities' : 'gone')
+  },
+)
+
 test('drain warns of the last member even if the request is never written', async () => {
   const { join, fleet, kafka } = await stage()
   const one = await join('one')

@@ -3,9 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { CoordinationClient } from '../../src/index.js'
 import { tableOf } from '../project/docs/pages.js'
 import { eventually } from '../support/eventually.js'
+import { kafkaAt } from '../support/kafkajs.js'
+import { lookWhenFinished, mintByHand } from '../support/lookup.js'
 import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
 import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 import { mandate } from './mandate.js'
@@ -17,7 +20,7 @@ const login = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 const withRights: KafkaClusterOptions = {
   nodes: 1,
   transactionVersion: 2,
-  saslUsers: { operator: 'hunter2', stranger: 's', prover: 'p' },
+  saslUsers: { operator: 'hunter2', stranger: 's', prover: 'p', observer: 'o' },
   overrides: {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS;User:operator',
@@ -106,6 +109,51 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
     const examined = await mandate(['doctor', '-o', 'ndjson'], { environment })
     expect(examined.code).toBe(11)
     expect(examined.stdout).toContain('"code":"permission-missing"')
+  })
+
+  test("describe shows the coordinator's token after a stranger's epoch bump, with an observer's permissions", async () => {
+    const { bootstrap } = cluster()
+    const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), leaseMs: 300_000 })
+    onTestFinished(() => client.close({ timeoutMs: 0 }))
+    const { token } = await client.acquire('bumped')
+    expect((await client.describe('bumped')).coordinatorToken).toEqual(token)
+    const common = {
+      principal: 'User:observer',
+      host: '*',
+      permissionType: AclPermissionTypes.ALLOW,
+      resourcePatternType: ResourcePatternTypes.LITERAL,
+    }
+    const acl = [
+      {
+        ...common,
+        operation: AclOperationTypes.READ,
+        resourceType: AclResourceTypes.TOPIC,
+        resourceName: '__coordination_state',
+      },
+      {
+        ...common,
+        operation: AclOperationTypes.DESCRIBE,
+        resourceType: AclResourceTypes.TRANSACTIONAL_ID,
+        resourceName: 'bumped',
+      },
+    ]
+    await withAdmin(bootstrap, async (admin) => {
+      await admin.createAcls({ acl })
+      for (const entry of acl) await eventually(async () => (await admin.describeAcls(entry)).resources.length > 0)
+    })
+    await mintByHand(bootstrap, 'bumped')
+    const { producerId, producerEpoch } = await lookWhenFinished(bootstrap, 'bumped')
+    const coordinatorToken = `${producerId}:${producerEpoch}`
+    const environment = variables('observer', 'o')
+    const [json, text, listed] = await Promise.all([
+      mandate(['describe', 'bumped'], { environment }),
+      mandate(['describe', 'bumped', '-o', 'table'], { environment }),
+      mandate(['roles'], { environment }),
+    ])
+    const status = { token: String(token), coordinatorToken, authority: 'superseded' }
+    for (const { stdout } of [json, listed]) expect(JSON.parse(stdout).roles).toMatchObject([status])
+    expect(text.stdout).toContain(`${token} (superseded), the coordinator has ${coordinatorToken}`)
+    expect(await client.describe('never-led')).not.toHaveProperty('coordinatorToken')
   })
 
   const documented = tableOf('docs/operations/security.md', '### Permissions for proofs').flatMap(

@@ -166,3 +166,24 @@ test.each<[string, number | Date, RegExp | undefined]>([
   await clock.advance(100)
   expect(member.warnings).toEqual(expected)
 })
+
+test.each([5_000, 5_001, 9_000])(
+  'maxMessages of %i warns once for each client if no batch is that large',
+  async (maxMessages) => {
+    createTopics(2)
+    const expected = maxMessages > 5_000 ? [expect.stringMatching(`maxMessages is ${maxMessages}.*at most 5000`)] : []
+    const { client, warnings } = connect()
+    for (let call = 0; call < 2; call++) await valuesOf(client.read('in', { maxMessages, until: 'end' }))
+    expect(warnings).toEqual(expected)
+    expect((await term({ maxMessages, from: 'earliest' })).warnings).toEqual(expected)
+    const member = lead('b', 2, (shard) =>
+      shard
+        .read('in', { ...group, from: 'earliest', maxMessages })
+        [Symbol.asyncIterator]()
+        .next(),
+    )
+    await until(() => member.serving.size === 2)
+    await clock.advance(100)
+    expect(member.warnings).toEqual(expected)
+  },
+)

@@ -9,15 +9,22 @@ export function membersTable(members: readonly MemberStatus[]): string {
   if (members.length === 0) return 'The fleet has no member.'
   const now = systemRuntime.wallNow()
   const table = tableText({
-    columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'HEARD'],
+    columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'BYTES/S', 'HEARD'],
     rows: members.map((member) => {
       const { memberId, state, load, weight, address, version, location, heardAt } = member
       const heard = heardAt && `${Math.max(0, Math.round((now - heardAt) / 1_000))} s ago`
-      const percent = state === 'live' || state === 'draining' ? `${Math.round(load * 100)} %` : undefined
-      return cells(memberId, state, ownedText(member), percent, weight, address, version, location, heard)
+      const isAlive = state === 'live' || state === 'draining'
+      const percent = isAlive ? `${Math.round(load * 100)} %${member.isSaturated ? ', saturated' : ''}` : undefined
+      const bytes = isAlive ? member.bytesPerSecond : undefined
+      return cells(memberId, state, ownedText(member), percent, weight, address, version, location, bytes, heard)
     }),
   })
-  return [table, ...members.flatMap(troublesOf).map((line) => printable(line))].join('\n')
+  const unserved = new Set(members.flatMap((member) => member.unserved ?? []))
+  const troubles = [
+    ...[...unserved].map((work) => `Nobody serves ${work}; start a member, or cancel a drain.`),
+    ...members.flatMap(troublesOf),
+  ]
+  return [table, ...troubles.map((line) => printable(line))].join('\n')
 }
 
 /** Counts what a member owns, such as `12`, `8 partitions` or `8 partitions, 1 shard`. */

@@ -22,7 +22,7 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
       status.role,
       stateOf(status),
       status.holder ?? nothing,
-      status.token?.toString() ?? nothing,
+      `${status.token ?? nothing}${status.authority === 'superseded' ? coordinatorText(status) : ''}`,
       termText(status),
       leaseLeft(status),
       String(status.roster.length),
@@ -35,7 +35,10 @@ export function statusBlock(status: LeadershipStatus): string {
   const fields: readonly (readonly [string, string])[] = [
     ['state', stateOf(status)],
     ['holder', printable(status.holder ?? nothing)],
-    ['token', status.token === undefined ? nothing : `${status.token} (${status.authority})`],
+    [
+      'token',
+      (status.token === undefined ? nothing : `${status.token} (${status.authority})`) + coordinatorText(status),
+    ],
     ['term', termText(status)],
     ['lease left', leaseLeft(status)],
     ['standbys', status.roster.map(({ memberId }) => printable(memberId)).join(', ') || nothing],
@@ -57,6 +60,11 @@ export function changeLine(status: LeadershipStatus): string {
  */
 function stateOf({ state, authority }: LeadershipStatus): string {
   return authority === 'superseded' ? `${state}, token refused` : state
+}
+
+function coordinatorText({ token, coordinatorToken }: LeadershipStatus): string {
+  if (coordinatorToken === undefined || token?.equals(coordinatorToken) === true) return ''
+  return `, the coordinator has ${coordinatorToken}`
 }
 
 function termText({ term, termExact }: LeadershipStatus): string {

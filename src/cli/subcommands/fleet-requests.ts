@@ -34,6 +34,8 @@ interface WrittenRequest {
   readonly text: string
   /** Undefined = the request is done. */
   readonly pending?: () => Promise<PendingRequest | undefined>
+  /** Names the work that nobody serves because of the request, as of the last call of `pending`. */
+  readonly unserved?: () => string | undefined
 }
 
 const checkIntervalMs = 250
@@ -52,16 +54,22 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.members({ timeoutMs })
     if (!cancel) warnOfDrain(name, member, before, flags)
-    await (cancel ? fleet.cancelDrain(member, { timeoutMs }) : fleet.drain(member, { forGood, keepServing, timeoutMs }))
+    let unserved: string | undefined
+    if (cancel) await fleet.cancelDrain(member, { timeoutMs })
+    else unserved = (await fleet.drain(member, { forGood, keepServing, timeoutMs })).unserved
     const fields = { request, member }
     if (cancel && before.some(({ memberId, state }) => memberId === member && state === 'gone')) {
       return { fields, text: `The bar of ${member} is lifted.` }
     }
     const pending = async (): Promise<PendingRequest | undefined> => {
-      const status = (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member)
+      const members = await fleet.members({ timeoutMs })
+      const status = members.find(({ memberId }) => memberId === member)
+      // A member that is gone no longer says what it served. The last finding then stands until another member joins.
+      if (status?.state === 'draining' && !cancel) unserved = status.unserved
+      else if (liveIds(members).some((id) => !liveIds(before).includes(id))) unserved = undefined
       return pendingDrain(status, flags)
     }
-    return { fields, text: `${member} ${drainWords[request]}.`, pending }
+    return { fields, text: `${member} ${drainWords[request]}.`, pending, unserved: () => unserved }
   })
 }
 
@@ -132,6 +140,10 @@ function warnOfDrain(fleet: string, member: string, members: readonly MemberStat
   }
 }
 
+function liveIds(members: readonly MemberStatus[]): readonly string[] {
+  return members.flatMap(({ memberId, state }) => (state === 'live' ? memberId : []))
+}
+
 function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): PendingRequest | undefined {
   if (status === undefined) return cancel ? { reason: 'it is no member any more', isFinal: true } : undefined
   const { state, owned, blocked } = status
@@ -157,14 +169,18 @@ async function submit(
   const output = openOutput(flags.output, 'json')
   return await withFleet(name, flags, async (fleet) => {
     const written = await write(fleet)
-    const document = { fleet: name, ...written.fields }
+    const pending = flags.waitMs === undefined ? undefined : (await pendingAfter(flags.waitMs, written))?.reason
+    const unserved = written.unserved?.()
+    const document = { fleet: name, ...written.fields, unserved }
+    const outlook = unserved === undefined ? '' : ` Nobody will serve ${unserved} until another member joins.`
     if (flags.waitMs === undefined) {
-      output.print({ document, text: printable(written.text) })
+      output.print({ document, text: printable(written.text + outlook) })
       return exitCodes.ok
     }
-    const pending = (await pendingAfter(flags.waitMs, written))?.reason
     const done = pending === undefined
-    const outcome = done ? 'Done.' : `Not done: ${pending}.`
+    const success =
+      unserved === undefined ? 'Done.' : `It is drained, and nobody serves ${unserved} until another member joins.`
+    const outcome = done ? success : `Not done: ${pending}.${outlook}`
     output.print({ document: { ...document, done, pending }, text: printable(`${written.text} ${outcome}`) })
     return done ? exitCodes.ok : exitCodes.timedOut
   })

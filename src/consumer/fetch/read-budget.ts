@@ -6,6 +6,9 @@
 
 const total = { bytes: 64 * 1024 * 1024, records: 100_000 }
 
+/** No batch holds more messages, whatever `maxMessages` says. */
+export const maxBatchMessages = 5_000
+
 export class ReadBudget {
   #feeds = 0
 
@@ -20,7 +23,7 @@ export class ReadBudget {
   }
 
   get records(): number {
-    return this.#share(total.records, 10, 5_000)
+    return this.#share(total.records, 10, maxBatchMessages)
   }
 
   /** Returns how to give the share back. */

@@ -77,7 +77,11 @@ export class HangingTransactions {
     const pair = await mintUntilAnswered(services, role, this.#deadline())
     if (pair === undefined) return
     await abortHanging(services.cluster, role, pair, transactions, untilVacant(services))
-    for (const one of transactions) this.#warn(one, role, 'was aborted, because Kafka had left it without a marker')
+    for (const one of transactions) {
+      const { topic, partition } = one
+      this.#warn(one, role, 'was aborted, because Kafka had left it without a marker')
+      services.diagnostics.emit('healed', { transactionalId: role, topic, partition, cause: 'lost-marker' })
+    }
     await vacateDeposed(services, coordination, role, pair)
   }
 

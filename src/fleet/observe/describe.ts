@@ -10,7 +10,14 @@ import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { rowNameOf } from '../log/partitions.js'
 import { isBarred } from '../log/requests.js'
-import { type EntityStatus, entityStatus, type MemberStatus, memberStatus, vacantStatus } from './status.js'
+import {
+  type EntityStatus,
+  entityStatus,
+  type MemberStatus,
+  memberStatus,
+  ownerLeaseState,
+  vacantStatus,
+} from './status.js'
 
 /** Parses the name of an entity, or of a shard as `/SET/NUMBER`. @throws `CONFIG` */
 export function parseObservedName(fleet: FleetName, text: string): EntityName {
@@ -31,7 +38,7 @@ export async function describeEntity(
     const row = rowNameOf(log.view, entity)
     const member = log.ownerOf(row)?.member
     if (member === undefined) return entityStatus(log.view, row, 'unknown', entity)
-    const { state } = await describeRole(client.services, memberRole(source.fleet, member), deadline)
+    const state = ownerLeaseState(await describeRole(client.services, memberRole(source.fleet, member), deadline))
     if (log.ownerOf(row)?.member === member) return entityStatus(log.view, row, state, entity)
   }
 }
@@ -43,9 +50,11 @@ export async function describeMembers(
 ): Promise<readonly MemberStatus[]> {
   const log = await source.find(deadline.signal)
   if (log === undefined) return []
-  return [...(await memberRoles(client, log, deadline))]
+  const roles = await memberRoles(client, log, deadline)
+  const isExpired = (member: MemberId): boolean => roles.get(member)?.state === 'expired'
+  return [...roles]
     .filter(([member]) => log.view.members.newest.has(member) || isBarred(log.view, member))
-    .map(([member, role]) => memberStatus(log.view, member, role))
+    .map(([member, role]) => memberStatus(log.view, member, role, isExpired))
 }
 
 /** The status of the role `FLEET/MEMBER` for each member and each decommissioned id, sorted by id. */

@@ -5,7 +5,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { memberRoles } from './describe.js'
-import { type EntityStatus, entityStatus } from './status.js'
+import { type EntityStatus, entityStatus, ownerLeaseState } from './status.js'
 
 /** The filters and the page of `Fleet.entities`. */
 export interface EntityFilter {
@@ -43,7 +43,8 @@ export async function listEntities(
   const { total, first } = firstMatches(log.view, filter, pageSize + 1)
   const entities = first.slice(0, pageSize).map((name) => {
     const member = log.ownerOf(name)?.member
-    return entityStatus(log.view, name, (member && roles.get(member)?.state) ?? 'unknown')
+    const role = member && roles.get(member)
+    return entityStatus(log.view, name, role === undefined ? 'unknown' : ownerLeaseState(role))
   })
   const next = first.length > pageSize ? entities.at(-1)?.entity : undefined
   const { partitions } = log.view

@@ -9,6 +9,7 @@ import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { partitionOfRow, partitionsOwnedBy } from '../log/partitions.js'
 import { isBarred, isGone } from '../log/requests.js'
+import { unservedWork } from '../log/successors.js'
 
 /**
  * Which member owns an entity, and why. `JSON.stringify` works on it: the bigint term becomes a string.
@@ -47,6 +48,13 @@ export interface MemberStatus {
   readonly partitions?: number
   /** The utilisation of the member's busiest resource, from 0 to 1; 0 if it is idle or not known to be alive. */
   readonly load: number
+  /**
+   * True if the member has too much load, so that new entities go to others. That begins above a smoothed load of 0.85
+   * and ends below 0.70, so a saturated member may show a lower `load` than one that is not.
+   */
+  readonly isSaturated?: boolean
+  /** The bytes that its entities and shards send and read in a second. An idle member reports 0 below 64 KiB. */
+  readonly bytesPerSecond?: number
   /** True if the member has too much load, and no other member can take any of it. The fleet needs more members. */
   readonly isStranded: boolean
   /** If `isStranded` is true, the entity that causes the most load on this member. */
@@ -55,6 +63,8 @@ export interface MemberStatus {
   readonly heardAt?: number
   /** The reason why the member's drain makes no progress. */
   readonly blocked?: string
+  /** For a draining member, the work that no other member takes, so that nobody serves it. See `DrainResult`. */
+  readonly unserved?: string
   /** The member was drained with `forGood`. Its state is `gone`, or will be unless the drain is cancelled. */
   readonly isBarred?: true
 }
@@ -90,13 +100,19 @@ export function entityStatus(
   })
 }
 
-export function memberStatus(view: FleetView, memberId: MemberId, role: LeadershipStatus): MemberStatus {
+export function memberStatus(
+  view: FleetView,
+  memberId: MemberId,
+  role: LeadershipStatus,
+  isExpired: (other: MemberId) => boolean,
+): MemberStatus {
   const row = view.members.newest.get(memberId)?.row
   const session = sessionOf(view, memberId)
   const state = isGone(view, memberId) ? 'gone' : memberState(row, role)
   const isAlive = state === 'live' || state === 'draining'
   const load = isAlive ? loadOf(view, memberId) : undefined
   const partitions = partitionsOwnedBy(view, memberId)
+  const unserved = state === 'draining' ? unservedWork(view, memberId, isExpired) : undefined
   return {
     memberId,
     state,
@@ -107,12 +123,20 @@ export function memberStatus(view: FleetView, memberId: MemberId, role: Leadersh
     owned: session === undefined ? 0 : (view.owned.get(session) ?? 0),
     ...(partitions !== undefined && { partitions }),
     load: utilisationOf(load),
+    isSaturated: isAlive && row?.isSaturated === true,
+    bytesPerSecond: load?.bytes ?? 0,
     isStranded: load?.stranded !== undefined,
     ...(load?.stranded !== undefined && { hottest: load.stranded }),
     ...(role.lease !== undefined && { heardAt: Number(role.lease.grantedAt) }),
     ...(isAlive && row?.blocked !== undefined && { blocked: row.blocked }),
+    ...(unserved !== undefined && { unserved }),
     ...(isBarred(view, memberId) && { isBarred: true }),
   }
+}
+
+/** The state of an owner's lease. As for a member, the wall clock decides until this process has seen a renewal. */
+export function ownerLeaseState({ state, lease, observedAt }: LeadershipStatus): LeadershipState {
+  return state === 'unproven' && lease !== undefined && lease.deadline > observedAt ? 'held' : state
 }
 
 function memberState(

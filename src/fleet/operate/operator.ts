@@ -9,11 +9,13 @@ import type { AskOptions } from '../../index.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { FleetLog } from '../log/fleet-log.js'
-import type { FleetView } from '../log/fleet-view.js'
+import { type FleetView, sessionOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { partitionOfRow, rowNameOf } from '../log/partitions.js'
+import { unservedWork } from '../log/successors.js'
 import { rowWriter } from '../member/rows.js'
 import { describeMembers } from '../observe/describe.js'
+import { isSeenExpired } from '../observe/peers.js'
 import {
   admitCancel,
   admitDrain,
@@ -24,7 +26,15 @@ import {
   type Request,
   throwIfGone,
 } from './admission.js'
-import { workWithoutSuccessor } from './successors.js'
+
+/** What a drain leads to, judged by the fleet's members when the request was written. */
+export interface DrainResult {
+  /**
+   * The work that nobody serves after the drain, in words for people: `the entities`, `the partitions` or
+   * `the shards of 'SET'`. Absent if other members take all of it, or if the member keeps serving until they can.
+   */
+  readonly unserved?: string
+}
 
 export class Operator {
   readonly #client: ClientInternals
@@ -35,18 +45,22 @@ export class Operator {
     this.#source = source
   }
 
-  async drain(member: MemberId, drain: DrainOptions, options: AskOptions): Promise<void> {
-    await this.#client.ask(options, `drain('${member}')`, (deadline) =>
-      this.#submit((view) => {
-        const requests = admitDrain(view, member, drain)
-        const work = drain.keepServing === true ? undefined : workWithoutSuccessor(view, member)
-        if (work !== undefined) {
-          const message = `No other member can take ${work}, so nobody takes over from '${member}'. With keepServing it would serve on until one can`
-          this.#client.services.diagnostics.warn({ fleet: view.fleet, member }, message)
-        }
-        return requests
-      }, deadline),
-    )
+  async drain(member: MemberId, drain: DrainOptions, options: AskOptions): Promise<DrainResult> {
+    return await this.#client.ask(options, `drain('${member}')`, async (deadline) => {
+      const log = await this.#readLog(deadline)
+      const { view } = log
+      const requests = admitDrain(view, member, drain)
+      const keepsServing = drain.keepServing === true && !isDrained(view, member)
+      const unserved = keepsServing ? undefined : unservedWork(view, member, (other) => isSeenExpired(log, other))
+      if (unserved !== undefined) {
+        const remedy =
+          drain.keepServing === true ? 'It is drained already' : 'With keepServing it would serve on until one can'
+        const message = `No other member can take ${unserved}, so nobody takes over from '${member}'. ${remedy}`
+        this.#client.services.diagnostics.warn({ fleet: view.fleet, member }, message)
+      }
+      await this.#append(log, requests, deadline)
+      return unserved === undefined ? {} : { unserved }
+    })
   }
 
   /**
@@ -109,4 +123,10 @@ export class Operator {
     const records = requests.map((request) => rows.request(request, request.row))
     if (records.length > 0) await appendPlain(cluster, 'a request', [{ topic, partition, records }], deadline)
   }
+}
+
+/** Whether the member has given everything away. `keepServing` does not undo that. */
+function isDrained(view: FleetView, member: MemberId): boolean {
+  const session = sessionOf(view, member)
+  return view.members.newest.get(member)?.row?.isDraining === true && session !== undefined && !view.owned.has(session)
 }

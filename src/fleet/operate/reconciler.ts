@@ -13,15 +13,16 @@ import type { HandoffOptions, Move } from '../entities/served-entities.js'
 import type { TermControl, TermStall } from '../entities/served-entity.js'
 import { partitionOfRow } from '../log/partitions.js'
 import { isBarred, isToDrain, mayKeepServing, requestedMove, requestedWeight } from '../log/requests.js'
+import { workWithoutSuccessor } from '../log/successors.js'
 import type { Member } from '../member/member.js'
 import type { Membership } from '../member/membership.js'
-import { workWithoutSuccessor } from './successors.js'
 
 export interface ReconcilerOptions {
   readonly member: Member
   readonly runtime: Runtime
   /** The configured weight, which applies unless an operator has requested another. */
   readonly weight: number
+  readonly drainGraceMs: number
   /**
    * The entities that this member serves. Shards and partitions are left out, because their plan follows drains, weights
    * and moves.
@@ -35,7 +36,6 @@ export interface ReconcilerOptions {
 }
 
 const roundIntervalMs = 1_000
-const drainGraceMs = 30_000
 const moveGraceMs = 5_000
 /** A forced move first waits this long for `finish`, so a healthy entity still ends cleanly. */
 const forceAfterMs = 5_000
@@ -151,7 +151,8 @@ export class Reconciler {
 
   #drain(): void {
     if (this.#queued > 0) return
-    void this.#options.entities.handOff(this.#drainMoves(), { reason: 'drain', graceMs: drainGraceMs })
+    const { entities, drainGraceMs } = this.#options
+    void entities.handOff(this.#drainMoves(), { reason: 'drain', graceMs: drainGraceMs })
   }
 
   *#drainMoves(): Generator<Move> {

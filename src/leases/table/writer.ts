@@ -23,6 +23,8 @@ import type { SettledRecord } from '../../topics/read/markers.js'
 /** The default of the brokers' `transaction.max.timeout.ms`. */
 const longestTransactionMs = 900_000
 
+const runbook = 'the runbook is in docs/operations/runbooks.md#a-healed-lease'
+
 export class StoreWriter {
   readonly transactionalId: string
   readonly #services: Services
@@ -76,6 +78,7 @@ export class StoreWriter {
     const transactionalId = storeTransactionalId(member)
     const deadline = this.deadline()
     const name = `${place.topic}-${place.partition}`
+    const found = { transactionalId, topic: place.topic, partition: place.partition }
     const isMarkerLost = await this.#afterLookup(transactionalId, deadline, async (turn, lookup) => {
       if (lookup.producerId !== producerId) {
         const message = `The transaction at offset ${row.offset} of ${name} has no marker, and '${transactionalId}' no longer has its producer id; use \`kafka-transactions.sh abort\``
@@ -84,15 +87,18 @@ export class StoreWriter {
       // The coordinator lists a partition until it has written the marker there, or has given that up.
       if (!lookup.partitions.includes(name)) return true
       if (lookup.state !== 'Ongoing' || lookup.producerEpoch !== producerEpoch) return false
-      diagnostics.warn({ transactionalId }, `Aborting a transaction that '${member}' has left open in the lease store`)
+      const message = `Aborting a transaction that '${member}' has left open in the lease store; ${runbook}`
+      diagnostics.warn({ transactionalId }, message)
       await turn.mint(this.#timeoutMs, coordinators.requestDeadline(deadline))
+      diagnostics.emit('healed', { ...found, cause: 'left-open' })
       return false
     })
     if (!isMarkerLost) return
-    const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker`
+    const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker; ${runbook}`
     diagnostics.warn({ transactionalId, offset: String(row.offset) }, message)
     const { pair } = await this.#mint(transactionalId, deadline)
     await abortHanging(cluster, transactionalId, pair, [place], deadline)
+    diagnostics.emit('healed', { ...found, cause: 'lost-marker' })
   }
 
   async #run<T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>, deadline: Deadline): Promise<T> {

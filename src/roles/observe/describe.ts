@@ -10,7 +10,7 @@ import { isBeingFinished } from '../../election/lookup.js'
 import type { RoleState } from '../../election/role-state.js'
 import { holdsAnything, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
 import type { Role } from '../../format/names.js'
-import type { FencingToken } from '../../format/token.js'
+import { FencingToken } from '../../format/token.js'
 import { type Deadline, pause } from '../../kafka/requests/deadline.js'
 import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
 import { transportError } from '../../kafka/requests/failures.js'
@@ -24,6 +24,12 @@ interface ObservedRole {
   readonly state: RoleState | undefined
   readonly lookup: TransactionLookup
   readonly transactionVersion: number
+}
+
+interface KnownRole {
+  readonly state: RoleState | undefined
+  readonly authority: Authority
+  readonly lookup?: TransactionLookup | undefined
 }
 
 /** How often the newest lease is read again while the coordinator is writing the markers of a transaction. */
@@ -43,8 +49,7 @@ export async function observeRole(
   deadline: Deadline,
 ): Promise<{ readonly status: LeadershipStatus; readonly isExplained: boolean }> {
   const observed = await observe(services, role, deadline, tokenOf)
-  const { log, state, authority } = observed
-  return { status: statusOf(services, log, role, { state, authority }), isExplained: agrees(observed, authority) }
+  return { status: statusOf(services, observed.log, role, observed), isExplained: agrees(observed, observed.authority) }
 }
 
 /** The states of all roles that are led, were not given up, or are waited for, by one read and few lookups. */
@@ -76,7 +81,9 @@ export async function describeAll(services: Services, deadline: Deadline): Promi
       const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
       const isPlain = observed !== undefined && agrees(observed, authority) && !isBeingFinished(observed.lookup)
       statuses.push(
-        isPlain ? statusOf(services, log, role, { state, authority }) : await describeRole(services, role, deadline),
+        isPlain
+          ? statusOf(services, log, role, { state, authority, lookup })
+          : await describeRole(services, role, deadline),
       )
     }
   } catch (error) {
@@ -90,7 +97,7 @@ export function statusOf(
   { runtime }: Services,
   log: CoordinationLog,
   role: Role,
-  { state, authority }: { readonly state: RoleState | undefined; readonly authority: Authority },
+  { state, authority, lookup }: KnownRole,
 ): LeadershipStatus {
   return leadershipStatus(state, {
     role,
@@ -99,7 +106,13 @@ export function statusOf(
     ownRegistration: undefined,
     liveSince: log.liveSince(role),
     authority,
+    coordinatorToken: lookup && coordinatorTokenOf(lookup),
   })
+}
+
+/** The coordinator lists an id with the epoch -1 until its first epoch bump is stored. */
+function coordinatorTokenOf({ found, producerId, producerEpoch }: TransactionLookup): FencingToken | undefined {
+  return found && producerId >= 0n && producerEpoch >= 0 ? FencingToken.of(producerId, producerEpoch) : undefined
 }
 
 function tokenOf(state: RoleState | undefined): FencingToken | undefined {

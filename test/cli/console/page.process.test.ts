@@ -321,6 +321,20 @@ describeWithChromium('the page', () => {
     expect(page.complaints).toEqual([])
   })
 
+  test('shows a saturated member, its bytes, and work that nobody serves', async () => {
+    const client = new FakeClient()
+    for (const pod of ['a', 'b']) client.set(`tenants/${pod}`, { holder: pod, roster: [] })
+    const common = { weight: 1, owned: 0, load: 0.75, isStranded: false }
+    const { url } = await start(client, async () => [
+      { ...common, memberId: 'a', state: 'live', isSaturated: true, bytesPerSecond: 789 },
+      { ...common, memberId: 'b', state: 'draining', unserved: 'the partitions' },
+    ])
+    await (await open(url)).until(`${text('#fleet-findings')}.includes('nobody serves')`)
+    const page = await open(`${url}?fleet=tenants`)
+    await page.until(`${text('#fleet-troubles')}.includes('Nobody serves the partitions')`)
+    expect(await page.evaluate(text('#fleet-table'))).toMatch(/saturated.*75 %789/)
+  })
+
   test('is quick with a thousand roles and a hundred renewals a second', async () => {
     const client = new FakeClient()
     const roles = Array.from({ length: 1_000 }, (_, index) => `prod.role-${String(index).padStart(4, '0')}`)

@@ -1,5 +1,6 @@
 /** The options `cost`, `maxBytesPerSecond` and `maxHandles`, on a cluster in memory. */
 import { expect, test } from 'vitest'
+import { membersTable } from '../../../src/cli/output/fleet-text.js'
 import { clock, failure, record, useCluster, withOrders } from '../../support/memory.js'
 import type { Process } from '../members.js'
 import { join, open, use } from '../members.js'
@@ -43,6 +44,8 @@ test('a member at `maxBytesPerSecond` is full, and gives the entity that sends m
   }
   await sendFor(41)
   expect(await membersOf(a)).toMatchObject([{ load: 1, isStranded: true, hottest: 't2' }])
+  expect(await membersOf(a)).toMatchObject([{ isSaturated: true, bytesPerSecond: expect.closeTo(10_600, -3.5) }])
+  expect(membersTable(await membersOf(a))).toMatch(/BYTES\/S.*\na .*100 %, saturated .* 1\d{4} /)
   const b = await join('b')
   await sendFor(15)
   expect(b.starts[0]).toMatchObject({ name: 't2' })

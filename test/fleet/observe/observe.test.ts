@@ -100,3 +100,9 @@ test('a watch that waits ends by return, by its signal and with its client, and 
   await clock.advance(6_000)
   expect(clock.pendingTimers).toBe(0)
 })
+
+test('a process that has just started calls a healthy owner held, as it calls the member live', async () => {
+  await open(await join('one'))
+  expect((await clock.settle(observer().fleet.describe('acme'))).state).toBe('held')
+  expect((await clock.settle(observer().fleet.entities())).entities).toMatchObject([{ state: 'held' }])
+})

@@ -57,6 +57,16 @@ describe('a drain', () => {
     expect((await membersOf(operator))[0]?.blocked).toBeUndefined()
   })
 
+  test.each([2_000, 90_000])('gives an open handle a drainGraceMs of %i', async (drainGraceMs) => {
+    const handle = await open(await join('one', { drainGraceMs }))
+    const [two, operator] = [await join('two'), operatorOf()]
+    await carryOut(operator.drain('one'), drainGraceMs - 1_000)
+    await clock.settle(handle.send(record('in time')))
+    await clock.advance(3_000)
+    expect(await failure(handle.send(record('late')))).toMatchObject({ code: 'CLOSED' })
+    expect(two.starts).toHaveLength(1)
+  })
+
   test('waits while the others are saturated', async () => {
     const one = await join('one')
     const [handle] = await use(one, 1)

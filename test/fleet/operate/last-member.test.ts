@@ -31,11 +31,27 @@ describe('a drain of the last member', () => {
     for (const fleet of [one.fleet, operator]) expect(fleet.health().isHealthy).toBe(true)
   })
 
+  test('says in its result and in members what nobody serves, until another member joins', async () => {
+    const operator = operatorOf()
+    await join('one')
+    expect(await clock.settle(operator.drain('one', { keepServing: true }))).toEqual({})
+    expect(await clock.settle(operator.drain('one'))).toEqual({ unserved: 'the entities' })
+    await clock.advance(500)
+    expect(await membersOf(operator)).toMatchObject([{ state: 'draining', unserved: 'the entities' }])
+    expect(await clock.settle(operator.drain('one', { keepServing: true }))).toEqual({ unserved: 'the entities' })
+    await join('two')
+    expect((await membersOf(operator))[0]).not.toHaveProperty('unserved')
+    // A member that keeps serving still takes the work of others.
+    await carryOut(operator.drain('two', { keepServing: true }))
+    expect(await clock.settle(operator.drain('one'))).toEqual({})
+  })
+
   test('of a set of shards shows in the health of a member without that set', async () => {
     leadShards('one')
     const two = await join('two')
     await clock.advance(3_000)
-    await carryOut(two.fleet.drain('one'))
+    expect(await clock.settle(two.fleet.drain('one'))).toEqual({ unserved: "the shards of 'counts'" })
+    await clock.advance(500)
     expect(two.warnings).toEqual([expect.stringContaining("the shards of 'counts'")])
     expect(two.fleet.health()).toMatchObject({ isReady: true, problem: expect.stringMatching("shards of 'counts'") })
   })

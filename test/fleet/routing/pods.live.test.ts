@@ -65,6 +65,8 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
         weight: 1,
         owned: 1,
         load: expect.any(Number),
+        isSaturated: false,
+        bytesPerSecond: expect.any(Number),
         isStranded: false,
         heardAt: expect.any(Number),
       }

@@ -83,6 +83,7 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
   transaction: { ...termFields, outcome: true, records: true, guardedRecords: true, durationMs: true },
   'foreign-record': { role: true, topic: true, fleet: true, partition: true, offset: true, reason: true },
   'unreadable-record': { role: true, topic: true, fleet: true, partition: true, offset: true, reason: true },
+  healed: { transactionalId: true, topic: true, partition: true, cause: true },
   'shard-waiting': { fleet: true, shard: true, topic: true, reason: true, state: true },
   run: {
     role: true,

@@ -1,5 +1,5 @@
 /** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
-import { isAlive, lastHeard, rankOf, stateOf, sumsOf } from './members.js'
+import { isAlive, lastHeard, rankOf, stateOf, sumsOf, unservedIn } from './members.js'
 import { make } from './overview.js'
 import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
 
@@ -27,7 +27,9 @@ const maxTroubles = 5
 
 /** @param {Query} query @param {readonly Member[]} members @returns {Content} */
 export function membersContent({ fleet, order }, members) {
+  const unserved = unservedIn(members)
   const troubles = [
+    ...(unserved === undefined ? [] : [banner('error', `Nobody serves ${shownName(unserved)}. Start a member.`)]),
     ...members.flatMap((member) => troublesOf(fleet, member)),
     ...members.flatMap((member) => barringOf(fleet, member)),
   ]
@@ -36,7 +38,7 @@ export function membersContent({ fleet, order }, members) {
   return {
     troubles,
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
-    columns: ['Member', 'State', 'Last heard', 'Load', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
+    columns: ['Member', 'State', 'Last heard', 'Load', 'Bytes/s', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
     rows: [...members]
       .sort((a, b) => (order === 'load' ? b.load - a.load : 0) || rankOf(a) - rankOf(b))
       .map((member) => [
@@ -44,6 +46,7 @@ export function membersContent({ fleet, order }, members) {
         badge(stateOf(member)),
         lastHeard(member),
         isAlive(member) ? gauge(member.load) : undefined,
+        isAlive(member) ? member.bytesPerSecond?.toLocaleString() : undefined,
         member.owned.toLocaleString(),
         String(member.weight),
         ...[member.address, member.version, member.location].map((text) => text && shownName(text)),

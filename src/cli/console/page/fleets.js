@@ -1,5 +1,5 @@
 /** The fleets, each folded over a table of its members, and banners for their problems. Elements are made once, so an update takes no focus. */
-import { lastHeard, rankOf, stateOf, sumsOf } from './members.js'
+import { lastHeard, rankOf, stateOf, sumsOf, unservedIn } from './members.js'
 import { banner, byId, cell, make, setText } from './overview.js'
 import { setChildren, tablePart } from './table.js'
 import { linkTo, linkToFleet, shownName } from './text.js'
@@ -8,7 +8,7 @@ import { linkTo, linkToFleet, shownName } from './text.js'
 /** @typedef {import('./model.js').Member} Member */
 /** @typedef {{ readonly element: HTMLDetailsElement, readonly sums: HTMLElement, readonly body: HTMLElement, rank: number }} Group */
 /** @typedef {{ readonly element: HTMLTableRowElement, readonly fleet: string, readonly member: Member, readonly rank: number }} Row */
-/** @typedef {{ readonly title: string, readonly severity: string, applies(states: readonly string[]): boolean }} Problem */
+/** @typedef {{ readonly title: string, readonly severity: string, applies(states: readonly string[], members: readonly Member[]): boolean }} Problem */
 
 const columns = ['State', 'Last heard', 'Owns', 'Weight', 'Address', 'Version', 'Location']
 /** Worst first. A fleet is named under the first that applies. @type {readonly Problem[]} */
@@ -17,6 +17,11 @@ const problems = [
     title: 'Fleets without a living member',
     severity: 'error',
     applies: (states) => states.includes('expired') && states.every((state) => state === 'expired' || state === 'gone'),
+  },
+  {
+    title: 'Fleets with work that nobody serves',
+    severity: 'error',
+    applies: (_, members) => unservedIn(members) !== undefined,
   },
   { title: 'Fleets with a dead member', severity: 'error', applies: (states) => states.includes('expired') },
   { title: 'Fleets with a stranded member', severity: 'error', applies: (states) => states.includes('stranded') },
@@ -91,7 +96,7 @@ export class Fleets {
     }
     this.#groups.set(fleet, group)
     const members = rows.map(([, { member }]) => member)
-    const problem = problems.find(({ applies }) => applies(members.map(stateOf)))
+    const problem = problems.find(({ applies }) => applies(members.map(stateOf), members))
     group.rank = problem === undefined ? problems.length : problems.indexOf(problem)
     group.element.dataset.severity = problem?.severity ?? ''
     setText(group.sums, sumsOf(members))

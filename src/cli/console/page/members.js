@@ -13,7 +13,14 @@ export function stateOf(member) {
   if (!isAlive(member)) return member.state
   if (member.isLate) return 'late'
   if (member.blocked !== undefined) return 'blocked'
-  return member.isStranded ? 'stranded' : member.state
+  if (member.isStranded) return 'stranded'
+  return member.isSaturated && member.state === 'live' ? 'saturated' : member.state
+}
+
+/** Names the work that nobody serves, because its last member is drained. @param {readonly Member[]} members */
+export function unservedIn(members) {
+  if (members.length > 0 && members.every(({ state }) => state === 'gone')) return 'the fleet'
+  return members.find((member) => isAlive(member) && member.unserved !== undefined)?.unserved
 }
 
 /** Members that need attention come first, and barred ids last. @param {Member} member */

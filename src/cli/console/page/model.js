@@ -12,11 +12,12 @@
  *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
  *   readonly version?: string, readonly location?: string, readonly heardAt?: number,
  *   readonly load: number, readonly isStranded: boolean, readonly hottest?: string, readonly blocked?: string,
+ *   readonly isSaturated?: boolean, readonly bytesPerSecond?: number, readonly unserved?: string,
  *   readonly partitions?: number, readonly isBarred?: true, readonly silentMs?: number, readonly isLate: boolean,
  * }} Member
  * @typedef {{
  *   readonly role: string, readonly state: string, readonly holder?: string, readonly token?: string, readonly term?: string,
- *   readonly termExact: boolean, readonly authority: string,
+ *   readonly termExact: boolean, readonly authority: string, readonly coordinatorToken?: string,
  *   readonly lease?: { readonly grantedAt: string, readonly deadline: string, readonly expiresInMs?: number },
  *   readonly roster: readonly { readonly memberId: string, readonly rank: number }[],
  *   readonly observedAt: number, readonly changedAt?: number, readonly findings: readonly Finding[],

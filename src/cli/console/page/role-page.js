@@ -83,6 +83,7 @@ export class RolePage {
     const left = make('span', '', 'lease')
     left.append(this.#meter, this.#left)
     showLease(this.#meter, this.#left, known)
+    const { coordinatorToken } = known.status
     const chip = make('span', state, 'state')
     chip.dataset.state = state
     const stateFact = make('span')
@@ -92,6 +93,9 @@ export class RolePage {
       ...fact('Holder', holder === undefined ? '–' : shownName(holder)),
       ...fact('Term', term === undefined ? '–' : termExact ? term : `${term} or smaller`),
       ...fact('Token', token === undefined ? '–' : `${token}, ${authorityWords[authority] ?? authority}`),
+      ...(coordinatorToken === undefined || coordinatorToken === token
+        ? []
+        : fact('Coordinator has', coordinatorToken)),
       ...fact('Lease left', left),
       ...(lease === undefined ? [] : fact('Lease', `${duration(length)} from each renewal`)),
     )

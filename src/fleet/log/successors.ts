@@ -2,8 +2,8 @@
 import type { MemberRow } from '../../format/fleet/member.js'
 import { partitionSet } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { type FleetView, sessionOf } from '../log/fleet-view.js'
-import { isToDrain } from '../log/requests.js'
+import { type FleetView, sessionOf } from './fleet-view.js'
+import { isToDrain, mayKeepServing } from './requests.js'
 
 /**
  * Names the work of `member` that no other member could take: its partitions, its entities, or one of its sets of
@@ -24,6 +24,24 @@ export function workWithoutSuccessor(
     others.map(([, row]) => row),
     (row, set, shards) => row.shardSets.get(set) === shards,
   )
+}
+
+/**
+ * Names the work that nobody serves once `member` is drained. Unlike `workWithoutSuccessor`, it counts a member whose
+ * own drain keeps serving, because that member takes the work.
+ */
+export function unservedWork(
+  view: FleetView,
+  member: MemberId,
+  isOut: (other: MemberId) => boolean,
+): string | undefined {
+  const running = runningIn(view)
+  const own = running.flatMap(([id, row]) => (id === member ? [row] : []))
+  const stays = (other: MemberId): boolean => !isToDrain(view, other) || mayKeepServing(view, other)
+  const taking = running.flatMap(([id, row]) =>
+    id !== member && !row.isDraining && stays(id) && !isOut(id) ? [row] : [],
+  )
+  return uncovered(own, taking, (row, set) => row.shardSets.has(set))
 }
 
 /** Names the work whose members are all draining, so that nobody takes it. */
