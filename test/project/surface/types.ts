@@ -55,6 +55,9 @@ export function promisesOfTypes(program: ts.Program, released: Report): readonly
   function definitionOf(type: ts.Type, place: string, way: Direction): string {
     if (type.isUnion()) return unionOf(type, place, way)
     if (type.isIntersection() && type.types.some((part) => part.flags & ts.TypeFlags.String)) return 'string & object'
+    if (type.isIntersection() && type.types.some((part) => part.flags & ts.TypeFlags.Void)) {
+      return type.types.map((part) => textOf(part, place, way)).join(' & ')
+    }
     if (!isObject(type)) return printed(type)
     if (checker.isArrayType(type)) return withArguments(type.symbol.name, argumentsOf(type), `${place}[]`, way)
     if (checker.isTupleType(type)) {
