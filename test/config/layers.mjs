@@ -71,7 +71,7 @@ const layers = {
   'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{gates,handle}.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
-  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,stored-messages}.ts`,
+  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages}.ts`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
   'leases/table/': sendsRequests,
