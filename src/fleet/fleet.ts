@@ -127,6 +127,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    * - False: this process is the owner, and you must take the socket. It keeps the entity here until it closes. It is
    *   destroyed 250 ms after the entity begins to move, and at once if the lease is lost.
    * - True: leave the socket alone. It is connected to the owner, or was refused as `forward` refuses a request.
+   *   A request that only offers HTTP/2 or TLS, such as that of `curl --http2`, goes to the server's `request` listeners.
    *
    * @throws as `forward`. The socket is then still yours to close.
    */

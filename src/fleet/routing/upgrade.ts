@@ -3,7 +3,8 @@
  * switches protocols, the upgrade is then routed, relayed and refused like any request.
  */
 import { type IncomingMessage, ServerResponse } from 'node:http'
-import type { Server, Socket } from 'node:net'
+import { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
 import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
@@ -13,17 +14,15 @@ import { type HttpExchange, isOver, reply, replyBroken } from './exchange.js'
 import { checkEntity, type Forwarder, type Hold, route } from './forward.js'
 import { type ForwardUpgradeOptions, upgradeSettingsOf } from './forward-options.js'
 import { hasBody } from './headers.js'
+import { decline, isDeclinable, type ServerSocket } from './offers.js'
 import type { Switch } from './relay.js'
 
 /** The arguments of a server's `upgrade` event. */
 export interface Upgrade {
   readonly request: IncomingMessage
-  readonly socket: unknown
+  readonly socket: Duplex
   readonly head: Buffer
 }
-
-/** Node's HTTP server sets these: itself, and the response that is being written to the socket. */
-type ServerSocket = Socket & { readonly server?: Server; readonly _httpMessage?: ServerResponse | null }
 
 /** How long the app has to close a socket in its own way before the entity moves. Waiting requests get 503 after 2 s. */
 const farewellMs = 250
@@ -39,8 +38,14 @@ export async function forwardUpgrade(
   const { request, head } = upgrade
   const socket = socketOf(upgrade)
   // The server has removed its own listener. `close` follows every error, and is what the code here acts on.
-  socket.on('error', ignore)
+  // A connection comes here once for each offer that it sends, so the listener must not be added twice.
+  for (const stream of [socket, upgrade.socket]) stream.off('error', ignore).on('error', ignore)
   const { given } = upgradeSettingsOf(options)
+  // An offer may be for a route without an entity, so the name is not checked.
+  if (socket.readable && isDeclinable(request, socket)) {
+    decline(request, socket, upgrade.socket, head)
+    return true
+  }
   checkEntity(name)
   // The caller has gone, or has sent the upgrade before the answer to its previous request was complete.
   if (!socket.readable || !socket.writable || socket._httpMessage) {
@@ -79,7 +84,10 @@ function ignore(): void {}
 function socketOf({ request, socket, head }: Upgrade): ServerSocket {
   const own: ServerSocket | undefined = request?.socket
   const isUpgrade = request?.httpVersionMajor === 1 && request.headers.upgrade !== undefined
-  if (isUpgrade && own && own === socket && head instanceof Uint8Array && own._httpMessage?.req !== request) return own
+  // Node 26 wraps the socket if the request's body has not arrived yet.
+  const isWrapper = isUpgrade && socket instanceof Duplex && !(socket instanceof Socket) && hasBody(request)
+  const isOwn = own === socket || isWrapper
+  if (isUpgrade && own && isOwn && head instanceof Uint8Array && own._httpMessage?.req !== request) return own
   const message =
     "forwardUpgrade takes the request, socket and head of a node:http server's 'upgrade' event; give a request that has a response to forward"
   throw coordinationError('CONFIG', message, { option: 'request' })
