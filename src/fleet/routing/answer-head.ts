@@ -15,6 +15,13 @@ export function writeAnswerHead(answer: IncomingMessage, { request, response }: 
     if (key === 'set-cookie') headers[name] = mergedCookies(response.getHeader(key), cookies)
     else if (key === 'vary') headers[name] = mergedVary(response.getHeader(key), value)
   }
+  // `Upgrade` is hop-by-hop, but a 426 must name the protocols, and `forwardUpgrade` can pass them on (RFC 9110, 15.5.22).
+  if (statusCode === 426 && answer.headers.upgrade !== undefined) {
+    // A `Connection` header replaces Node's own decision on keep-alive.
+    const isClosing = /\bclose\b/i.test(String(response.getHeader('connection')))
+    const staysOpen = response.shouldKeepAlive && request.httpVersion === '1.1' && !isClosing
+    Object.assign(headers, { Upgrade: answer.headers.upgrade, Connection: staysOpen ? 'Upgrade' : 'Upgrade, close' })
+  }
   // Node's parser accepts control characters in the reason phrase, and `writeHead` does not.
   const reason = /^[\t\x20-\x7e\x80-\xff]*$/.test(statusMessage) ? statusMessage : ''
   keepingCookies(response, cookies, () => response.writeHead(statusCode, reason, headers))

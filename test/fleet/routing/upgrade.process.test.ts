@@ -210,6 +210,32 @@ describe('a refusal', () => {
     await expectNothingLeft(owner, other)
   })
 
+  test.each(['Content-Length: 1', 'Transfer-Encoding: chunked'])(
+    'is 400 if the body comes late (%s)',
+    async (framing) => {
+      const { owner, other } = await pair()
+      for (const pod of [owner, other]) {
+        const caller = dialRaw(pod, upgradeRequest.replace('Host: a', `Host: a\r\n${framing}`))
+        expect(await driven(untilEnd(caller))).toMatch(/^HTTP\/1.1 400 .*An upgrade must have no body/s)
+      }
+      await expectNothingLeft(owner, other)
+    },
+  )
+
+  test('with 426 keeps its `Upgrade` header, for a handshake and for a request', async () => {
+    const { owner, other } = await pair()
+    owner.accept = (_, socket) => socket.end('HTTP/1.1 426 No\r\nUpgrade: a/2, b\r\nConnection: Upgrade\r\n\r\n')
+    const closed = { status: 426, headers: { upgrade: 'a/2, b', connection: 'Upgrade, close' } }
+    expect(await refusal(other)).toMatchObject(closed)
+    let status = 426
+    owner.serve = (_, response) => response.writeHead(status, { upgrade: 'a/2, b', connection: 'upgrade' }).end()
+    const ask = (connection: string) => driven(call(`${other.address}/acme`, { headers: { connection } }))
+    expect(await ask('close')).toMatchObject(closed)
+    expect((await ask('keep-alive')).headers).toMatchObject({ upgrade: 'a/2, b', connection: 'Upgrade' })
+    status = 200
+    expect((await ask('close')).headers.upgrade).toBeUndefined()
+  })
+
   test('leaves no connection in the pool, and the early bytes do not reach the owner', async () => {
     const { owner, other } = await pair()
     const answer = text(dialRaw(other, `${upgradeRequest}GET /acme HTTP/1.1\r\n\r\n`))
