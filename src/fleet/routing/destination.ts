@@ -1,4 +1,5 @@
 /** Decides where a request for an entity goes next, from the fleet's state in memory and without I/O. */
+import { thrownMessage } from '../../base/errors.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -20,10 +21,26 @@ export interface MemberTarget {
 export interface Unserved {
   readonly kind: 'unserved'
   readonly why: string
+  /** The addresses that took no connection, each with its error. Only this process may see them. */
+  readonly refusals?: readonly Refusal[]
+}
+
+export interface Refusal {
+  readonly member: MemberId
+  readonly origin: string
+  readonly error: Error
+}
+
+export function refusalText({ member, origin, error }: Refusal): string {
+  // For a name with several addresses, Node gives an AggregateError without a message.
+  const causes: readonly unknown[] = 'errors' in error && Array.isArray(error.errors) ? error.errors : [error]
+  return `The member '${member}' takes no connection at ${origin}: ${causes.map(thrownMessage).join(', ')}`
 }
 
 export interface RouteContext {
   readonly self: MemberId
+  /** False if this process is called at its address, like any other member. */
+  readonly servesLocally: boolean
   readonly policy: Placement
   readonly placements: RecentPlacements
   readonly trail: Trail
@@ -45,7 +62,8 @@ export function destinationOf(view: FleetView, entity: EntityName, context: Rout
   if (context.isExpired(member)) return unserved("its owner's lease has expired")
   const url = urlOf(view, member)
   if (!context.tried.includes(member)) return { kind: 'member', member, session, url }
-  if (member === context.self) return unserved('it is being started or handed over, or its owner is full')
+  if (member === context.self && context.servesLocally)
+    return unserved('it is being started or handed over, or its owner is full')
   return unserved(url === undefined ? 'its owner has joined without an address' : 'its owner cannot be reached')
 }
 

@@ -3,6 +3,7 @@ import { badValueError } from '../../base/config-errors.js'
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import { type Refusal, refusalText } from './destination.js'
 import { WatchingDispatcher } from './dispatcher.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
@@ -24,7 +25,7 @@ export async function fetchFromOwner(
   const signal = init.signal ?? undefined
   signal?.throwIfAborted()
   const delivery = await router.deliver(entity, noTrail, { there: (hop) => send(entity, hop, path, init) }, signal)
-  if (delivery.kind === 'unserved') throw unservedError(entity, delivery.why)
+  if (delivery.kind === 'unserved') throw unservedError(entity, delivery.why, delivery.refusals ?? [])
   return delivery.result
 }
 
@@ -58,7 +59,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     }
     hop.warnUnreachable(cause)
     if (typeof body === 'object' && body !== null && Symbol.asyncIterator in body) {
-      throw unservedError(entity, `${origin} cannot be reached, and a stream is not sent twice`)
+      throw unservedError(entity, 'a stream is not sent twice', [{ member: hop.member, origin, error: cause }])
     }
     return undefined
   }
@@ -80,7 +81,8 @@ function isConnectFailure(error: NodeJS.ErrnoException): boolean {
   return error.syscall === 'connect' || error.syscall === 'getaddrinfo' || error.code === 'UND_ERR_CONNECT_TIMEOUT'
 }
 
-function unservedError(entity: EntityName, why: string): CoordinationError {
-  const message = `Nobody serves the entity '${entity}' now: ${why}. The request was not sent; try again`
-  return retriableError(message)
+function unservedError(entity: EntityName, why: string, refusals: readonly Refusal[]): CoordinationError {
+  const reasons = [why, ...refusals.map(refusalText)].join('. ')
+  const message = `Nobody serves the entity '${entity}' now: ${reasons}. The request was not sent; try again`
+  return retriableError(message, refusals.at(-1)?.error)
 }

@@ -15,17 +15,18 @@ import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
 import type { CallHealth } from './call-health.js'
-import { type Delivery, destinationOf, type Unserved, unserved } from './destination.js'
+import { type Delivery, destinationOf, type Refusal, refusalText, type Unserved, unserved } from './destination.js'
 import { maxHops, routeText, type Trail } from './trail.js'
 
 export interface Hop {
+  readonly member: MemberId
   readonly url: URL
   /** The values of the headers `mandate-route` and `mandate-unreachable`. The second may be empty. */
   readonly route: string
   readonly unreachable: string
   /** Aborts when the target member's lease expires, or a lease after it has left. The request is then given up. */
   readonly silence: AbortSignal | undefined
-  /** Logs why connecting to the member failed. The HTTP client never sees this error. */
+  /** Reports why connecting to the member failed, to the log and to `fetch`. An HTTP client never sees this error. */
   warnUnreachable(error: Error): void
 }
 
@@ -50,6 +51,8 @@ export class Router {
   readonly #policy: Placement
   readonly #calls: CallHealth
   readonly #placements = new RecentPlacements()
+  /** The members that a warning has named since `#warnedAt`. */
+  readonly #warnedOf = new Set<MemberId>()
   #warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(client: ClientInternals, source: LogSource, policy: Placement, calls: CallHealth) {
@@ -65,10 +68,12 @@ export class Router {
    */
   deliver<T>(entity: EntityName, trail: Trail, carrier: Carrier<T>, signal?: AbortSignal): Promise<Delivery<T>> {
     return this.#calls.deliver(entity, signal, async (noteUnreachable) => {
-      const delivery = await this.#route(entity, trail, carrier, signal, noteUnreachable)
+      const refusals: Refusal[] = []
+      const delivery = await this.#route(entity, trail, carrier, signal, noteUnreachable, refusals)
       if (delivery.kind === 'delivered') return delivery
       const staleMs = this.#source.current?.staleMs ?? 0
-      return staleMs === 0 ? delivery : unserved(`${delivery.why}. ${staleView(staleMs)}`)
+      const why = staleMs === 0 ? delivery.why : `${delivery.why}. ${staleView(staleMs)}`
+      return { ...delivery, why, refusals }
     })
   }
 
@@ -78,6 +83,7 @@ export class Router {
     carrier: Carrier<T>,
     signal: AbortSignal | undefined,
     noteUnreachable: (origin: string) => void,
+    refusals: Refusal[],
   ): Promise<Delivery<T>> {
     const { runtime, settings } = this.#client.services
     const self = settings.memberId
@@ -95,6 +101,7 @@ export class Router {
     while (tried.length < maxAttempts) {
       const context = {
         self,
+        servesLocally: carrier.here !== undefined,
         policy: this.#policy,
         placements: this.#placements,
         trail,
@@ -114,11 +121,16 @@ export class Router {
       } else if (url !== undefined) {
         const route = routeText(trail.hops + 1, session, log.position)
         const result = await carrier.there({
+          member,
           url,
           route,
           unreachable: unreachable.join(),
           silence: peers.silenceOf(member),
-          warnUnreachable: (error) => this.#warnUnreachable(member, url, error),
+          warnUnreachable: (error) => {
+            const refusal = { member, origin: url.origin, error }
+            refusals.push(refusal)
+            this.#warnUnreachable(refusal)
+          },
         })
         if (result !== undefined) return { kind: 'delivered', result }
         unreachable.unshift(url.origin)
@@ -130,12 +142,16 @@ export class Router {
     return unserved(`${maxAttempts} members cannot be reached`)
   }
 
-  #warnUnreachable(member: MemberId, { origin }: URL, error: Error): void {
+  #warnUnreachable(refusal: Refusal): void {
+    const { member, error } = refusal
     const { runtime, diagnostics } = this.#client.services
-    if (runtime.monotonicNow() < this.#warnedAt + warnEveryMs) return
-    this.#warnedAt = runtime.monotonicNow()
-    const message = `The member '${member}' takes no connection at ${origin}: ${error.message}`
-    diagnostics.warn({ fleet: this.#source.fleet, member, err: error }, message)
+    if (runtime.monotonicNow() >= this.#warnedAt + warnEveryMs) {
+      this.#warnedAt = runtime.monotonicNow()
+      this.#warnedOf.clear()
+    }
+    if (this.#warnedOf.has(member)) return
+    this.#warnedOf.add(member)
+    diagnostics.warn({ fleet: this.#source.fleet, member, err: error }, refusalText(refusal))
   }
 
   async #findLog(signal: AbortSignal | undefined): Promise<FleetLog | Unserved> {

@@ -89,7 +89,9 @@ test.each([
   const { fleet } = await stage()
   function dispatch(_: object, handler: Record<string, ((...args: unknown[]) => void) | undefined>): boolean {
     const error = Object.assign(new Error('failed'), { syscall })
-    if (connects) (handler.onRequestStart ?? handler.onConnect)?.(() => undefined)
+    const abort = (): undefined => undefined
+    if (connects && handler.onRequestStart !== undefined) handler.onRequestStart({ abort })
+    else if (connects) handler.onConnect?.(abort)
     if (handler.onResponseError === undefined) handler.onError?.(error)
     else handler.onResponseError(undefined, error)
     return true
@@ -109,6 +111,36 @@ test('fails as retriable while the owner takes no connection, and gives vacant e
     (await fleet.fetch(name, `/${name}`, { method: 'POST', body: 'x' })).text(),
   )
   expect(await driven(Promise.all(bodies))).toEqual(tenants.map((name) => `other:${name}:x`))
+})
+
+test('names the address that refuses, be it the own one or that of the owner, for an owned or a vacant entity', async () => {
+  const owner = await member('owner')
+  await (await clock.settle(owner.fleet.open('acme'))).close()
+  const gate = await gateway('gate')
+  stopListening(owner.server)
+  const refusal = `'owner' takes no connection at ${owner.address}: connect ECONNREFUSED`
+  for (const { fleet, warnings } of [owner, gate]) {
+    for (const entity of ['acme', 'vacant']) {
+      for (const init of [{}, { method: 'POST', body: new Blob(['x']).stream(), duplex: 'half' } as const]) {
+        const error = await driven(fleet.fetch(entity, '/', init)).catch((thrown: unknown) => thrown)
+        expect(error).toMatchObject({ ...notSent, cause: { code: 'ECONNREFUSED' } })
+        expect(String(error)).toContain(refusal)
+        expect(String(error)).not.toContain('handed over')
+      }
+    }
+    expect(warnings).toEqual([expect.stringContaining(refusal)])
+  }
+})
+
+test('names each refusal of a host with several addresses, and warns of each member', async () => {
+  const { fleet, warnings } = await gateway('gate')
+  for (const name of ['a', 'b']) await member(name)
+  const errors = ['::1', '127.0.0.1'].map((ip) => Object.assign(new Error(`refused by ${ip}`), { syscall: 'connect' }))
+  const spy = vi.spyOn(globalThis, 'fetch').mockRejectedValue(new TypeError('', { cause: new AggregateError(errors) }))
+  onTestFinished(() => spy.mockRestore())
+  const both = 'refused by ::1, refused by 127.0.0.1'
+  await expect(driven(fleet.fetch('acme', '/'))).rejects.toThrow(both)
+  expect(warnings).toEqual([expect.stringContaining(both), expect.stringContaining(both)])
 })
 
 test("does not take a failure behind the owner's redirect for a request that was never sent", async () => {
