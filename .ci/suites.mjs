@@ -1,7 +1,10 @@
 /**
  * Runs the test command, then the other projects of vitest, and prints "N passed, N failed" as its last line.
  *
- *   node suites.mjs --seconds N --config FILE --project NAME... [--shard 2/5] [--no-repeat] -- TEST COMMAND
+ *   node suites.mjs --seconds N --config FILE --project NAME... [--shard 2/5] [--no-repeat]
+ *     [--newest-node PATH --on-newest FILTER...] -- TEST COMMAND
+ *
+ * The files of the first project that match a filter then run once more, on the Node.js at PATH.
  *
  * A file of the other projects that fails runs again alone, twice. If it passes both times, it is named as flaky and
  * counts as passed. Nothing else is repeated: no failure of the test command, no unhandled error, no crashed worker.
@@ -23,19 +26,23 @@ const { values: options, positionals: testCommand } = parseArgs({
     seconds: { type: 'string' },
     config: { type: 'string' },
     project: { type: 'string', multiple: true },
+    'newest-node': { type: 'string' },
+    'on-newest': { type: 'string', multiple: true },
     shard: { type: 'string' },
     'no-repeat': { type: 'boolean' },
   },
 })
 const deadline = performance.now() + 1000 * Number(options.seconds)
 const pathOf = (relative) => fileURLToPath(new URL(relative, import.meta.url))
-const vitest = [
-  process.execPath,
+const vitestOn = (node, projects) => [
+  node,
   pathOf('../node_modules/vitest/vitest.mjs'),
   'run',
   `--config=${options.config}`,
-  ...options.project.map((name) => `--project=${name}`),
+  ...projects.map((name) => `--project=${name}`),
 ]
+const vitest = vitestOn(process.execPath, options.project)
+const newestVitest = options['newest-node'] && vitestOn(options['newest-node'], options.project.slice(0, 1))
 const shard = options.shard === undefined ? [] : [`--shard=${options.shard}`]
 
 const hasFailed = (file) => file.state === 'failed'
@@ -63,11 +70,11 @@ function run([command, ...words]) {
 }
 
 /** The last result of the file if it passes every time alone; otherwise undefined. */
-function passesAlone({ path }) {
+function passesAlone({ path, isOnNewest }) {
   let result
   for (let repeat = 1; repeat <= repeats; repeat++) {
     console.log(`Running ${path} alone (${repeat} of ${repeats})`)
-    const { files, errors } = run([...vitest, path])
+    const { files, errors } = run([...(isOnNewest ? newestVitest : vitest), path])
     for (const error of errors) console.log(`Error in the repeat of ${path}: ${error}`)
     result = files.find((file) => file.path === path)
     if (errors.length > 0 || result === undefined || !hasPassed(result)) return undefined
@@ -79,11 +86,19 @@ function passesAlone({ path }) {
 function failuresOf(file) {
   if (hasPassed(file)) return []
   const tests = notPassed(file).map(({ name, state }) => `${name}${state === 'failed' ? '' : ` (${state})`}`)
-  return (tests.length > 0 ? tests : ['the file as a whole']).map((what) => `${file.path}: ${what}`)
+  return (tests.length > 0 ? tests : ['the file as a whole']).map(
+    (what) => `${file.path}${file.isOnNewest ? ' on the newest Node.js' : ''}: ${what}`,
+  )
 }
 
 const first = run([...testCommand, ...shard])
 const others = run([...vitest, ...shard])
+// These files are too few to split, so the first shard runs them all.
+if (newestVitest && (options.shard ?? '1/').startsWith('1/')) {
+  const { files, errors } = run([...newestVitest, ...options['on-newest']])
+  others.files.push(...files.map((file) => ({ ...file, isOnNewest: true })))
+  others.errors.push(...errors.map((error) => `on the newest Node.js: ${error}`))
+}
 
 const failing = options['no-repeat'] ? [] : others.files.filter(hasFailed)
 const isTooMany = failing.length > maxRepeatedFiles

@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19", "22", "24"]
+        node: ["20.19", "22", "24", "26"]
         shard: [1, 2, 3, 4, 5]
     # .ci/run installs its tools as root on Debian, and Debian 13 has the Java 21 that it needs.
     container:

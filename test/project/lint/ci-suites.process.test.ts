@@ -60,6 +60,21 @@ function verdictOf({ first, others, flags = [], command }: Given): Verdict {
   return { code: status, said, runs }
 }
 
+test('the chosen files run once more on the newest Node.js, and a failure there fails CI', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'mandate-node-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const node = join(folder, 'node')
+  writeFileSync(node, `#!/bin/sh\nIS_NEWEST=1 exec '${process.execPath}' "$@"\n`, { mode: 0o755 })
+  const chosen = "test('holds', () => expect(process.env.IS_NEWEST).toBeUndefined())"
+  expect(
+    verdictOf({ others: { steady: passes, chosen }, flags: [`--newest-node=${node}`, '--on-newest=chosen'] }),
+  ).toEqual({
+    code: 1,
+    said: ['Failed: others/chosen.test.mjs on the newest Node.js: holds', '3 passed, 1 failed'],
+    runs: { steady: 1, chosen: 3 },
+  })
+})
+
 describe('CI passes', () => {
   test('and names a file as flaky that fails once and then passes twice alone, counting its tests once', () => {
     expect(verdictOf({ others: { steady: passes, flaky: failsIn(1) } })).toEqual({
