@@ -1,9 +1,9 @@
 /** Ordinary requests that offer h2c or TLS to a server with an `upgrade` listener. curl and Java are the judges. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import type { IncomingMessage } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { connect } from 'node:net'
-import { Readable } from 'node:stream'
+import { type Duplex, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -18,16 +18,18 @@ async function pods(before?: (request: IncomingMessage) => Promise<unknown>): Pr
   const pair = await ownerAndOther()
   for (const { server, fleet } of Object.values(pair)) {
     const [routed] = server.listeners('request')
-    server.removeAllListeners('request').on('request', async (request, response) => {
+    const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
       if (request.url === '/plain') response.end(`plain:${await text(request)}${request.rawTrailers.join('=')}`)
       else if (request.url === '/large') Readable.from(Array(64).fill('.'.repeat(65_536))).pipe(response)
       else routed?.call(server, request, response)
-    })
-    server.on('upgrade', async (request, socket, head) => {
+    }
+    const upgrade = async (request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> => {
       if (before !== undefined) await before(request)
       if (await fleet.forwardUpgrade(request.url === '/acme' ? 'acme' : '', request, socket, head)) return
       socket.end('HTTP/1.1 101 Switching Protocols\r\n\r\n')
-    })
+    }
+    server.removeAllListeners('request').on('request', (request, response) => void serve(request, response))
+    server.on('upgrade', (request, socket, head) => void upgrade(request, socket, head))
   }
   return pair
 }
