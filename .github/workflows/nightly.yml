@@ -77,7 +77,7 @@ jobs:
         env:
           FLAGS: ${{ matrix.flags }}
       - if: ${{ failure() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: chaos${{ matrix.flags }}
           path: build/chaos/
@@ -99,7 +99,7 @@ jobs:
           source .ci/install
           npm run soak -- --minutes 45
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: soak
           path: build/soak/
@@ -154,7 +154,7 @@ jobs:
       - if: ${{ !cancelled() }}
         run: cat coverage/folders.md >> "$GITHUB_STEP_SUMMARY"
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: coverage
           path: coverage/
