@@ -35,7 +35,7 @@ import type { StateFlags } from './subcommands/fleet-state.js'
 import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
-import type { VectorsFlags } from './subcommands/vectors.js'
+import type { VectorsFlags, VerifyVectorsFlags } from './subcommands/vectors.js'
 import type { WatchFlags } from './subcommands/watch.js'
 
 const clusterFlags: FlagTable<ClusterFlags> = {
@@ -432,12 +432,12 @@ export function programOf(
     example: 'mandate vectors > vectors.tsv',
     act: async (_, flags) => (await import('./subcommands/vectors.js')).printVectors(flags),
   })
-  add<object>(vectors, 'verify', {
+  add<VerifyVectorsFlags>(vectors, 'verify', {
     description: 'Compares the vectors that another implementation printed with these, and prints the differences.',
     operands: { '<file>': 'what it printed; - for standard input' },
-    flags: {},
+    flags: { partial: given('check only the vectors that it printed') },
     example: './port-vectors | mandate vectors verify -',
-    act: async ([file = '']) => (await import('./subcommands/vectors.js')).verifyVectors(file),
+    act: async ([file = ''], flags) => (await import('./subcommands/vectors.js')).verifyVectors(file, flags),
   })
   return program
 }

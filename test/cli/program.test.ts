@@ -119,7 +119,11 @@ test.each([
   ],
   [
     ['vectors', 'verify', '-'],
-    ['verifyVectors', '-'],
+    ['verifyVectors', '-', {}],
+  ],
+  [
+    ['vectors', 'verify', '--partial', '-'],
+    ['verifyVectors', '-', { partial: true }],
   ],
 ])('%j calls its verb', async (words, call) => {
   expect(await typed(words)).toEqual({ code: 42, call })

@@ -59,6 +59,34 @@ describe('lines that are right', () => {
   })
 })
 
+describe('a part of the vectors', () => {
+  const four = ['keys/given-registration', 'keys/given-lease', 'registrations/given', 'leases/given'].map(lineOf)
+  const [first = '', lease = ''] = [lines[0], four[3]]
+  const outcomeOf = (printed: readonly string[]): readonly [number, string] | string => {
+    const compared = compareVectors(published, bytesOf(printed.join('\n')), { partial: true })
+    return compared.kind === 'unreadable' ? compared.reason : [compared.findings.length, summaryOf(compared)]
+  }
+
+  test.each([first, 'vectors\t0\t4\t0'])('passes only if a part was asked for, after %j', (opening) => {
+    expect(outcomeOf([opening, ...four])).toEqual([0, `${total} vectors: 4 right, ${total - 4} not checked`])
+    expect(summaryOf(reportOf([opening, ...four].join('\n')))).toContain('639 missing')
+  })
+
+  test.each([
+    ['1 differ', [first, lease.replace('4242', '4243')]],
+    ['1 unknown', [first, lease.replace('given', 'taken')]],
+    ['1 doubled', [first, lease, lease]],
+    ['wrong count', ['vectors\t0\t4\t0', lease]],
+  ])('fails with %s', (summary, printed) => {
+    expect(outcomeOf(printed)).toEqual([1, expect.stringContaining(summary)])
+  })
+
+  test('is never empty', () => {
+    expect(outcomeOf([])).toBe('the input is empty')
+    for (const opening of [first, 'vectors\t0\t0\t0']) expect(outcomeOf([opening, ''])).toContain('no vector follows')
+  })
+})
+
 describe('a line that differs', () => {
   test.each([
     [

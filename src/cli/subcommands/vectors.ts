@@ -12,6 +12,10 @@ export interface VectorsFlags {
   readonly notes?: boolean
 }
 
+export interface VerifyVectorsFlags {
+  readonly partial?: boolean
+}
+
 /** Prints the file of the published vectors: those of the coordination format, of the fleet's, or of notes. */
 export function printVectors({ fleet, notes }: VectorsFlags): number {
   if (fleet && notes) throw usageError('--fleet and --notes exclude each other; print one format at a time')
@@ -20,7 +24,7 @@ export function printVectors({ fleet, notes }: VectorsFlags): number {
 }
 
 /** Compares the vectors in `file` with the published ones; `-` is standard input. */
-export function verifyVectors(file: string): number {
+export function verifyVectors(file: string, flags: VerifyVectorsFlags): number {
   let printed: Buffer
   try {
     const standardInput = 0
@@ -28,7 +32,7 @@ export function verifyVectors(file: string): number {
   } catch (error) {
     throw usageError(`${file} cannot be read: ${thrownMessage(error)}`)
   }
-  const report = compareVectors(published(folderOf(printed)), printed)
+  const report = compareVectors(published(folderOf(printed)), printed, flags)
   if (report.kind === 'unreadable') throw usageError(`${file === '-' ? 'standard input' : file}: ${report.reason}`)
   const lines = [...report.findings.map(({ text }) => text), summaryOf(report)]
   writeOutput(`${lines.join('\n')}\n`)

@@ -25,6 +25,8 @@ export interface VectorsReport {
   readonly right: number
   /** How many header vectors were not printed. Only this library has those headers, so leaving them out is no finding. */
   readonly headersLeftOut: number
+  /** In a partial comparison, how many vectors were not printed, the headers included. */
+  readonly notChecked?: number
   readonly findings: readonly VectorFinding[]
 }
 
@@ -47,14 +49,24 @@ export function folderOf(printed: Uint8Array): 'v0' | 'fleet-v0' {
   return typeof lines !== 'string' && lines[0]?.line.startsWith('fleet-vectors\t') ? 'fleet-v0' : 'v0'
 }
 
-/** Compares printed lines, in any order, with the text of the published `vectors.tsv`. */
-export function compareVectors(published: string, printed: Uint8Array): VectorsReport | VectorsUnreadable {
+/**
+ * Compares printed lines, in any order, with the text of the published `vectors.tsv`. With `partial`, a vector that was not printed is no
+ * finding, but at least one must be printed.
+ */
+export function compareVectors(
+  published: string,
+  printed: Uint8Array,
+  { partial = false }: { readonly partial?: boolean } = {},
+): VectorsReport | VectorsUnreadable {
   const given = linesOf(printed)
   if (typeof given === 'string') return { kind: 'unreadable', reason: given }
   const [publishedFirst = '', ...publishedLines] = published.trimEnd().split('\n')
   const [{ line: first } = { line: '' }, ...lines] = given
   const refusal = refusalOf(first, publishedFirst)
   if (refusal !== undefined) return { kind: 'unreadable', reason: refusal }
+  if (partial && lines.length === 0) {
+    return { kind: 'unreadable', reason: 'no vector follows the first line; print at least one' }
+  }
 
   const expected = new Map(publishedLines.map((line) => [nameOf(line), line]))
   const findings: VectorFinding[] = []
@@ -78,6 +90,9 @@ export function compareVectors(published: string, printed: Uint8Array): VectorsR
     }
   }
   const missing = [...expected.keys()].filter((vector) => !seen.has(vector))
+  if (partial) {
+    return { kind: 'compared', vectors: expected.size, right, headersLeftOut: 0, notChecked: missing.length, findings }
+  }
   const isHeader = (vector: string): boolean => vector.startsWith('headers/')
   for (const vector of missing.filter((one) => !isHeader(one))) {
     findings.push({ kind: 'missing', vector, text: `${vector}: not printed` })
@@ -102,6 +117,7 @@ export function summaryOf(report: VectorsReport): string {
   if (count('doubled') > 0) parts.push(`${count('doubled')} doubled`)
   if (count('count') > 0) parts.push('wrong count in the first line')
   if (report.headersLeftOut > 0) parts.push(`${report.headersLeftOut} of this library's headers left out`)
+  if (report.notChecked) parts.push(`${report.notChecked} not checked`)
   return `${report.vectors} vectors: ${parts.join(', ')}`
 }
 
@@ -128,7 +144,7 @@ function refusalOf(first: string, publishedFirst: string): string | undefined {
 function countFinding(first: string, publishedFirst: string, printed: number, published: number): string | undefined {
   if (first === publishedFirst) return undefined
   const count = first.split('\t')[2] ?? ''
-  // A port that leaves out the headers may count what it prints.
+  // A port that leaves out vectors may count what it prints.
   if (count === String(published)) return `first line: check: ${difference('plain', first, publishedFirst)}`
   return count === String(printed) ? undefined : `first line: it says ${worded(count)} vectors, ${printed} follow`
 }
