@@ -1,6 +1,7 @@
 /** Longs beyond 2^52. avsc computes their zigzag form in a double, which loses the sign. */
 import { type AvroType, type Tap, variantOf } from './avsc.js'
 import { Misfit } from './schemas.js'
+import { zigzagBytes } from './zigzag.js'
 
 const exactInAvsc = 2 ** 52
 
@@ -12,13 +13,6 @@ export function exactLong(tap: Tap): number | bigint {
   const zigzag = tap.buf.subarray(start, tap.pos).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n)
   const long = (zigzag >> 1n) ^ -(zigzag & 1n)
   return Number.isSafeInteger(Number(long)) ? Number(long) : long
-}
-
-export function zigzagBytes(long: number): Buffer {
-  const bytes: number[] = []
-  let rest = (BigInt(long) << 1n) ^ (BigInt(long) >> 63n)
-  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80)
-  return Buffer.of(...bytes, Number(rest))
 }
 
 /** A long that is a number. `large` is the user's long type, which takes the values that no number holds. */

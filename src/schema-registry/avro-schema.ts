@@ -1,12 +1,12 @@
 /** Writes and reads the values of one Avro schema. */
 import type { CompiledAvro } from './avro-compile.js'
 import { checkLengths } from './avro-lengths.js'
-import { zigzagBytes } from './avro-longs.js'
 import { resolution } from './avro-resolution.js'
 import { findUnknownFields } from './avro-unknown-fields.js'
 import { type AvroType, avroKind, isWrapped } from './avsc.js'
 import type { SchemaRegistryOptions } from './options.js'
 import { kindOf, Misfit, type Schema, type WarnOnce } from './schemas.js'
+import { zigzagBytes } from './zigzag.js'
 
 type BytesForm = SchemaRegistryOptions['avroBytes']
 

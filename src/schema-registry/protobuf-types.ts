@@ -4,7 +4,12 @@ import { coordinationError } from '../base/errors.js'
 /** A message type of protobufjs or ts-proto, or two functions around another library such as `@bufbuild/protobuf`. */
 export interface ProtobufType<Value, Decoded = Value> {
   /** Gives the bytes of the message, or a writer that holds them. */
-  encode(value: Value): Uint8Array | { finish(): Uint8Array }
+  encode(value: Value):
+    | Uint8Array
+    | {
+        /** Returns the encoded message. */
+        finish(): Uint8Array
+      }
   /** Gets the bytes of the message, without schema id and indexes. */
   decode(bytes: Uint8Array): Decoded
 }

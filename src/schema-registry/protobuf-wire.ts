@@ -1,5 +1,5 @@
 /** The parts of Protobuf's encoding that need no schema: Confluent's message indexes, and the bounds of fields. Pure. */
-import { zigzagBytes } from './avro-longs.js'
+import { zigzagBytes } from './zigzag.js'
 
 interface ProtobufCursor {
   readonly bytes: Buffer

@@ -20,7 +20,7 @@ const inCli = `base/ telemetry/ format/ format/fleet/names.ts election/ ${client
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,tls,tty}'
 
 const layers = {
-  'base/': 'node:{async_hooks,fs,os,perf_hooks}',
+  'base/': 'node:{async_hooks,fs,net,os,perf_hooks}',
   'base/errors.ts': '',
   'base/runtime.ts': 'base/ node:{crypto,os,perf_hooks,timers}',
   'version.ts': 'base/errors.ts',
@@ -72,7 +72,7 @@ const layers = {
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages}.ts`,
-  'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net}`,
+  'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
   'leases/table/': sendsRequests,
   'leases/': `${sendsNoRequest} leases/table/`,
