@@ -136,8 +136,8 @@ function setTimer(delayMs: number, callback: () => void, keepsAlive: boolean): T
       return
     }
     // Node calls timeouts before it reads its sockets, and immediates after.
+    // The immediate stays referenced, because an idle event loop would not wake for it otherwise.
     const immediate = setImmediate(callback)
-    if (!keepsAlive) immediate.unref()
     cancel = () => clearImmediate(immediate)
   }
   arm()
