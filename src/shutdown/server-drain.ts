@@ -35,6 +35,8 @@ export class ServerDrain {
     'http.server.response.finish': (message: unknown) => this.#finish(message as Required<ChannelMessage>),
   })
   #isDraining = false
+  /** Pipelined requests that came behind a response which had already announced the end of its connection. */
+  #unanswerable = 0
   #changed: (() => void) | undefined
 
   constructor(runtime: Runtime, servers: readonly Server[]) {
@@ -81,7 +83,7 @@ export class ServerDrain {
       const hasChanged = await waitAtMost(this.#runtime, Math.min(leftMs, lingerMs), change.promise)
       if (wasIdle && !hasChanged && this.running === 0) break
     }
-    const cut = this.running
+    const cut = this.running + this.#unanswerable
     for (const [name, listener] of this.#channels) unsubscribe(name, listener)
     for (const socket of this.#connections.keys()) socket.destroy()
     for (const server of this.#given) server.closeAllConnections()
@@ -101,8 +103,17 @@ export class ServerDrain {
       })
     }
     if (response === undefined) return
+    if (this.#isDraining) {
+      // Only the last response of a connection may close it.
+      const previous = [...responses].at(-1)
+      if (previous?.headersSent && !previous.shouldKeepAlive) {
+        this.#unanswerable += 1
+        return
+      }
+      if (previous !== undefined) previous.shouldKeepAlive = true
+      closeAfter(response)
+    }
     responses.add(response)
-    if (this.#isDraining) closeAfter(response)
   }
 
   #finish({ socket, response }: Required<ChannelMessage>): void {
