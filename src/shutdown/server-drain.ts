@@ -1,7 +1,7 @@
 /**
  * Tracks the connections and requests of HTTP servers, and ends them without cutting off a request that can finish.
  *
- * It observes through Node's diagnostics channels. A listener for `upgrade` or `checkContinue` would change what a server
+ * The drain uses the diagnostics channels of Node. A listener for `upgrade` or `checkContinue` would change what a server
  * does, and no listener reaches the second server that Fastify binds for `localhost`.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
@@ -153,7 +153,7 @@ function closeAfter(response: ServerResponse): void {
   if (!response.headersSent) response.shouldKeepAlive = false
 }
 
-/** Such a stream never finishes, and its client reconnects by itself. */
+/** The response to an `EventSource` never finishes, and its client reconnects by itself. */
 function isEventSource({ req, headersSent, writableEnded }: ServerResponse): boolean {
   return headersSent && !writableEnded && req.method === 'GET' && req.headers.accept === 'text/event-stream'
 }
