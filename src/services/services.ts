@@ -4,6 +4,7 @@
  * Made once per client, and only here.
  */
 
+import { closableRuntime } from '../base/closable-runtime.js'
 import type { Runtime } from '../base/runtime.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
@@ -72,7 +73,9 @@ const defaultLongestSilenceMs = 15 * 60_000
 const shortestRoleMemoryMs = 60_000
 
 export function openServices(settings: Settings, opened: ClusterConnection, diagnostics: Diagnostics): ClientServices {
-  const { runtime, requestTimeoutMs, topic } = settings
+  const { requestTimeoutMs, topic } = settings
+  const closing = new AbortController()
+  const runtime = closableRuntime(settings.runtime, closing.signal)
   const failures = new RequestFailures(runtime, diagnostics)
   const forget = ({ id }: Node): void => {
     metadata.forgetNode(id)
@@ -100,7 +103,6 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
   const memory = emptyRoleMemory()
   const followers = new Set<Follower>()
   const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress))
-  let isClosed = false
 
   async function follow(
     spec: TopicSpec,
@@ -124,7 +126,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       firstReads,
       warn,
     })
-    if (isClosed) follower.close()
+    if (closing.signal.aborted) follower.close()
     for (const other of followers) if (other.isClosed) followers.delete(other)
     followers.add(follower)
     return follower
@@ -169,7 +171,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     follow,
     transactionVersion: transactionVersionAsker(cluster),
     close() {
-      isClosed = true
+      closing.abort()
       for (const follower of followers) follower.close()
       connection.close()
     },

@@ -1,6 +1,7 @@
 /** The deadline that every wait has, and the waits that honour it. */
+import type { ClosableRuntime } from '../../base/closable-runtime.js'
 import { deferred } from '../../base/deferred.js'
-import { whenAborted } from '../../base/linked-signal.js'
+import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
 import { OperatingFailure } from './failures.js'
 
@@ -33,11 +34,24 @@ export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, dead
 /**
  * Waits `delayMs`, or until the deadline if earlier; rejects with the signal's reason on abort. A delay of 0 waits
  * for nothing.
+ *
+ * The wait also ends when the client closes, so that it does not keep the process alive. The caller's next request then
+ * fails with `CLOSED`.
  */
-export async function pause(runtime: Runtime, delayMs: number, deadline: Deadline): Promise<void> {
+export async function pause(runtime: ClosableRuntime, delayMs: number, deadline: Deadline): Promise<void> {
   deadline.signal?.throwIfAborted()
   if (delayMs <= 0) return
-  await sleep(runtime, Math.min(delayMs, Math.max(0, deadline.expiresAt - runtime.monotonicNow())), deadline.signal)
+  const ms = Math.min(delayMs, Math.max(0, deadline.expiresAt - runtime.monotonicNow()))
+  // Some time must pass, or a loop that sends no request would never reach its deadline.
+  if (runtime.closed?.aborted === true) return await sleep(runtime, Math.min(ms, 1), deadline.signal)
+  const { signal, unlink } = linkedSignal([deadline.signal, runtime.closed])
+  try {
+    await sleep(runtime, ms, signal)
+  } catch {
+    deadline.signal?.throwIfAborted()
+  } finally {
+    unlink()
+  }
 }
 
 /** Calls `expire` at the deadline, also if that has moved meanwhile. */
