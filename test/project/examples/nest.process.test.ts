@@ -1,14 +1,16 @@
 /** The wallet on NestJS, in a project as `nest new` makes it, with the packed package. */
 import { execFile } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { WebSocket } from 'ws'
 import { packageVersion } from '../../../src/version.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 import { sectionOf } from '../docs/pages.js'
-import { tryWallet } from './wallet-trial.js'
+import { type Pod, tryWallet } from './wallet-trial.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-nest-'))
 const project = join(folder, 'project')
@@ -31,13 +33,24 @@ beforeAll(async () => {
   cpSync(projectPath('examples/nest'), join(project, 'src'), { recursive: true })
   const flags = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund']
   await run('npm', ['install', ...flags, join(copy, `mandate-${packageVersion}.tgz`)])
+  symlinkSync(projectPath('node_modules/ws'), join(project, 'node_modules/ws'))
 })
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-test('compiles, logs through Nest, and stops under keep-alive load without cutting a request', async () => {
+/** At each pod: one of no account, one of an account of its own, and one that is tunnelled to the other pod. */
+async function openWebSockets({ host, port }: Pod): Promise<void> {
+  const open = async (name: string): Promise<string> =>
+    String(await once(new WebSocket(`ws://${host}:${port}/${name}`), 'message').then(([greeting]) => greeting))
+  await open('')
+  const owners = new Set<string>()
+  for (let n = 0; owners.size < 2 && n < 100; n++) owners.add(await open(`listener-${n}`))
+  expect([...owners].toSorted()).toEqual(['a', 'b'])
+}
+
+test('compiles, logs through Nest, and stops under load and with WebSockets, without cutting a request', async () => {
   await run('npx', ['--no-install', 'tsc', '-p', 'tsconfig.build.json'])
-  const output = await tryWallet(relative(projectRoot, join(project, 'dist/main.js')))
+  const output = await tryWallet(relative(projectRoot, join(project, 'with-websockets.cjs')), openWebSockets)
   expect(output).toMatch(/WARN \[mandate\] \w.* topic=debits/)
 })
 

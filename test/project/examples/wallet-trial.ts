@@ -15,7 +15,7 @@ import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 
-interface Pod {
+export interface Pod {
   readonly host: string
   readonly port: number
   readonly program: Program
@@ -151,8 +151,8 @@ class Load {
 /** What "Stop" and "What callers see" in the guide allow while a pod leaves in order. */
 const allowedFailure = /^(?:503 |502 at the other pod|(?:ECONNREFUSED|ECONNRESET|EPIPE) at the stopping pod)/
 
-/** Resolves with what both pods have printed. */
-export async function tryWallet(path: string): Promise<string> {
+/** Resolves with what both pods have printed. What `connectTo` opens at a pod must not hold up its stop. */
+export async function tryWallet(path: string, connectTo?: (pod: Pod) => Promise<void>): Promise<string> {
   const cluster = new MemoryCluster({ brokers: 3 })
   const broker = await startDevBroker({ cluster })
   onTestFinished(() => broker.close())
@@ -187,6 +187,7 @@ export async function tryWallet(path: string): Promise<string> {
   refusal.remove()
   expect(await post(a, refused)).toEqual({ status: 200, body: '{"balance":0}' })
 
+  for (const pod of [a, b]) await connectTo?.(pod)
   const running = await beginDebit(a, 'slow', 'body')
   await beginDebit(b, 'stalled', 'body')
   const arriving = await beginDebit(a, 'late', 'head')
