@@ -215,7 +215,11 @@ export class Channel {
       else if (error.kind === 'authentication' && logIns.accepted) {
         const message = `${error.message}; the next request tries again, because an earlier log-in was accepted`
         this.reset('unreachable', message, error.cause)
-      } else this.reset(error.kind, error.message, error.cause)
+      } else {
+        // Settings that have worked may work again, as while a tunnel or a certificate is replaced.
+        const fault = logIns.accepted ? undefined : link.localFault
+        this.reset(error.kind, error.message, fault ?? error.cause)
+      }
     })
   }
 

@@ -24,7 +24,7 @@ import {
 import { LargeFrames } from './large-frames.js'
 import { guardLogIn } from './log-in.js'
 import { nextSeedBroker } from './seed-broker.js'
-import { certificateProblemOf, explained } from './socket-errors.js'
+import { certificateProblemOf, explained, localFaultOf } from './socket-errors.js'
 
 /** A broker, or any broker of the user's list. */
 export type Destination = Node | 'seed'
@@ -61,6 +61,8 @@ export class Link {
   #connectTimer: Timer | undefined
   #address: string
   #downBecause: Error | undefined
+  /** Kept here, because kafkajs passes on only the message of what a socket factory throws. */
+  #localFault: Error | undefined
   /** When the SASL credentials must be renewed, on the monotonic clock. */
   #authenticationDueAt = Number.POSITIVE_INFINITY
 
@@ -71,6 +73,11 @@ export class Link {
     this.#observer = observer
     this.#address =
       destination === 'seed' ? 'a broker of the list' : `broker ${destination.id} (${addressOf(destination)})`
+  }
+
+  /** The `CONFIG` error if the dial failed because of a bug in this process. */
+  get localFault(): Error | undefined {
+    return this.#localFault
   }
 
   /** The broker's name in messages. */
@@ -243,7 +250,14 @@ export class Link {
     }
     const { socketFactory: create, connectionTimeout } = connection
     connection.connectionTimeout = longestTimeoutMs
-    connection.socketFactory = (options) => this.#createSocket(create, options, connectionTimeout)
+    connection.socketFactory = (options) => {
+      try {
+        return this.#createSocket(create, options, connectionTimeout)
+      } catch (error) {
+        if (error !== this.#downBecause) this.#localFault = localFaultOf(error)
+        throw error
+      }
+    }
   }
 
   #createSocket(
@@ -260,8 +274,9 @@ export class Link {
       options.onConnect()
     }
     const socket = create({ ...options, onConnect })
-    this.#socket = socket
+    // If the factory returned no socket, this throws before `#discard` can try to destroy it.
     socket.setNoDelay(true)
+    this.#socket = socket
     const certificateProblem = certificateProblemOf(socket, this.#runtime.wallNow())
     const fail = (error: Error): void => {
       if (this.#downBecause !== undefined) return

@@ -923,7 +923,7 @@ describe('SASL', () => {
   test('a log-in server that is away fails the request and not the client', async () => {
     let isAway = true
     const oauthBearerProvider = async () => {
-      if (isAway) throw new Error('the log-in server does not answer')
+      if (isAway) throw new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') })
       return { value: 'token' }
     }
     const script: Script = (request) => {
@@ -934,7 +934,8 @@ describe('SASL', () => {
     const { send } = await setUp({ script, config: { sasl: { mechanism: 'oauthbearer', oauthBearerProvider } } })
     const failure = await failureOf(send())
     expect(failure).toMatchObject({ kind: 'unreachable', written: false })
-    expect(failure.message).toContain('log-in server')
+    expect(failure.message).toContain('fetch failed')
+    expect(failure.cause).not.toMatchObject({ code: 'CONFIG' })
     isAway = false
     expect(await send()).toEqual({ errorCode: 0 })
   })
