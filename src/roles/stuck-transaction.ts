@@ -1,4 +1,5 @@
 /** Judges a transaction that its coordinator keeps finishing: is the role wedged, or has a broker just crashed? */
+import { addressOf } from '../base/broker-list.js'
 import { type CoordinationError, retriableError } from '../base/errors.js'
 import type { Services } from '../services/services.js'
 import { type Unfinished, wedgedAfterMs, wedgedError } from './term-errors.js'
@@ -21,6 +22,6 @@ export function stuckError(
   const silent = silentBrokers.since(now - wedgedAfterMs)
   if (now - busySince <= wedgedAfterMs) return undefined
   if (silent === undefined) return wedgedError(role, lookup)
-  const message = `The last transaction of '${role}' is not finished, and broker ${silent.id} at ${silent.host}:${silent.port} does not answer; try again when Kafka has gone on without it`
+  const message = `The last transaction of '${role}' is not finished, and broker ${silent.id} at ${addressOf(silent)} does not answer; try again when Kafka has gone on without it`
   return retriableError(message)
 }

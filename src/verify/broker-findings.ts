@@ -1,4 +1,5 @@
 /** Judges the brokers by their request versions, features and settings. Pure. */
+import { addressOf } from '../base/broker-list.js'
 import type { ApiRange, ApiResponse, Node } from '../kafka/requests/api-table.js'
 import type { Asked } from '../kafka/requests/survey.js'
 import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../kafka/requests/versions.js'
@@ -45,7 +46,7 @@ function unreachable(node: Node, reason: string): Judgement {
   return {
     code: 'broker-unreachable',
     severity: 'error',
-    found: `no answer from ${node.host}:${node.port}: ${reason}`,
+    found: `no answer from ${addressOf(node)}: ${reason}`,
     wanted: 'an answer from every broker that the cluster names',
     remedy: 'see that the broker runs, and that this process can reach the address that it advertises',
     broker: node.id,

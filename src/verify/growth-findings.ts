@@ -4,6 +4,7 @@
  * Pure: sizes and settings in, findings out. Settings that only allow growth are an `info`, because `doctor` must still pass on a young or
  * quiet topic of an earlier release.
  */
+import { addressOf } from '../base/broker-list.js'
 import { maxOf } from '../base/extremes.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import { shortestMarkerBytes } from '../kafka/requests/record-types.js'
@@ -210,8 +211,7 @@ function judgeMarkerRun(partitions: readonly PartitionSize[]): readonly Judgemen
 
 /** The command that makes the changes, and what follows from it. */
 function cure({ check, broker }: GrowthFacts, changes: readonly SettingChange[]): { remedy: string; command: string } {
-  const host = broker?.host.includes(':') ? `[${broker.host}]` : broker?.host
-  const server = broker === undefined ? 'HOST:PORT' : `${host}:${broker.port}`
+  const server = broker === undefined ? 'HOST:PORT' : addressOf(broker)
   const configs = changes.map(({ setting, wanted }) => `${setting}=${wanted}`).join(',')
   const words = ['--bootstrap-server', server, '--entity-type', 'topics', '--entity-name', check.name]
   const sentences = [

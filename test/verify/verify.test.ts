@@ -66,6 +66,11 @@ describe('brokers', () => {
       [broker({}), broker({ id: 2, versions: silent, settings: silent })],
       ['error broker-unreachable: no answer from one:9092: timeout'],
     ],
+    [
+      'one silent, at an IPv6 address',
+      [broker({}), { node: { id: 2, host: '::1', port: 9092 }, versions: silent, settings: silent }],
+      ['error broker-unreachable: no answer from [::1]:9092: timeout'],
+    ],
     ['without a request', [broker({ without: 'EndTxn' })], ['error api-unsupported: EndTxn is served not at all']],
     [
       "without a check's request",

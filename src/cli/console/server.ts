@@ -5,7 +5,7 @@
  * and closes it.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import { isIPv6 } from 'node:net'
+import { addressOf } from '../../base/broker-list.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, systemRuntime } from '../../base/runtime.js'
@@ -107,7 +107,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     else whenAborted(signal, resolve)
   })
   const closed = Promise.race([observer.run(), ended]).then(end)
-  return { url: `http://${isIPv6(host) ? `[${host}]` : host}:${listening}/`, closed }
+  return { url: `http://${addressOf({ host, port: listening })}/`, closed }
 }
 
 const closeGraceMs = 500
