@@ -21,7 +21,8 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
     subject: expect.any(String),
     min: expect.any(Number),
     median: expect.any(Number),
-    p99: expect.any(Number),
+    p99: expect.toBeOneOf([null, expect.any(Number)]),
+    max: expect.any(Number),
     runs: expect.any(Number),
     ratio: expect.any(Number),
   }
@@ -30,9 +31,9 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
     // A measure without the rivals that need other servers.
     const { output, figures } = await bench('--measure', 'write-512-1000b', '--rounds', '1')
     expect(output).toMatch(
-      /^Guarded writes of 1,000 bytes, 512 in flight \(records\/s, higher is better\)\n\n\| subject +\| +min \|/,
+      /^Fenced writes of 1,000 bytes, 512 in flight \(records\/s, higher is better\)\n\n\| subject +\| +min \|/,
     )
-    expect(output).toMatch(/^\| mandate +\|( +[\d.,]+ \|){5}$/m)
+    expect(output).toMatch(/^\| mandate +\|( +[\d.,-]+ \|){6}$/m)
     expect(figures).toEqual({
       commit: expect.stringMatching(/^[0-9a-f]{7,}(-dirty)?$/),
       processor: expect.any(String),
@@ -42,10 +43,10 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       results: [
         {
           name: 'write-512-1000b',
-          title: 'Guarded writes of 1,000 bytes, 512 in flight',
+          title: 'Fenced writes of 1,000 bytes, 512 in flight',
           unit: 'records/s',
           better: 'higher',
-          rows: Array(6).fill(summary),
+          rows: Array(7).fill(summary),
         },
       ],
     })
@@ -72,7 +73,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
   test('compares two builds, and says when it was too short to tell', async () => {
     const { output, figures } = await bench('--measure', 'write-one', '--rounds', '1', '--against', 'HEAD')
     expect(output).toMatch(
-      /^\| mandate, [0-9a-f]{7,} +\|( +[\d.,]+ \|){5}\n\| mandate, this checkout \|( +[\d.,]+ \|){5}$/m,
+      /^\| mandate, [0-9a-f]{7,} +\|( +[\d.,-]+ \|){6}\n\| mandate, this checkout \|( +[\d.,-]+ \|){6}$/m,
     )
     expect(output).toContain('Too few figures to tell: write-one')
     expect(figures).toMatchObject({ results: [{ verdict: 'unknown', interval: null, rows: [summary, summary] }] })

@@ -1,4 +1,4 @@
-/** What the compression of guarded records costs and saves, with records such as sensors write. */
+/** What the compression of fenced records costs and saves, with records such as sensors write. */
 import { connect, type Socket } from 'node:net'
 import zlib from 'node:zlib'
 import type { ISocketFactory } from 'kafkajs'
@@ -87,7 +87,7 @@ function measure(
     name: compression ?? 'uncompressed',
     open: ({ brokers, library }) => open(brokers, library, compression, sampleOf),
   })
-  const title = `${asked.title} for guarded records of JSON, 512 in flight`
+  const title = `${asked.title} for fenced records of JSON, 512 in flight`
   const missing = (): string | undefined => ('zstdCompress' in zlib ? undefined : 'Node.js 22.15 or newer')
   const subjects = [subject(undefined), subject('gzip'), { ...subject('zstd'), missing }]
   return { name, ...asked, title, rounds: 5, subjects }

@@ -100,7 +100,7 @@ const acquire: Measure = {
   better: 'lower',
   rounds: 10,
   subjects: [
-    bare('register, lookup, mint, lease', async (role, member) => {
+    bare('register, lookup, epoch bump, lease', async (role, member) => {
       return await timeOf(async () => {
         await member.register(role)
         await member.lookup(role)
@@ -155,7 +155,7 @@ const handOver: Measure = {
   better: 'lower',
   rounds: 10,
   subjects: [
-    bare('mint, vacate; lookup, mint, lease', async (role, leader, next) => {
+    bare('epoch bump, vacate; lookup, epoch bump, lease', async (role, leader, next) => {
       const term = await leader.mint(role)
       await leader.lease(term, leaseMs)
       await delay(restMs)
@@ -191,7 +191,7 @@ const failOver: Measure = {
   rounds: 10,
   subjects: [
     bare(
-      'lookup, mint, lease',
+      'lookup, epoch bump, lease',
       async (role, leader, next) => {
         const writtenAt = await leader.lease(await leader.mint(role), lostLeaseMs)
         await delay(lostLeaseMs - (performance.now() - writtenAt))

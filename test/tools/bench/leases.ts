@@ -1,4 +1,4 @@
-/** Renewals of the lease store, beside a guarded write of as many records, which reads nothing back. */
+/** Renewals of the lease store, beside a fenced write of as many records, which reads nothing back. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -55,18 +55,14 @@ function renewals(count: number, repetitions: number): Subject {
   })
 }
 
-const guardedWrite = timed(
-  'mandate, guarded write of 1,000 records',
-  10,
-  async (client, { topic, transactionalId }) => {
-    const leadership = await client.acquire(transactionalId)
-    const messages = Array.from({ length: 1_000 }, (_, index) => ({
-      key: `partition-${index}`,
-      value: Buffer.alloc(36),
-    }))
-    return () => leadership.send({ topic, messages })
-  },
-)
+const guardedWrite = timed('mandate, fenced write of 1,000 records', 10, async (client, { topic, transactionalId }) => {
+  const leadership = await client.acquire(transactionalId)
+  const messages = Array.from({ length: 1_000 }, (_, index) => ({
+    key: `partition-${index}`,
+    value: Buffer.alloc(36),
+  }))
+  return () => leadership.send({ topic, messages })
+})
 
 export const leaseMeasures: readonly Measure[] = [
   {

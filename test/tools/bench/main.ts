@@ -12,7 +12,7 @@ import { type WarmCluster, warmCluster, withBenches } from './cluster.js'
 import type { Bench } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
-import { performancePage, runsOf, withFigures } from './page.js'
+import { runsOf, withFigures } from './page.js'
 import { type Result, resultOf } from './result.js'
 import { buildRevision, currentCommit, type Revision } from './revision.js'
 import { runSubjects } from './runner.js'
@@ -40,11 +40,11 @@ async function run(options: Options, signal: AbortSignal): Promise<readonly Resu
 }
 
 /** Makes the runs that the page asks for, on one broker and then on three, and writes their tables into it. */
-async function runPage(json: string, signal: AbortSignal): Promise<readonly Result[]> {
-  const path = projectPath(performancePage)
+async function runPage(page: string, json: string, signal: AbortSignal): Promise<readonly Result[]> {
+  const path = projectPath(page)
   const runs = runsOf(readFileSync(path, 'utf8')).map((args) => {
     const options = readOptions(args, measures)
-    if (options === 'help') throw new Error(`${performancePage} asks for --help, which makes no table`)
+    if (options === 'help') throw new Error(`${page} asks for --help, which makes no table`)
     return { options, results: [] as Result[] }
   })
   const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
@@ -64,7 +64,7 @@ async function runPage(json: string, signal: AbortSignal): Promise<readonly Resu
   const where = `Commit \`${about.commit}\`, ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}.
 The run took ${minutes(performance.now() - startedAt)} minutes, and the load average was ${load.toFixed(2)} before it.`
   writeFileSync(path, withFigures(readFileSync(path, 'utf8'), where, tables))
-  console.error(`The figures are in ${performancePage} and in ${json}`)
+  console.error(`The figures are in ${page} and in ${json}`)
   return tables.flat()
 }
 
@@ -135,7 +135,9 @@ async function main(): Promise<number> {
   const interrupted = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interrupted.abort())
   try {
-    const results = await (options.page ? runPage(options.json, interrupted.signal) : run(options, interrupted.signal))
+    const results = await (options.page === undefined
+      ? run(options, interrupted.signal)
+      : runPage(options.page, options.json, interrupted.signal))
     return results.some(({ rows }) => rows.some((row) => 'failed' in row)) ? 1 : 0
   } catch (error) {
     if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')

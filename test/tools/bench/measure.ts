@@ -11,7 +11,7 @@ export interface Measure {
   readonly name: string
   /** The name of another measure, which selects this one too. */
   readonly partOf?: string
-  /** Heads the table, such as "One guarded write at a time, 200 bytes". */
+  /** Heads the table, such as "One fenced write at a time, 200 bytes". */
   readonly title: string
   /** Of the samples, such as `ms` or `records/s`. */
   readonly unit: string

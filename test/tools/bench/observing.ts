@@ -1,4 +1,4 @@
-/** The cost of metrics and tracing for a guarded write, and of their hook while nobody listens. */
+/** The cost of metrics and tracing for a fenced write, and of their hook while nobody listens. */
 import { CoordinationClient } from '../../../src/index.js'
 import { tracedSend } from '../../../src/producer/traced-send.js'
 import { diagnosticsTo } from '../../../src/telemetry/diagnostics.js'

@@ -14,7 +14,7 @@ test('without options all measures run, as often as each needs', () => {
     nodes: undefined,
     json: 'build/bench.json',
     against: undefined,
-    page: false,
+    page: undefined,
   })
 })
 
@@ -26,7 +26,7 @@ test('each option is read', () => {
     nodes: 3,
     json: 'a.json',
     against: 'HEAD~1',
-    page: false,
+    page: undefined,
   })
   expect(read('--shrink', '100')).toMatchObject({ shrink: 100 })
   expect(read('--measure', 'second,first')).toMatchObject({ measures: [first, second] })
@@ -40,6 +40,7 @@ test.each([
   [['--rounds', '0'], '--rounds takes a number from 1 to 9999, not "0"'],
   [['--brokers', '2'], '--brokers takes 1 or 3, not "2"'],
   [['--shrink', '101'], '--shrink takes a number from 1 to 100, not "101"'],
+  [['--page', '--scale-page'], '--page takes no other option but --json'],
   [['--page', '--shrink', '10'], '--page takes no other option but --json'],
   [['--round', '1'], "Unknown option '--round'"],
 ])('%j is refused with a reason', (args, reason) => {

@@ -1,6 +1,7 @@
 /** The options of `npm run bench`. */
 import { parseArgs } from 'node:util'
 import type { Measure } from './measure.js'
+import { performancePage, scalePage } from './page.js'
 
 export interface Options {
   readonly measures: readonly Measure[]
@@ -14,8 +15,8 @@ export interface Options {
   readonly shrink: number | undefined
   readonly json: string
   readonly against: string | undefined
-  /** Whether to run what the page of performance asks for, and to write its tables. */
-  readonly page: boolean
+  /** The page whose measures are run, and whose tables are written. */
+  readonly page: string | undefined
 }
 
 export function usageOf(measures: readonly Measure[]): string {
@@ -29,6 +30,7 @@ export function usageOf(measures: readonly Measure[]): string {
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
   --page          run what docs/reference/performance.md lists, and write its tables; keep the machine quiet
+  --scale-page    the same for docs/reference/scale.md
 
 Measures:
 ${measures.map(({ name, title }) => `  ${name.padEnd(width)}  ${title}`).join('\n')}`
@@ -47,13 +49,17 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
       json: { type: 'string', default: 'build/bench.json' },
       against: { type: 'string' },
       page: { type: 'boolean', default: false },
+      'scale-page': { type: 'boolean', default: false },
       help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
-  const { measure, subject: subjects, rounds, brokers, shrink, json, against, page } = values
-  if (page && (measure ?? subjects ?? rounds ?? brokers ?? shrink ?? against) !== undefined) {
-    throw new Error('--page takes no other option but --json: the page says what is to run')
+  const { measure, subject: subjects, rounds, brokers, shrink, json, against } = values
+  const [page, otherPage] = [...(values.page ? [performancePage] : []), ...(values['scale-page'] ? [scalePage] : [])]
+  if (page && (otherPage ?? measure ?? subjects ?? rounds ?? brokers ?? shrink ?? against) !== undefined) {
+    throw new Error(
+      `--${values.page ? '' : 'scale-'}page takes no other option but --json: the page says what is to run`,
+    )
   }
   const wanted = measure?.flatMap((names) => names.split(','))
   const unknown = wanted?.find((name) => !measures.some((measure) => measure.name === name))

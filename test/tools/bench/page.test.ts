@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { textOf } from '../../project/docs/pages.js'
 import { measures } from './measures.js'
 import { readOptions } from './options.js'
-import { performancePage, runsOf, withFigures } from './page.js'
+import { performancePage, runsOf, scalePage, withFigures } from './page.js'
 import type { Result } from './result.js'
 
 const result = (name: string, median: number): Result => ({
@@ -10,7 +10,7 @@ const result = (name: string, median: number): Result => ({
   title: `The ${name}`,
   unit: 'ms',
   better: 'lower',
-  rows: [{ subject: 'mandate', min: 1, median, p99: 1234.5, runs: 9, ratio: 1 }],
+  rows: [{ subject: 'mandate', min: 1, median, p99: null, max: 1234.5, runs: 9, ratio: 1 }],
 })
 
 test('a new run replaces all figures of the old one, and leaves the text', () => {
@@ -26,31 +26,31 @@ Here.
 
 <!-- bench --measure a,b -->
 
-|subject|min|median|p99|runs|ratio|
-|-|-:|-:|-:|-:|-:|
+|subject|min|median|p99|max|runs|ratio|
+|-|-:|-:|-:|-:|-:|-:|
 |**The a** (\`a\`, ms)|
-|mandate|1|2|1,230|9|1|
+|mandate|1|2|-|1,230|9|1|
 |**The b** (\`b\`, ms)|
-|mandate|1|3|1,230|9|1|
+|mandate|1|3|-|1,230|9|1|
 
 Text.
 
 <!-- bench --measure c -->
 
-|subject|min|median|p99|runs|ratio|
-|-|-:|-:|-:|-:|-:|
+|subject|min|median|p99|max|runs|ratio|
+|-|-:|-:|-:|-:|-:|-:|
 |**The c** (\`c\`, ms)|
-|mandate|1|4|1,230|9|1|
+|mandate|1|4|-|1,230|9|1|
 `)
 })
 
-test('each table of the page comes from the benchmark, and has figures for all measures that it asks for', () => {
-  const page = textOf(performancePage)
+test.each([performancePage, scalePage])('each table of %s has figures for all measures that it asks for', (path) => {
+  const page = textOf(path)
   const asked = runsOf(page).flatMap((args) => {
     const options = readOptions(args, measures)
     return options === 'help' ? [] : options.measures.map(({ name }) => name)
   })
-  expect(asked).toContain('write-one')
+  expect(asked).not.toEqual([])
   expect([...page.matchAll(/^\|\*\*.*\(`([\w-]+)`/gm)].map(([, name]) => name)).toEqual(asked)
   expect(page.match(/^\| ?-/gm)).toHaveLength(runsOf(page).length)
   expect(page).not.toMatch(/\|(failed|-)\|-\|/)

@@ -1,11 +1,13 @@
 /**
- * The page of performance as a template. A comment `<!-- bench OPTIONS -->` asks for a table of that run below it, and
+ * A page of figures as a template. A comment `<!-- bench OPTIONS -->` asks for a table of that run below it, and
  * `<!-- machine -->` for a paragraph that says where the run was made.
  */
 import type { Result } from './result.js'
 import { jointTableOf } from './table.js'
 
 export const performancePage = 'docs/reference/performance.md'
+/** Its measures take over an hour, so they are run apart. */
+export const scalePage = 'docs/reference/scale.md'
 
 const table = /^(<!-- bench (.+) -->)\n(?:\n(?:\|.*\n)+)?/gm
 const machine = /^(<!-- machine -->)\n(?:\n(?:.+\n)+)?/m

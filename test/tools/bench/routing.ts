@@ -47,7 +47,7 @@ export const routingMeasures: readonly Measure[] = [
   },
   {
     name: 'route-crash',
-    title: `From kill -9 right after a renewal to a tenant's next answer; a lease of ${crashLeaseMs} ms`,
+    title: `From kill -9 right after a renewal to a tenant's next response; a lease of ${crashLeaseMs} ms`,
     ...inMs,
     rounds: 2,
     subjects: [

@@ -5,8 +5,12 @@ const upTo = (count: number): readonly number[] => Array.from({ length: count },
 
 describe('a summary', () => {
   test('gives the nearest ranks of the samples, whatever their order', () => {
-    expect(summarise(upTo(100).toReversed())).toEqual({ min: 1, median: 50, p99: 99, runs: 100 })
-    expect(summarise([7])).toEqual({ min: 7, median: 7, p99: 7, runs: 1 })
+    expect(summarise(upTo(100).toReversed())).toEqual({ min: 1, median: 50, p99: 99, max: 100, runs: 100 })
+    expect(summarise([7])).toEqual({ min: 7, median: 7, p99: null, max: 7, runs: 1 })
+  })
+
+  test('of fewer than 100 samples has no 99th percentile', () => {
+    expect(summarise(upTo(99))).toMatchObject({ p99: null, max: 99 })
   })
 
   test('of nothing is refused', () => {

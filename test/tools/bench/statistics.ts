@@ -3,14 +3,18 @@
 export interface Summary {
   readonly min: number
   readonly median: number
-  readonly p99: number
+  /** Null for fewer than 100 samples, whose 99th percentile would only be their maximum. */
+  readonly p99: number | null
+  readonly max: number
   readonly runs: number
 }
 
 /** The summary of at least one sample. */
 export function summarise(samples: readonly number[]): Summary {
   const sorted = samples.toSorted((a, b) => a - b)
-  return { min: quantile(sorted, 0), median: quantile(sorted, 0.5), p99: quantile(sorted, 0.99), runs: sorted.length }
+  const runs = sorted.length
+  const p99 = runs < 100 ? null : quantile(sorted, 0.99)
+  return { min: quantile(sorted, 0), median: quantile(sorted, 0.5), p99, max: quantile(sorted, 1), runs }
 }
 
 /** The smallest sample that at least `share` of all samples do not exceed (nearest rank). */

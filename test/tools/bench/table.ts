@@ -2,7 +2,7 @@
 import type { Comparison } from './against.js'
 import type { Result, Row } from './result.js'
 
-const heads = ['subject', 'min', 'median', 'p99', 'runs', 'median / baseline']
+const heads = ['subject', 'min', 'median', 'p99', 'max', 'runs', 'median / baseline']
 
 /** The heading, the table with its columns aligned, and why rows have no figures. */
 export function tableOf({ title, unit, better, rows }: Result): string {
@@ -24,7 +24,7 @@ export function tableOf({ title, unit, better, rows }: Result): string {
 /** Several measures in one table, each below a row with its title. It is not aligned, because pages are read rendered. */
 export function jointTableOf(results: readonly Result[]): string {
   const lines = [
-    ['subject', 'min', 'median', 'p99', 'runs', 'ratio'],
+    ['subject', 'min', 'median', 'p99', 'max', 'runs', 'ratio'],
     heads.map((_, column) => (column === 0 ? '-' : '-:')),
     ...results.flatMap(({ name, title, unit, rows }) => [
       [`**${title}** (\`${name}\`, ${unit})`],
@@ -51,15 +51,16 @@ export function changesOf(comparisons: readonly Comparison[]): string {
 }
 
 function cellsOf(row: Row): readonly string[] {
-  if ('missing' in row) return [row.subject, '-', '-', '-', '-', '-']
-  if ('failed' in row) return [row.subject, 'failed', '-', '-', '-', '-']
-  const { subject, min, median, p99, runs, ratio, difference } = row
+  if ('missing' in row) return [row.subject, '-', '-', '-', '-', '-', '-']
+  if ('failed' in row) return [row.subject, 'failed', '-', '-', '-', '-', '-']
+  const { subject, min, median, p99, max, runs, ratio, difference } = row
   const beside = difference === undefined ? '' : ` (${difference < 0 ? '' : '+'}${readable(difference)})`
   return [
     subject,
     readable(min),
     readable(median),
-    readable(p99),
+    p99 === null ? '-' : readable(p99),
+    readable(max),
     `${runs}`,
     ratio === null ? '-' : readable(ratio) + beside,
   ]

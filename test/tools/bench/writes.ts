@@ -1,5 +1,5 @@
 /**
- * Guarded writes beside the transactions of other clients: one record at a time, and many in flight.
+ * Fenced writes beside the transactions of other clients: one record at a time, and many in flight.
  *
  * The library decides itself how many waiting writes share a transaction. The other clients put all records that are in flight into one.
  */
@@ -201,25 +201,24 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
   const load = { inFlight, bytes }
   return {
     name: `write-${inFlight}-${bytes}b`,
-    title: `Guarded writes of ${bytes.toLocaleString('en')} bytes, ${inFlight.toLocaleString('en')} in flight`,
+    title: `Fenced writes of ${bytes.toLocaleString('en')} bytes, ${inFlight.toLocaleString('en')} in flight`,
     unit: 'records/s',
     better: 'higher',
     rounds: 7,
-    // The other clients write no headers.
-    subjects:
-      bytes < 1_000
-        ? clients(load)
-        : [...clients(load), mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')],
+    subjects: [
+      ...clients(load),
+      // Only mandate writes headers by default.
+      ...(inFlight === 512 ? [javaClient({ ...load, hasHeaders: true })] : []),
+      ...(bytes < 1_000 ? [] : [mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')]),
+    ],
   }
 }
 
-/** The Java client and the library under a further duty. */
-function withDuty(duty: 'headers' | 'keys', bytes: number): Measure {
-  const load = { inFlight: 512, bytes, hasHeaders: duty === 'headers', isKeyed: duty === 'keys' }
+function withKeys(bytes: number): Measure {
+  const load = { inFlight: 512, bytes, isKeyed: true }
   const plain = manyInFlight(load.inFlight, bytes)
-  const how = load.isKeyed ? `with keys over ${keyedPartitions} partitions` : 'all with three headers'
-  const subjects = [javaClient(load), mandate(load)]
-  return { ...plain, name: `${plain.name}-${duty}`, title: `${plain.title}, ${how}`, subjects }
+  const title = `${plain.title}, with keys over ${keyedPartitions} partitions`
+  return { ...plain, name: `${plain.name}-keys`, title, subjects: [javaClient(load), mandate(load)] }
 }
 
 /** Each sample is the CPU time of all threads for one call. */
@@ -257,7 +256,7 @@ const single: Load = { inFlight: 1, bytes: 200 }
 export const writeMeasures: readonly Measure[] = [
   {
     name: 'write-one',
-    title: 'Guarded writes of 200 bytes, one at a time',
+    title: 'Fenced writes of 200 bytes, one at a time',
     unit: 'ms',
     better: 'lower',
     rounds: 7,
@@ -268,10 +267,8 @@ export const writeMeasures: readonly Measure[] = [
   manyInFlight(512, 1_000),
   manyInFlight(2_048, 200),
   manyInFlight(2_048, 1_000),
-  withDuty('headers', 200),
-  withDuty('headers', 1_000),
-  withDuty('keys', 200),
-  withDuty('keys', 1_000),
+  withKeys(200),
+  withKeys(1_000),
   {
     name: 'write-overload',
     title: 'CPU time for a call, if all calls of 500 bytes are made at once',

@@ -73,8 +73,8 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     row('ms from a fault to the next term', ['count', 'min', 'median', 'p99', 'max']),
     ...Array.from(timed, ([name, group]) => {
       const times = group.flatMap(({ afterFaultMs }) => afterFaultMs ?? [])
-      const { runs, min, median, p99 } = summarise(times)
-      return row(name, [runs, min, median, p99, times.reduce((a, b) => Math.max(a, b))])
+      const { runs, min, median, p99, max } = summarise(times)
+      return row(name, [runs, min, median, p99 ?? '-', max])
     }).sort(),
     '',
     ...[...(hasTransfers ? [] : [linearizable]), ...Object.keys(rulesFor(history))].flatMap((name) => {

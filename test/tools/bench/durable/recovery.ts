@@ -151,7 +151,7 @@ const inMs = { unit: 'ms', better: 'lower', rounds: 3 } as const
 export const recoveryMeasures: readonly Measure[] = [
   {
     name: 'durable-restore',
-    title: `From the start of a process until it answers in each of 16 partitions; ${storedShape}`,
+    title: `From the start of a process until it responds in each of 16 partitions; ${storedShape}`,
     ...inMs,
     subjects: restoring('wholeMs'),
   },
@@ -171,7 +171,7 @@ export const recoveryMeasures: readonly Measure[] = [
   },
   {
     name: 'durable-failover',
-    title: 'From the eviction of a killed member until its 10,000 entities answer, scattered among a million',
+    title: 'From the eviction of a killed member until its 10,000 entities respond, scattered among a million',
     ...inMs,
     subjects: [
       statelessFailover,

@@ -204,7 +204,7 @@ export const entityMeasures: readonly Measure[] = [
     title: 'Opening a vacant entity',
     ...inMs,
     rounds: 4,
-    subjects: [roleWrites('a guarded write and one Fetch', 1, true), opening],
+    subjects: [roleWrites('a fenced write and one Fetch', 1, true), opening],
   },
   {
     name: 'fleet-transactions',
@@ -220,7 +220,7 @@ export const entityMeasures: readonly Measure[] = [
     ...inMs,
     rounds: 25,
     subjects: [
-      roleWrites('a guarded write', 1),
+      roleWrites('a fenced write', 1),
       ...[1, 1_000].map((count) => handingOff(`mandate, ${entities(count)}`, count, 'commitSentAt')),
     ],
   },
@@ -233,7 +233,7 @@ export const entityMeasures: readonly Measure[] = [
   },
   {
     name: 'fleet-writes',
-    title: 'Guarded writes of 200 bytes, 10,000 in flight',
+    title: 'Fenced writes of 200 bytes, 10,000 in flight',
     unit: 'records/s',
     better: 'higher',
     rounds: 10,

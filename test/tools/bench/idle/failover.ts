@@ -55,7 +55,7 @@ async function failOver(stored: Stored): Promise<Record<'ms', readonly number[]>
 
 export const idleFailover: Measure = {
   name: 'idle-failover',
-  title: 'From the eviction of one of three members until 10,000 of its entities have answered, among a million',
+  title: 'From the eviction of one of three members until 10,000 of its entities have responded, among a million',
   unit: 'ms',
   better: 'lower',
   rounds: 3,
