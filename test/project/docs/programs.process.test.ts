@@ -31,7 +31,7 @@ const introduced = `
 declare const client: import('mandate').CoordinationClient
 declare const leadership: import('mandate').Leadership
 declare const StaleTermGuard: typeof import('mandate').StaleTermGuard
-declare const fleet: import('mandate/fleet').Fleet<{ balance: number }>
+declare const fleet: import('mandate/fleet').Fleet<undefined, { balance: number }>
 declare const account: Awaited<ReturnType<typeof fleet.open>>
 declare const consumer: import('kafkajs').Consumer
 `
