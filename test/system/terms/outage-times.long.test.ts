@@ -1,5 +1,5 @@
 /**
- * How long a failed broker stops commits, with Kafka's default settings: the figures of docs/guides/fail-over.md.
+ * How long a failed broker stops commits, with Kafka's default settings.
  *
  * The lease is longer than any outage, so a term may end by a lost answer only.
  */
