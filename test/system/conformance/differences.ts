@@ -1,5 +1,5 @@
 /**
- * What the cluster in memory deliberately does not share with Kafka: the list of `docs/guides/testing.md`, and of each difference that can be
+ * What the cluster in memory deliberately does not share with Kafka: the list of `docs/reference/testing.md`, and of each difference that can be
  * shown what both answer.
  *
  * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs fixed, not listed.
@@ -10,7 +10,7 @@ import type { ContractClient } from './client.js'
 import type { TargetFacts } from './target.js'
 
 export interface Difference {
-  /** As the list of `docs/guides/testing.md` has it. */
+  /** As the list of `docs/reference/testing.md` has it. */
   readonly name: string
   readonly shown?: {
     /** Where it can be shown; default everywhere. */
@@ -39,13 +39,13 @@ export const differences: readonly Difference[] = [
     },
   },
   {
-    name: 'Nothing is deleted by age or size, and nothing is compacted unasked',
+    name: 'Retention and compaction never run automatically',
   },
   {
-    name: 'All replicas of a partition are one log',
+    name: 'All replicas of a partition share one log',
   },
   {
-    name: 'The size of a batch is that of its uncompressed records',
+    name: 'Size limits apply to the uncompressed records of a batch',
     shown: {
       ask: async (client) => {
         const topic = await client.topic({ 'max.message.bytes': '2000' })
@@ -56,7 +56,7 @@ export const differences: readonly Difference[] = [
     },
   },
   {
-    name: 'An EndTxn 5 below transaction version 1 is refused and leaves its id alone',
+    name: 'A refused EndTxn 5 does not block its transactional id',
     shown: {
       where: ({ transactionVersion, kafka }) => transactionVersion === 0 && (kafka === undefined || kafka >= 4),
       ask: async (client) => {
@@ -77,12 +77,12 @@ export const differences: readonly Difference[] = [
     },
   },
   {
-    name: 'An id that was idle for too long is forgotten when it is next asked for',
+    name: 'An idle transactional id expires when a request next names it',
   },
   {
-    name: 'A transaction is finished after a time of its own',
+    name: 'The time to complete a transaction differs from that of a real broker',
   },
   {
-    name: 'A broker asks nobody who a client is, and limits nobody',
+    name: 'There is no authentication, and there are no permissions or quotas',
   },
 ]
