@@ -183,7 +183,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
       recipeOf('reading.md', '## Read the newest value of each key').replace("'settings'", "'commands'"),
     )
     const decoded = await linesOf(
-      recipeOf('schema-registry.md', '## Read')
+      recipeOf('schema-registry.md', '## Read records')
         .replace('http://registry:8081', registry.url)
         .replace("'commands'", "'framed'"),
     )
