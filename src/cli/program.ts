@@ -43,7 +43,7 @@ const clusterFlags: FlagTable<ClusterFlags> = {
     ...text('<list>', 'host:port, several with commas (default: $KAFKA_BROKERS, $KAFKA_BOOTSTRAP_SERVERS)'),
     letter: 'b',
   },
-  config: text('<file>', 'properties file in the words of Java clients or librdkafka'),
+  config: text('<file>', 'properties file with the setting names of Java clients or librdkafka'),
   clientId: text('<id>', 'the client.id in the logs of brokers (default: mandate)'),
   topic: text('<name>', 'the coordination topic (default: __coordination_state)'),
   logLevel: { ...text('<level>', 'debug, info, warn, error or silent'), byDefault: 'warn' },
@@ -52,21 +52,21 @@ const clusterFlags: FlagTable<ClusterFlags> = {
 const output = { ...text('<format>', 'table, json or ndjson (default: table on a terminal)'), letter: 'o' }
 
 function timeoutMs(byDefault: number): FlagWithDefault<number> {
-  return { ...wholeNumber('<ms>', 'how long the answer may take'), byDefault }
+  return { ...wholeNumber('<ms>', 'how long to wait for the result'), byDefault }
 }
 
 const runFlags: FlagTable<RunFlags> = {
-  memberId: text('<id>', 'name among the contenders; default host, process id and random digits'),
-  leaseMs: wholeNumber('<ms>', 'how long others hold back after each renewal (default: 30000)'),
+  memberId: text('<id>', 'this process's id in the election (default: host, process id and random digits)'),
+  leaseMs: wholeNumber('<ms>', 'how long standbys wait after each renewal before a takeover (default: 30000)'),
   graceMs: wholeNumber('<ms>', 'how long the command has between TERM and KILL (default: a sixth of the lease)'),
-  waitMs: wholeNumber('<ms>', 'give up after waiting so long for the role; 0 = one attempt (default: wait)'),
-  restart: given('wait for the role again after a loss, and start the command anew'),
+  waitMs: wholeNumber('<ms>', 'give up after waiting this long for the role; 0 = one attempt (default: wait)'),
+  restart: given('after a lost term, wait for the role again and restart the command'),
   ...jobFlags,
   ...clusterFlags,
 }
 
 const describeFlags: FlagTable<DescribeFlags> = {
-  waitMs: wholeNumber('<ms>', 'wait so long for proof that holders live; a lease length is enough (default: 0)'),
+  waitMs: wholeNumber('<ms>', 'wait this long for a renewal that proves a leader alive; one lease is enough (default: 0)'),
   ...clusterFlags,
   output,
   timeoutMs: timeoutMs(15_000),
@@ -79,26 +79,26 @@ const readFlags: FlagTable<ReadFlags> = {
   },
   follow: given('wait for further records, and do not stop at the end'),
   partition: wholeNumber('<number>', 'read only this partition (default: all)'),
-  limit: wholeNumber('<count>', 'stop after so many records'),
+  limit: wholeNumber('<count>', 'stop after this many records'),
   ...clusterFlags,
   output: { ...output, help: 'table or ndjson (default: table on a terminal)' },
 }
 
 const fleetFlags: FlagTable<FleetShowFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
-const waitUntilDone = wholeNumber('<ms>', 'wait so long until it is done, else end with 4 (default: do not wait)')
+const waitUntilDone = wholeNumber('<ms>', 'wait this long for the request to take effect, else exit with 4 (default: do not wait)')
 
 const initFlags: FlagTable<InitFlags> = {
-  partitions: wholeNumber('<count>', 'partitions to make it with (default: 16)'),
-  replicationFactor: wholeNumber('<count>', 'replication to make it with (default: 3, or the number of brokers)'),
-  fleet: given('make the fleet topic too'),
-  notes: given('make the notes topic too'),
-  durable: texts('<fleet>', 'make the state topic of this durable fleet too, and the fleet topic; may be repeated'),
-  statePartitions: wholeNumber('<count>', 'partitions to make state topics with; 32 by partition (default: 16)'),
+  partitions: wholeNumber('<count>', 'partitions of a new coordination topic (default: 16)'),
+  replicationFactor: wholeNumber('<count>', 'replication factor of new topics (default: 3, or the number of brokers)'),
+  fleet: given('create the fleet topic too'),
+  notes: given('create the notes topic too'),
+  durable: texts('<fleet>', 'create the state topic of this durable fleet too, and the fleet topic; may be repeated'),
+  statePartitions: wholeNumber('<count>', 'partitions of new state topics (default: 16, or 32 with --placement partition)'),
   placement: oneOf(
     ['partition'],
-    'those fleets are owned by partition (default: a new state topic is owned by entity)',
+    'the fleets of --durable are owned by partition (default: a new state topic is owned by entity)',
   ),
-  minOffset: text('<term>', 'lengthen the partitions until every later term is above this one'),
+  minOffset: text('<term>', 'pad the partitions until every later term is above this one'),
   ...clusterFlags,
   output,
   timeoutMs: timeoutMs(900_000),
@@ -180,18 +180,18 @@ export function programOf(
   add<RunFlags>(program, 'run', {
     summary: 'run a command while this process leads a role',
     description:
-      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets TERM and then KILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
+      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets TERM and then KILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. MANDATE_TERM is the rising number to give to a database; tokens have no order. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
     operands: { '<role>': 'the role to lead' },
     flags: runFlags,
     example: 'mandate run nightly-report --wait-ms 0 -- node report.js --all',
     act: async ([role = ''], flags) => (await import('./subcommands/run.js')).run(role, commandWords, flags),
   })
     .usage('[options] ROLE -- COMMAND [ARGUMENT...]')
-    .showHelpAfterError('(the command stands behind --, as in: mandate run nightly-report -- node report.js --all)')
+    .showHelpAfterError('(the command goes after --, as in: mandate run nightly-report -- node report.js --all)')
 
   add<DescribeFlags>(program, 'describe', {
     summary: 'show who holds roles, and who waits',
-    description: 'Shows who holds the named roles, or all of them. Ends with 3 where a named role is not held.',
+    description: 'Shows who holds the named roles, or all of them. Exits with 3 if a named role is not held.',
     operands: { '[role...]': 'roles; none for all' },
     flags: describeFlags,
     example: 'mandate describe orders -o json',
@@ -200,7 +200,7 @@ export function programOf(
 
   add<DescribeFlags>(program, 'roles', {
     summary: 'list all roles',
-    description: 'Lists every role that is led, was not given up, or is waited for.',
+    description: 'Lists every role that has a lease, live or expired, or a waiting member.',
     flags: describeFlags,
     example: 'mandate roles -o ndjson',
     act: async (_, flags) => (await import('./subcommands/describe.js')).describe([], flags),
@@ -226,7 +226,7 @@ export function programOf(
 
   add<CheckTokenFlags>(program, 'check-token', {
     summary: 'ask whether a token is the newest of a role',
-    description: "Ends with 0 if the broker says that the token is the role's newest, else with 3.",
+    description: "Exits with 0 if the broker says that the token is the role's newest, else with 3.",
     operands: { '<role>': 'the role', '<token>': 'producer id and epoch, such as 4242:7' },
     flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate check-token orders "$MANDATE_TOKEN" && ./ship',
@@ -236,7 +236,7 @@ export function programOf(
 
   add<ClusterFlags>(program, 'forget', {
     summary: 'remove the note and the runs of a role',
-    description: 'Removes the note and the runs of a role that is no longer used. Ends with 4 if a member holds it.',
+    description: 'Removes the note and the runs of a role that is no longer used. Exits with 4 if a member holds it.',
     operands: { '<role>': 'the role' },
     flags: clusterFlags,
     example: 'mandate forget nightly-report',
@@ -245,9 +245,9 @@ export function programOf(
 
   add<DeposeFlags>(program, 'depose', {
     summary: "end the term of a role's leader",
-    description: "Ends the term of the role's leader: its token is dead at once, and the next member leads.",
+    description: "Ends the term of the role's leader: the broker refuses its token at once, and the next member leads.",
     operands: { '<role>': 'the role' },
-    flags: { yes: given('do not ask'), ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
+    flags: { yes: given('do not ask for confirmation'), ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate depose orders --yes',
     act: async ([role = ''], flags) => (await import('./subcommands/depose.js')).depose(role, flags),
   })
@@ -259,7 +259,7 @@ export function programOf(
     .addHelpText('after', '\nExample:\n  mandate fleet show tenants')
   add<FleetShowFlags>(fleet, 'show', {
     summary: 'show the members, or where an entity is and why',
-    description: 'Shows the members, or the owner of an entity. Ends with 3 where no live member serves it.',
+    description: 'Shows the members, or the owner of an entity. Exits with 3 if no live member serves it.',
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'an entity, or a shard as /SET/NUMBER' },
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
@@ -268,7 +268,7 @@ export function programOf(
   add<StateFlags>(fleet, 'state', {
     summary: 'print the state of a durable entity, or of all',
     description:
-      'Prints the newest committed state of an entity of a durable fleet, and ends with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
+      'Prints the newest committed state of an entity of a durable fleet, and exits with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for all' },
     flags: { prefix: text('<text>', 'only entities whose names begin with this text'), ...fleetFlags },
     example: 'mandate fleet state accounts acme -o json',
@@ -288,9 +288,9 @@ export function programOf(
       (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
   })
   add<FleetShowFlags>(fleet, 'discard', {
-    summary: 'have a pending message deleted',
+    summary: 'delete a pending message',
     description:
-      "Asks an entity's owner to delete a message without receiving it. What its sender has committed stays. Ends with 2 if the message is not pending.",
+      "Asks an entity's owner to delete a message without receiving it. What its sender has committed stays. Exits with 2 if the message is not pending.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '<id>': 'the id from fleet messages' },
     flags: fleetFlags,
     example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
@@ -307,13 +307,13 @@ export function programOf(
       (await import('./subcommands/fleet.js')).watchFleet(name, entities, flags),
   })
   add<DrainFlags>(fleet, 'drain', {
-    summary: 'have a member give everything away',
-    description: 'Asks a member to hand off its entities and shards, and to take no new ones until it restarts.',
+    summary: 'move all entities and shards off a member',
+    description: 'Asks a member to hand over its entities and shards, and to take no new ones until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id" },
     flags: {
-      cancel: given('take the drain back, or lift the bar of an id that was no member'),
-      forGood: given('bar the id for ever, also that of a dead member'),
-      keepServing: given('let the member serve on until another can take its work'),
+      cancel: given('cancel the drain, or lift the decommission of an id that was not a member'),
+      forGood: given('decommission the id, even of a dead member, until fleet prune --bars'),
+      keepServing: given('let the member keep serving until another can take its work'),
       waitMs: waitUntilDone,
       ...fleetFlags,
     },
@@ -324,11 +324,11 @@ export function programOf(
   add<MoveFlags>(fleet, 'move', {
     summary: 'move an entity to another member',
     description:
-      'Asks the owner of an entity to hand it off. In a fleet that is owned by partition, its whole partition moves.',
+      'Asks the owner of an entity to hand it over. In a fleet that is owned by partition, its whole partition moves.',
     operands: {
       '<fleet>': 'the name of the fleet',
       '<entity>': 'the entity, or a partition as /@state/NUMBER',
-      '[member]': 'the next owner; none for the choice of placement',
+      '[member]': 'the next owner; omit it to let placement choose',
     },
     flags: {
       force: given('move after 5 s even if finish hangs or fails; unsaved state is lost'),
@@ -340,7 +340,7 @@ export function programOf(
       (await import('./subcommands/fleet-requests.js')).moveEntity(name, entity, to, flags),
   })
   add<RequestFlags>(fleet, 'weight', {
-    summary: "change a member's part of the work",
+    summary: "change a member's share of the work",
     description: 'Asks a member to use another weight until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },
     flags: { waitMs: waitUntilDone, ...fleetFlags },
@@ -359,7 +359,7 @@ export function programOf(
   const contains = text('<text>', 'only names that contain this text')
   add<LeftoversFlags>(fleet, 'leftovers', {
     summary: 'list what dead members and vacant entities have left',
-    description: 'Lists dead members, their registrations, vacant entities, notes and bars. It changes nothing.',
+    description: 'Lists dead members, their registrations, vacant entities, notes and decommissioned ids. It changes nothing.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: { contains, ...fleetFlags },
     example: 'mandate fleet leftovers tenants',
@@ -367,7 +367,7 @@ export function programOf(
   })
   add<PruneFlags>(fleet, 'prune', {
     summary: 'remove the leftovers',
-    description: 'Removes what `fleet leftovers` lists. Notes and bars stay unless you name them.',
+    description: 'Removes what `fleet leftovers` lists. Notes and decommissioned ids stay unless you pass --notes or --bars.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: {
       contains,
@@ -381,8 +381,8 @@ export function programOf(
   })
 
   add<InitFlags>(program, 'init', {
-    summary: 'make the coordination topic',
-    description: 'Makes the coordination topic if it is missing, and prints what to do after it was deleted.',
+    summary: 'create the coordination topic',
+    description: 'Creates the coordination topic if it is missing, and prints what to do after it was deleted.',
     flags: initFlags,
     example: 'mandate init --min-offset 48211',
     act: async (_, flags) => (await import('./subcommands/init.js')).init(flags),
@@ -391,11 +391,11 @@ export function programOf(
   add<DoctorFlags>(program, 'doctor', {
     summary: 'check the cluster',
     description:
-      'Prints which settings of the cluster are not as this program needs them, and how to fix them. Ends with 11 for errors or failed proofs, 10 for warnings or untried ones.',
+      'Prints which settings of the cluster are not as this program needs them, and how to fix them. Exits with 11 for errors or failed proofs, 10 for warnings or proofs that could not be tried.',
     flags: {
       prove: given('test fencing on a scratch role and topic, in place of the checks'),
       scratchPrefix: text('<text>', 'what the scratch names begin with, for prefixed ACLs'),
-      scratchTopic: text('<name>', 'an empty topic to use and keep (default: one is made and deleted)'),
+      scratchTopic: text('<name>', 'an empty topic to use and keep (default: one is created and deleted)'),
       ...clusterFlags,
       output,
       timeoutMs: timeoutMs(30_000),
@@ -407,7 +407,7 @@ export function programOf(
   add<ConsoleFlags>(program, 'console', {
     summary: 'serve a local page of who leads',
     description:
-      'Serves a read-only page of all roles, live, and prints its address. It has no log-in: keep it on the loopback.',
+      'Serves a read-only page of all roles, live, and prints its address. It has no authentication, so keep it on the loopback address.',
     flags: consoleFlags,
     example: 'mandate console --port 0',
     act: async (_, flags) => (await import('./subcommands/console.js')).openConsole(flags),

@@ -65,11 +65,11 @@ const defaultCloseTimeoutMs = 10_000
 const minResignationMs = 250
 
 /**
- * Elects leaders on a Kafka cluster, and reports who leads. A role is the name of what one member (process) leads at a
- * time, and a term is one member's uninterrupted time as its leader.
+ * Elects leaders on a Kafka cluster, and reports who leads. A role is one leader election, which one member (process)
+ * wins at a time. A term is one member's uninterrupted time as the leader of a role.
  *
- * One client per process serves all its roles. It connects at the first call, and then keeps the process alive until
- * `close`.
+ * Create one client for each process, and use it for all roles. The client connects at the first call, and then keeps
+ * the process alive until `close`.
  */
 export class CoordinationClient implements AsyncDisposable {
   readonly #services: ClientServices
@@ -82,6 +82,14 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * Creates the client without contacting Kafka.
    *
+   * @example
+   * ```ts
+   * import { CoordinationClient } from 'mandate'
+   *
+   * const client = new CoordinationClient({ kafka: { brokers: 'localhost:9092' }, leaseMs: 15_000 })
+   * console.log(await client.describe('controller'))
+   * await client.close()
+   * ```
    * @throws `CONFIG` for a bad option; `UNSUPPORTED` if `kafka` or Node.js lacks a needed feature.
    */
   constructor(options: ClientOptions) {
@@ -121,17 +129,27 @@ export class CoordinationClient implements AsyncDisposable {
     }
   }
 
-  /** The name of this member in the queue of each role. */
+  /** The id under which this process takes part in elections: the option `memberId`, or the generated default. */
   get memberId(): string {
     return this.#services.settings.memberId
   }
 
   /**
-   * Joins the election for the role, and resolves when this member leads it. Without a signal it waits for ever. When
-   * the signal aborts, the member leaves the queue, if the broker answers. A client has at most one campaign for each
-   * role.
+   * Joins the election for the role, and resolves when this member leads it. Without a signal, the call waits
+   * indefinitely. When the signal aborts, the member leaves the role's queue, provided that the broker is reachable.
    *
-   * @throws the signal's reason; at once the errors that waiting cannot fix: `SUPERSEDED`, `CONFIG`, `UNAUTHORIZED`,
+   * A client can take part in the election for a role only once at a time.
+   *
+   * @example
+   * ```ts
+   * const leadership = await client.acquire('controller', { signal: AbortSignal.timeout(60_000) })
+   * try {
+   *   await leadership.send({ topic: 'commands', messages: [{ value: 'open' }] })
+   * } finally {
+   *   await leadership.resign()
+   * }
+   * ```
+   * @throws the signal's reason; at once, the errors that waiting cannot fix: `SUPERSEDED`, `CONFIG`, `UNAUTHORIZED`,
    * `UNSUPPORTED`, `TOPIC` and `CLOSED`.
    */
   async acquire(role: string, options: AcquireOptions = {}): Promise<Leadership> {
@@ -146,10 +164,19 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Like `acquire`, but does not wait for another member. Resolves with undefined, and leaves the queue again, if
-   * another member leads or is ahead in the queue.
+   * Tries once to lead the role, without waiting for another member. If another member leads or is ahead in the queue,
+   * this member leaves the queue again, and the call resolves with undefined.
    *
-   * @throws as `acquire`; `WEDGED`; `TRANSPORT` if the cluster does not answer.
+   * A loop of `tryAcquire` therefore never gets a rank in the queue, and any member that waits in `acquire` or `lead`
+   * goes first. To wait for your turn, use `acquire`.
+   *
+   * @example
+   * ```ts
+   * const leadership = await client.tryAcquire('migration')
+   * if (leadership === undefined) console.log('Another process runs the migration.')
+   * else await leadership.resign()
+   * ```
+   * @throws the errors of `acquire`; `WEDGED`; `TRANSPORT` if the cluster is unreachable.
    */
   async tryAcquire(role: string, options: AcquireOptions = {}): Promise<Leadership | undefined> {
     this.#throwIfClosed()
@@ -163,14 +190,26 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` whenever this member leads the role. After a lost term, `lead` waits for `work` to settle and joins the
-   * election again, so two calls of `work` never overlap.
+   * Runs `work` whenever this member leads the role. After a lost term, `lead` waits for `work` to settle and then
+   * joins the election again, so two calls of `work` never overlap.
    *
-   * When `work` returns, the member resigns and `lead` resolves with the value. When `work` throws during the term, the
-   * member resigns and `onError` decides. When the signal aborts, `leadership.signal` aborts with its reason, `work`
-   * gets one lease (at least 10 s) to settle, and `lead` resolves.
+   * - When `work` returns, the member resigns, and `lead` resolves with the returned value.
+   * - When `work` throws during the term, the member resigns, and the option `onError` decides what follows.
+   * - When the option `signal` aborts, `leadership.signal` aborts with the same reason. `work` then has one lease (at
+   *   least 10 s) to settle, and `lead` resolves.
    *
-   * @throws what `work` threw, unless `onError` is `retry`; the errors that waiting cannot fix, as `acquire`.
+   * @example
+   * ```ts
+   * import { setTimeout as delay } from 'node:timers/promises'
+   *
+   * await client.lead('controller', async (leadership) => {
+   *   while (!leadership.signal.aborted) {
+   *     await leadership.send({ topic: 'commands', messages: [{ key: 'pump-3', value: 'open' }] })
+   *     await delay(1000)
+   *   }
+   * })
+   * ```
+   * @throws what `work` threw, unless `onError` is `retry`; the errors that waiting cannot fix, which `acquire` lists.
    */
   async lead<T>(
     role: string,
@@ -184,11 +223,25 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Leads the role and runs `work` at each due time, one run at a time. `cron` has five fields, such as `0 3 * * *`, or six with the seconds
-   * first. A run whose end is recorded is never repeated, whatever the members' clocks say. A `work` that throws fails its own run only; if
-   * `leadership.signal` had aborted, the run counts as cut off. Resolves when the signal aborts or the client is closed.
+   * Leads the role and runs `work` at each due time, one run at a time. `cron` has five fields, such as `0 3 * * *`, or
+   * six with the seconds first. The call resolves when the signal aborts or the client is closed.
    *
-   * @throws as `acquire`; `REFUSED` where the broker refuses the records of runs.
+   * Once the end of a run is recorded in Kafka, no member runs it again, whatever the members' clocks say. If `work`
+   * throws, only that run fails, and the schedule continues. If `work` throws after `leadership.signal` has aborted,
+   * the run counts as interrupted instead.
+   *
+   * @example
+   * ```ts
+   * await client.schedule(
+   *   'nightly-report',
+   *   '0 3 * * *',
+   *   async (leadership, run) => {
+   *     await leadership.send({ topic: 'reports', messages: [{ value: new Date(run.dueAt).toISOString() }] })
+   *   },
+   *   { timeZone: 'Europe/Berlin' },
+   * )
+   * ```
+   * @throws the errors of `acquire`; `REFUSED` if the broker refuses the records of the runs.
    */
   async schedule(
     role: string,
@@ -204,10 +257,20 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` unless a run of the leadership's role began within the last `periodMs`, and records it as a run. It is for
-   * jobs that an outside scheduler starts on several machines. Resolves with whether `work` was called.
+   * Runs `work` and records the run, unless the role had a recent run. It is for jobs that an outside scheduler starts
+   * on several machines. Resolves with whether `work` was called.
    *
-   * @throws what `work` threw, after the run was recorded as failed; as `Leadership.note`.
+   * A run is recent for nine tenths of `periodMs`. The last tenth is left free because the next period's start may come
+   * from a machine whose clock is ahead.
+   *
+   * @example
+   * ```ts
+   * const hasRun = await client.runOncePer(leadership, 3_600_000, async () => {
+   *   await leadership.send({ topic: 'reports', messages: [{ value: 'hourly' }] })
+   * })
+   * if (!hasRun) console.log('Another machine has run the job in this period.')
+   * ```
+   * @throws what `work` threw, after the run was recorded as failed; the errors of `Leadership.note`.
    */
   async runOncePer(
     leadership: Leadership,
@@ -221,15 +284,22 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Removes the note and the runs of a role. Only a leader may write them, so this leads the role for a moment. Resolves
-   * with `nothing` if the role had neither, with `not-free` if another member leads or goes first, and with
-   * `no-topic` if there is no notes topic.
+   * Removes the note and the recorded runs of a role. Only a leader may remove them, so this call leads the role for a
+   * moment. It resolves with one of these:
    *
-   * @throws as `tryAcquire` and `Leadership.note`.
+   * - `removed`: the note and the runs are gone.
+   * - `nothing`: the role had neither a note nor runs.
+   * - `not-free`: another member leads the role, or is ahead in its queue.
+   * - `no-topic`: the notes topic does not exist.
+   *
+   * @throws the errors of `tryAcquire` and `Leadership.note`.
    */
   async forget(
     role: string,
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options: {
+      /** Cancels the call, which then rejects with the signal's reason. */
+      readonly signal?: AbortSignal | undefined
+    } = {},
   ): Promise<'removed' | 'nothing' | 'not-free' | 'no-topic'> {
     const parsed = parseRole(role)
     checkOptionsOf.forget(options, this.#services.diagnostics)
@@ -250,7 +320,11 @@ export class CoordinationClient implements AsyncDisposable {
    * Lists the last 32 runs of a role's job, newest first. While a leader has a schedule for the role, the list begins
    * with the run that is due next.
    *
-   * @throws as `describe`.
+   * @example
+   * ```ts
+   * for (const { dueAt, outcome } of await client.runs('nightly-report')) console.log(new Date(dueAt), outcome)
+   * ```
+   * @throws the errors of `describe`.
    */
   async runs(role: string, options: AskOptions = {}): Promise<readonly PastRun[]> {
     const parsed = parseRole(role)
@@ -261,8 +335,13 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * Reports who leads the role now. It reads the coordination topic and asks the transaction coordinator.
    *
-   * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` if the cluster does not
-   * answer.
+   * @example
+   * ```ts
+   * const { state, holder, term } = await client.describe('controller')
+   * if (state === 'held') console.log(`${holder} leads in term ${term}`)
+   * ```
+   * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` if the cluster is
+   * unreachable.
    */
   async describe(role: string, options: DescribeOptions = {}): Promise<StatusWithNote> {
     const parsed = parseRole(role)
@@ -279,7 +358,7 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * Lists the status of every role that has a lease, live or expired, or a waiting member.
    *
-   * @throws as `describe`.
+   * @throws the errors of `describe`.
    */
   async roles(options: AskOptions = {}): Promise<readonly LeadershipStatus[]> {
     checkOptionsOf.roles(options, this.#services.diagnostics)
@@ -287,11 +366,13 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Lists up to 1000 of the role's latest terms, oldest first. It is not an audit log: compaction removes records, and
-   * terms under a producer id that the coordinator has forgotten are left out. Each call reads the role's whole
-   * partition.
+   * Lists up to 1000 of the role's latest terms, oldest first. Each call reads the role's whole partition of the
+   * coordination topic.
    *
-   * @throws as `describe`.
+   * The list is not an audit log. Compaction removes old terms. Terms are also left out if the transaction coordinator
+   * has forgotten their producer id.
+   *
+   * @throws the errors of `describe`.
    */
   async history(role: string, options: AskOptions = {}): Promise<readonly PastTerm[]> {
     const parsed = parseRole(role)
@@ -300,16 +381,30 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Watches a role, some roles, or all of them: gives the state of each first, then every change of holder, state or term. A slow reader gets
-   * the newest state of a role and misses those in between. Terms of a role never go back. While the cluster is away, the watch waits.
-   * `authority` is `unknown` as soon as the lease has changed since the coordinator was asked; `describe` asks it again. Nothing is opened
-   * before the first iteration; breaking out of the loop frees everything. With `notes` a status has the role's note, and a new note is a change.
+   * Watches one role, a list of roles, or all roles. The iterator first yields the status of each role, and then every
+   * change of holder, state or term. The terms that it yields for a role never decrease.
    *
-   * @throws `CONFIG`, `CLOSED` at once; the iteration rejects with the signal's reason, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
+   * A slow loop gets only the newest status of a role, and misses those in between. While the cluster is unreachable,
+   * the watch waits. The watch opens nothing before the first iteration, and breaking out of the loop frees everything.
+   *
+   * A status has the `authority` `unknown` once the lease has changed since the transaction coordinator was last asked.
+   * Call `describe` to ask the coordinator again.
+   *
+   * @example
+   * ```ts
+   * for await (const { state, holder } of client.watch('controller')) console.log(state, holder)
+   * ```
+   * @throws `CONFIG`, `CLOSED` at once; the iteration rejects with the signal's reason, `TOPIC`, `UNAUTHORIZED`,
+   * `UNSUPPORTED`, `CLOSED`.
    */
   watch(
     roles?: string | readonly string[],
-    options: { readonly signal?: AbortSignal | undefined; readonly notes?: boolean | undefined } = {},
+    options: {
+      /** Ends the watch. The iteration then rejects with the signal's reason. */
+      readonly signal?: AbortSignal | undefined
+      /** If true, each status includes the role's note, and a new note counts as a change. Default false. */
+      readonly notes?: boolean | undefined
+    } = {},
   ): AsyncIterableIterator<StatusWithNote> {
     this.#throwIfClosed()
     checkOptionsOf.watch(options, this.#services.diagnostics)
@@ -321,8 +416,15 @@ export class CoordinationClient implements AsyncDisposable {
    * Reads the committed messages of topics, in batches. It needs no role and no consumer group. Breaking out of the loop
    * frees everything.
    *
+   * @example
+   * ```ts
+   * for await (const { messages } of client.read('commands', { from: 'earliest', until: 'end' })) {
+   *   for (const { offset, value } of messages) console.log(offset, String(value))
+   * }
+   * ```
    * @throws `CONFIG`, `CLOSED` at once. The iteration rejects with the signal's reason; `REFUSED` for a missing topic;
-   * `UNAUTHORIZED`; `UNSUPPORTED` for a missing codec; `FORMAT` for a damaged batch; `TRANSPORT` if no broker answers at first.
+   * `UNAUTHORIZED`; `UNSUPPORTED` for a missing codec; `FORMAT` for a damaged batch; `TRANSPORT` if the cluster is
+   * unreachable at the start.
    */
   read(topics: string | readonly string[], options: ReadOptions = {}): AsyncIterableIterator<ReadBatch> {
     this.#throwIfClosed()
@@ -330,10 +432,15 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * The newest committed value of each key of a topic, without deleted keys. It reads the whole topic, so that should be
-   * compacted. It waits for transactions that are open at the call.
+   * Returns the newest committed value of each key of a topic. Deleted keys are left out. The call reads the whole
+   * topic, so use it on compacted topics. It waits for the transactions that are open when it is called.
    *
-   * @throws as `read`; `FORMAT` for a key that is not UTF-8.
+   * @example
+   * ```ts
+   * const settings = await client.table('settings')
+   * console.log(settings.get('limit')?.toString())
+   * ```
+   * @throws the errors of `read`; `FORMAT` for a key that is not UTF-8.
    */
   async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
     this.#throwIfClosed()
@@ -344,11 +451,19 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Ends the term of whoever holds the role, for operators. When this resolves, the broker refuses the holder's token, and the next member in the
-   * queue leads. A process that runs `lead` queues again behind all others. Returns the state that was ended; a vacant role is left as it is.
-   * Once the token is refused, the rest is done even if the call's time or signal ends it.
+   * Ends the term of whoever leads the role. It is meant for operators. When the call resolves, the broker refuses the
+   * old leader's token, and the next member in the queue takes over. A deposed process that runs `lead` joins the queue
+   * again at its end.
    *
-   * @throws as `describe`; `WEDGED` where the broker cannot finish the role's last transaction.
+   * Resolves with the status of the term that was ended. A vacant role is left as it is. Once the broker refuses the
+   * token, the remaining steps are completed even if the call times out or its signal aborts.
+   *
+   * @example
+   * ```ts
+   * const ended = await client.depose('controller')
+   * console.log(`Deposed ${ended.holder ?? 'nobody'}`)
+   * ```
+   * @throws the errors of `describe`; `WEDGED` if the broker cannot finish the role's last transaction.
    */
   async depose(role: string, options: DeposeOptions = {}): Promise<LeadershipStatus> {
     const parsed = parseRole(role)
@@ -359,10 +474,13 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Whether `token` is the newest of the role: `superseded` once a successor or a resignation has made a newer one, `unknown` where neither the
-   * topic nor the coordinator can tell. The answer may be out of date when it arrives: call `Leadership.renew` before an action.
+   * Checks whether `token` is the role's newest. The result is `superseded` once a successor or a resignation has
+   * created a newer token. It is `unknown` if neither the coordination topic nor the transaction coordinator can tell.
    *
-   * @throws as `describe`.
+   * The result may be out of date when it arrives. A leader that is about to act should call `Leadership.renew`
+   * instead.
+   *
+   * @throws the errors of `describe`.
    */
   async checkToken(
     role: string,
@@ -379,27 +497,33 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Reports the health of this client in each of its roles. It sends no request, so a probe may call it often. The
-   * client is unhealthy if it is closed, or if in any role:
+   * client is unhealthy if it is closed, or if one of these holds for any role:
    *
-   * - it has stopped campaigning although nobody asked for that;
-   * - it stands by, and has failed for longer than a lease;
-   * - it leads, and no renewal was confirmed for half a lease;
-   * - its writes or its `work` have failed for a lease;
-   * - it leads, and its `read` is held up.
+   * - The client has dropped out of the election, although the program did not ask for that.
+   * - The client is a standby, and its requests have failed for longer than a lease.
+   * - The client leads, and the broker has confirmed no renewal for half a lease.
+   * - The client's writes or its `work` have failed for a whole lease.
+   * - The client leads, and its `read` is stalled.
+   *
+   * @example
+   * ```ts
+   * const { isHealthy, roles } = client.health()
+   * if (!isHealthy) console.error(roles.map(({ role, problem }) => `${role}: ${problem ?? 'healthy'}`))
+   * ```
    */
   health(): ClientHealth {
     return this.#services.health.health(!this.#closing.signal.aborted, this.#services.firstReads.slow)
   }
 
   /**
-   * Creates the coordination topic if it is missing and `createTopic` allows it, and checks its settings, as the first
-   * call of every client does.
+   * Creates the coordination topic if it is missing and `createTopic` allows it, and checks the topic's settings. The
+   * first call of every client does the same.
    *
-   * With `aboveTerm`, every later term is greater than that one. Use it after the topic was deleted and created again;
-   * otherwise terms would begin below those that a database or another fence has seen. It writes up to ten million
-   * padding records to each partition, so give it time.
+   * Pass `aboveTerm` after the topic was deleted and created again. Terms come from offsets, so they would otherwise
+   * restart below the terms that a database has already seen. To raise the terms, the call writes up to ten million
+   * padding records to each partition, so give it a long timeout.
    *
-   * @throws as `describe`; `CONFIG` if `aboveTerm` would take more records.
+   * @throws the errors of `describe`; `CONFIG` if `aboveTerm` would take more padding records than that.
    */
   async prepareTopic(options: PrepareTopicOptions = {}): Promise<PreparedTopic> {
     checkOptionsOf.prepareTopic(options, this.#services.diagnostics)
@@ -422,11 +546,14 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Checks the cluster's settings and permissions and the records of the coordination topic, and returns what is not as wanted, worst first. It
-   * changes nothing. What could not be asked is a finding `not-checked`. Each of the library's topics that may be read has a finding
-   * `topic-size`, with what a starting process would read of it.
+   * Checks the cluster's settings, the permissions, and the records of the coordination topic. Resolves with the
+   * findings, worst first. It changes nothing.
    *
-   * @throws the signal's reason; `CLOSED`; `UNAUTHORIZED` where the credentials are refused; `TRANSPORT` where nothing answers.
+   * A check that could not be done gives the finding `not-checked`. Each readable topic of the library gives the
+   * finding `topic-size`, which says how much of the topic a starting process would read.
+   *
+   * @throws the signal's reason; `CLOSED`; `UNAUTHORIZED` if authentication fails; `TRANSPORT` if the cluster is
+   * unreachable.
    */
   async verify(options: AskOptions = {}): Promise<readonly VerifyFinding[]> {
     checkOptionsOf.verify(options, this.#services.diagnostics)
@@ -434,13 +561,24 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Ends everything: `acquire` rejects with `CLOSED`, works under `lead` are aborted and awaited, leaderships resign,
-   * sockets close. A role that is not given up within `timeoutMs` (default 10000) is free once its lease has expired.
-   * A resignation that has begun gets 250 ms in any case. A second call returns the promise of the first.
+   * Closes the client. Pending calls of `acquire` reject with `CLOSED`. Each `work` of `lead` is aborted and awaited.
+   * Then the leaderships resign, and the sockets close. A second call returns the promise of the first.
    *
-   * @throws `CONFIG` for a bad option, after everything was closed as by default.
+   * A role that the client could not resign within `timeoutMs` becomes free when its lease expires.
+   *
+   * @example
+   * ```ts
+   * await client.close({ timeoutMs: 5000 })
+   * ```
+   * @throws `CONFIG` for a bad option. The client is still closed, with the default timeout.
    */
-  close(options: { timeoutMs?: number | undefined } = {}): Promise<void> {
+  close(options: {
+    /**
+     * How long to wait for work and resignations, in ms. Default 10000. A resignation that has begun gets at least 250
+     * ms.
+     */
+    timeoutMs?: number | undefined
+  } = {}): Promise<void> {
     this.#closed ??= this.#checkAndClose(options)
     return this.#closed
   }

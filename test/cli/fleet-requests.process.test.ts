@@ -30,7 +30,7 @@ test('drain warns of an id that is no member and of the last member, and show te
   await (await join('one', () => new Promise(() => undefined))).open('acme')
   expect((await fleet('drain', 'onw', '--for-good')).stderr).toContain('"onw" is no member')
   expect((await fleet('drain', 'one', '--for-good')).stderr).toContain('nobody takes over')
-  expect((await fleet('show')).stdout).toContain('one is being drained for good')
+  expect((await fleet('show')).stdout).toContain('one is being decommissioned')
 })
 
 test.each([[[]], [['--for-good']]])(
@@ -73,12 +73,12 @@ test('drain --keep-serving is not done until another member has joined', async (
   expect((await fleet('drain', 'one', '--keep-serving', '--wait-ms', '60000')).code).toBe(0)
 })
 
-test('drain --cancel lifts the bar of a mistyped id', async () => {
+test('drain --cancel lifts the decommission of a mistyped id', async () => {
   const { join, fleet } = await stage()
   await join('one')
   expect((await fleet('drain', 'onw', '--for-good')).code).toBe(0)
   const { code, stdout } = await fleet('drain', 'onw', '--cancel', '--wait-ms', '60000')
-  expect([code, stdout]).toEqual([0, expect.stringContaining('The bar of onw is lifted. Done.')])
+  expect([code, stdout]).toEqual([0, expect.stringContaining('The decommission of onw is lifted. Done.')])
   await join('onw')
 })
 

@@ -69,7 +69,7 @@ describe('what was typed', () => {
   test.each([[['report.js']], [['report.js', '--all']]])('run says where its command belongs: %j', async (words) => {
     const { code, stderr } = await mandate(['run', 'nightly', 'node', ...words])
     expect(code).toBe(2)
-    expect(stderr).toContain('the command stands behind --, as in: mandate run nightly-report -- node report.js --all')
+    expect(stderr).toContain('the command goes after --, as in: mandate run nightly-report -- node report.js --all')
   })
 
   test('a certificate that is none is told before anything is dialled', async () => {

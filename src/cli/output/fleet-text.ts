@@ -36,7 +36,7 @@ export function ownedText({ owned, partitions }: MemberStatus): string {
 
 function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatus): readonly string[] {
   return [
-    ...(isBarred && state !== 'gone' ? [`${memberId} is being drained for good.`] : []),
+    ...(isBarred && state !== 'gone' ? [`${memberId} is being decommissioned.`] : []),
     ...(blocked === undefined ? [] : [`The drain of ${memberId} is blocked: ${blocked}.`]),
     ...(hottest === undefined ? [] : [`${memberId} is stranded; add members. Its hottest entity is ${hottest}.`]),
   ]

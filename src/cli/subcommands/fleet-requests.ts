@@ -42,7 +42,7 @@ const checkIntervalMs = 250
 const drainWords = {
   drain: 'was asked to drain',
   cancel: 'was asked to stop draining',
-  decommission: 'is drained if it runs, and its id is barred',
+  decommission: 'is drained if it runs, and its id is decommissioned',
 }
 
 export async function drainMember(name: string, member: string, flags: DrainFlags): Promise<number> {
@@ -59,7 +59,7 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
     else unserved = (await fleet.drain(member, { forGood, keepServing, timeoutMs })).unserved
     const fields = { request, member }
     if (cancel && before.some(({ memberId, state }) => memberId === member && state === 'gone')) {
-      return { fields, text: `The bar of ${member} is lifted.` }
+      return { fields, text: `The decommission of ${member} is lifted.` }
     }
     const pending = async (): Promise<PendingRequest | undefined> => {
       const members = await fleet.members({ timeoutMs })
@@ -130,7 +130,7 @@ function warnOfDrain(fleet: string, member: string, members: readonly MemberStat
     // Without --for-good the request is refused.
     if (!flags.forGood) return
     printMessage(
-      `${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names; --cancel lifts the bar of a mistyped id`,
+      `${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names; --cancel lifts the decommission of a mistyped id`,
     )
   } else if (!members.some(isSuccessor)) {
     const outcome = flags.keepServing

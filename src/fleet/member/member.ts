@@ -316,8 +316,8 @@ export class Member implements Membership {
   }
 
   /**
-   * Completes a decommission: writes the `gone` row that bars this member id for good, and ends the membership. Writes
-   * nothing if `isDue` returns false before the commit. The caller must first mark the member as draining with
+   * Completes a decommission: writes the `gone` row that keeps this member id from joining, and ends the membership.
+   * Writes nothing if `isDue` returns false before the commit. The caller must first mark the member as draining with
    * `updateRow`, so that no further entity is handed to it. Never rejects.
    */
   async retire(isDue: () => boolean): Promise<void> {
@@ -447,7 +447,7 @@ export class Member implements Membership {
 }
 
 export function decommissionedError(fleet: FleetName, member: MemberId): CoordinationError {
-  const message = `An operator has barred the member '${member}' from the fleet '${fleet}'; start the process under another memberId`
+  const message = `An operator has decommissioned the member '${member}' of the fleet '${fleet}'; start the process under another memberId`
   return coordinationError('DECOMMISSIONED', message, { fleet, member })
 }
 

@@ -48,7 +48,7 @@ describeWithChromium('the page of a fleet', () => {
     expect(await page.evaluate(texts('#fleet-troubles p'))).toEqual([
       expect.stringContaining('`finish` has not succeeded'),
       expect.stringContaining(hottest),
-      'pod-17 is being drained for good.',
+      'pod-17 is being decommissioned.',
     ])
     await page.evaluate(click('#fleet-links a[href*=load]'))
     await page.until(`${names}.slice(0, 2).join() === 'pod-42,pod-67'`)

@@ -34,7 +34,7 @@ export function membersContent({ fleet, order }, members) {
     ...members.flatMap((member) => barringOf(fleet, member)),
   ]
   const unshown = troubles.splice(maxTroubles).length
-  if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or drained for good.`))
+  if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or being decommissioned.`))
   return {
     troubles,
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
@@ -125,7 +125,7 @@ function troublesOf(fleet, member) {
 /** @param {string} fleet @param {Member} member */
 function barringOf(fleet, { memberId: owner, state, isBarred }) {
   return isBarred && state !== 'gone'
-    ? [banner('warning', link(owner, { fleet, owner }), ' is being drained for good.')]
+    ? [banner('warning', link(owner, { fleet, owner }), ' is being decommissioned.')]
     : []
 }
 
