@@ -9,111 +9,217 @@
 export type ErrorCode = keyof ErrorDetails
 
 /**
- * Why the broker refused the token.
+ * Why the broker refused the leader's token.
  *
  * - `takeover`: another member leads, or an operator deposed this one.
- * - `transaction-timeout`: the coordinator aborted a transaction that outlived its timeout.
- * - `external-mint`: somebody bumped the epoch, perhaps a successor whose lease is not in the log yet.
- * - `unknown`: nobody answered in time, or the coordinator has forgotten the role.
+ * - `transaction-timeout`: the transaction coordinator aborted a transaction that outlived its timeout.
+ * - `external-mint`: another process bumped the epoch. It may be a successor whose lease is not in the log yet.
+ * - `unknown`: the cluster did not respond in time, or the transaction coordinator has forgotten the role.
  */
 export type FencedReason = 'takeover' | 'transaction-timeout' | 'external-mint' | 'unknown'
 
 /** The fields of an error that identify the term that has ended. */
 export interface TermDetails {
+  /** The role whose term has ended. */
   readonly role: string
+  /** The id of the member that led the term. */
   readonly member: string
-  /** `producerId:producerEpoch`. */
+  /** The term's producer id and epoch, such as `4242:7`. Tokens have no order: to compare terms, use `term`. */
   readonly token: string
+  /** The number of the term that has ended. Each later term of the role has a greater number. */
   readonly term: bigint
 }
 
 /** The fields that a `CoordinationError` has for each code, beside its message. */
 export interface ErrorDetails {
-  /** The broker refused the token, or a newer term was seen: stop the role's work. */
+  /** The broker refused the token, or this process saw a newer term. Stop the role's work. */
   FENCED: TermDetails & {
+    /** Why the broker refused the token. */
     readonly reason: FencedReason
-    /** The holder that followed, where the log shows one. */
-    readonly successor?: { readonly member: string; readonly token: string; readonly term: bigint }
+    /** The next leader. Absent if the coordination topic does not show one yet. */
+    readonly successor?: {
+      /** The member id of the next leader. */
+      readonly member: string
+      /** The next leader's producer id and epoch, such as `4242:8`. Tokens have no order. */
+      readonly token: string
+      /** The number of the next leader's term, which is greater than that of the term that has ended. */
+      readonly term: bigint
+    }
   }
-  /** The leader's own deadline passed without a confirmed renewal: stop the work; the member may campaign again. */
+  /**
+   * The leader's own deadline passed before the broker confirmed a renewal. Stop the role's work. The member may join
+   * the election again.
+   */
   LEASE_EXPIRED: TermDetails
-  /** A later process uses this member id: stop for good. */
-  SUPERSEDED: { readonly role: string; readonly member: string }
-  /** An answer of the broker was lost, so this token may begin no further transaction: campaign again. */
-  TERM_ENDED: TermDetails
-  /** The handle was used after `resign()`. */
-  RESIGNED: TermDetails
-  /** The client was used after `close()`, or the handle on an entity has ended. */
-  CLOSED: {
-    /** False if the program used a handle that it had closed, or a `turn` after its function: fix the program. */
-    readonly retriable?: boolean
-  }
-  /** A commit may or may not have happened: read before repeating. */
-  COMMIT_UNKNOWN: { readonly role: string }
-  /** The transaction was aborted and nothing of it is visible: may be repeated. */
-  TRANSACTION_ABORTED: {
+  /** A process that started later uses the same member id. Exit this process, and give each process its own id. */
+  SUPERSEDED: {
+    /** The role in which this process noticed the other one. */
     readonly role: string
-    /** False if the program used `transact` wrongly, as by a nested call: fix the program. */
+    /** The member id that both processes use. */
+    readonly member: string
+  }
+  /**
+   * A response of the broker was lost, so the token cannot safely begin another transaction. The term is over: join the
+   * election again.
+   */
+  TERM_ENDED: TermDetails
+  /** The program used a leadership after `resign()`. */
+  RESIGNED: TermDetails
+  /** The program used the client after `close()`, or a handle on an entity after that handle had ended. */
+  CLOSED: {
+    /**
+     * False if the program is at fault: it used a handle that it had closed, or a `turn` after the update's function
+     * had returned.
+     */
     readonly retriable?: boolean
   }
-  /** The broker refused this record or partition: fix the record. */
-  REFUSED: { readonly topic: string; readonly partition: number; readonly kafkaCode: number }
-  /** This process does not serve the entity: ask `address`. Without one nobody serves it now: try again after `retryAfterMs`. */
+  /** A commit may or may not have happened. Read what was committed before you retry the write. */
+  COMMIT_UNKNOWN: {
+    /** The role under which the transaction was written. */
+    readonly role: string
+  }
+  /** The transaction was aborted, so committed readers see nothing of it. You may retry it. */
+  TRANSACTION_ABORTED: {
+    /** The role under which the transaction was written. */
+    readonly role: string
+    /** False if the program is at fault: it used `transact` wrongly, for example with a nested call. */
+    readonly retriable?: boolean
+  }
+  /** The broker refused a record, an offset or a partition. Fix the record, or create the topic. */
+  REFUSED: {
+    /** The topic that the refused read or write was for. */
+    readonly topic: string
+    /** The partition that was refused, or -1 if the error is about the whole topic. */
+    readonly partition: number
+    /** Kafka's numeric error code, such as 3 for `UNKNOWN_TOPIC_OR_PARTITION`. */
+    readonly kafkaCode: number
+  }
+  /**
+   * This process does not serve the entity. Send the request to `address`. If the error has no `address`, retry after
+   * `retryAfterMs`.
+   */
   NOT_OWNER: {
+    /** The name of the entity's fleet. */
     readonly fleet: string
+    /** The name of the entity that was asked for. */
     readonly entity: string
+    /** The id of the member that serves the entity. Set only if `reason` is `served`. */
     readonly owner?: string
+    /** The URL of the member to ask instead. Absent if there is none to ask now. */
     readonly address?: string
+    /** How long to wait before a retry, in ms. It is 0 if `reason` is `served`. */
     readonly retryAfterMs: number
     /**
-     * `served`: the owner has an address. `moving`: being started or handed over. `expired`: the owner's lease has
-     * expired, and the owner is not evicted yet. `full`: no member may take the entity, or `maxHandles` is reached.
+     * Why this process does not serve the entity. `served`: another member serves it. `moving`: it is being started or
+     * handed over. `expired`: its owner's lease has expired, and nobody has evicted the owner yet. `full`: `maxHandles`
+     * is reached, or no member may take the entity, for example because all members are draining.
      */
     readonly reason: 'served' | 'moving' | 'expired' | 'full'
   }
-  /** An operator has barred this member id for good: start the process under another one. */
-  DECOMMISSIONED: { readonly fleet: string; readonly member: string }
+  /**
+   * An operator has decommissioned this member id. Start the process under another id, or allow the id again with
+   * `Fleet.prune` and its option `bars`.
+   */
+  DECOMMISSIONED: {
+    /** The name of the fleet that refuses the member. */
+    readonly fleet: string
+    /** The member id that is decommissioned. */
+    readonly member: string
+  }
   /** A value or a record does not fit its schema: fix the value, or set the record aside. */
   SCHEMA: {
+    /** The subject of the schema in the schema registry, if it is known. */
     readonly subject?: string
+    /** The registry's id of the schema, if it is known. */
     readonly schemaId?: number
-    /** The field, such as `customer.address.zip`. */
+    /** The path of the field that does not fit, such as `customer.address.zip`. */
     readonly path?: string
-    /** The record is good, and the reader's schema or options cannot take it: do not skip the record. */
+    /**
+     * True if the record is valid, but the reader's schema or options cannot handle it. Fix the reader, and do not skip
+     * the record.
+     */
     readonly incompatible?: boolean
+    /** The topic of the record that could not be decoded, if it is known. */
     readonly topic?: string
+    /** The partition of the record that could not be decoded, if it is known. */
     readonly partition?: number
+    /** The offset of the record that could not be decoded, as decimal text, if it is known. */
     readonly offset?: string
-    /** Set if it is the state or an answer of a durable entity. */
+    /** The name of the fleet, if the value is the state of a durable entity or the result of an update. */
     readonly fleet?: string
+    /** The name of the entity, if the value is the state of a durable entity or the result of an update. */
     readonly entity?: string
   }
-  /** The schema registry gave no schema: do not skip the record. `status` is that of HTTP, if the registry answered. */
-  REGISTRY: { readonly url: string; readonly retriable: boolean; readonly status?: number }
-  /** A decoder got bytes outside its format. */
-  FORMAT: { readonly part: string; readonly offset: number }
-  /** A bad option, name, relation or record field, found before any I/O, or an `id` with another `fingerprint`: fix the call. */
+  /** The schema could not be fetched from the schema registry. The record is not at fault, so do not skip it. */
+  REGISTRY: {
+    /** The URL at which the schema registry was asked. */
+    readonly url: string
+    /** True if a retry may succeed, as after a timeout. */
+    readonly retriable: boolean
+    /** The HTTP status of the registry's response. Absent if it did not respond. */
+    readonly status?: number
+  }
+  /** A decoder got bytes that are not in its format. */
+  FORMAT: {
+    /** The field that could not be decoded, such as `lease.version`. */
+    readonly part: string
+    /** Where decoding failed, counted in bytes from the start of the input. */
+    readonly offset: number
+  }
+  /**
+   * An option, a name or a field of a record is invalid, or the `id` of an update was used before with another
+   * `fingerprint`. Fix the call.
+   */
   CONFIG: {
+    /** The name of the option or argument that is invalid, if a single one is at fault. */
     readonly option?: string
     /**
-     * True for values that usually come from a request: a text that is no valid entity name or `id` of an update, and
-     * a missing `id` beside a `fingerprint`.
+     * True if the invalid value usually comes from a request, so that the caller of your service is at fault. That
+     * holds for an invalid entity name, an invalid `id` of an update, and a `fingerprint` without an `id`.
      */
     readonly badInput?: boolean
   }
-  /** One of the library's topics is missing, has wrong settings, or lost records: fix the topic. */
-  TOPIC: { readonly topic: string; readonly setting?: string; readonly found?: string; readonly wanted?: string }
-  /** An ACL or credential is missing. */
-  UNAUTHORIZED: { readonly operation: string; readonly resource: string; readonly kafkaCode?: number }
-  /** The broker cannot finish the role's last transaction: see docs/operations/runbooks.md#wedged. */
-  WEDGED: { readonly role: string; readonly partitions: readonly string[] }
+  /** One of the library's topics is missing, has wrong settings, or has lost records. Fix the topic. */
+  TOPIC: {
+    /** The name of the topic that needs fixing. */
+    readonly topic: string
+    /** The setting that is wrong, such as `cleanup.policy`, if the error is about a setting. */
+    readonly setting?: string
+    /** The value that the library found. */
+    readonly found?: string
+    /** The value that the library needs. */
+    readonly wanted?: string
+  }
+  /** A permission (ACL) is missing, or authentication failed. */
+  UNAUTHORIZED: {
+    /** The operation that was refused, by Kafka's name for it, such as `Write`. */
+    readonly operation: string
+    /** What the operation was tried on, such as a topic or a transactional id. */
+    readonly resource: string
+    /** Kafka's numeric error code, if a broker sent one. */
+    readonly kafkaCode?: number
+  }
   /**
-   * The cluster, kafkajs or Node.js lacks a feature, or an optional package is missing: upgrade or install what is
-   * `wanted`.
+   * The broker cannot finish the role's last transaction, so nobody can lead. See docs/operations/runbooks.md#wedged.
    */
-  UNSUPPORTED: { readonly wanted: string }
-  /** Anything else from a broker or the network, or a full backlog of `send`. */
-  TRANSPORT: { readonly retriable: boolean; readonly kafkaCode?: number }
+  WEDGED: {
+    /** The role whose transaction is stuck. */
+    readonly role: string
+    /** The partitions that the stuck transaction waits for. Empty if they are not known. */
+    readonly partitions: readonly string[]
+  }
+  /** The cluster, kafkajs or Node.js lacks a feature, or an optional package is missing. */
+  UNSUPPORTED: {
+    /** The version, feature or package that you must upgrade to or install. */
+    readonly wanted: string
+  }
+  /** Any other failure of a broker or the network. `send` also rejects with it when its backlog is full. */
+  TRANSPORT: {
+    /** True if a retry of the call may succeed. */
+    readonly retriable: boolean
+    /** Kafka's numeric error code, if a broker sent one. */
+    readonly kafkaCode?: number
+  }
 }
 
 const brand: symbol = Symbol.for('mandate.CoordinationError')
@@ -123,6 +229,7 @@ const brand: symbol = Symbol.for('mandate.CoordinationError')
  * fields of that code.
  */
 export class CoordinationError extends Error {
+  /** Always `CoordinationError`. To tell failures apart, use `code`. */
   override readonly name = 'CoordinationError'
   /** The stable name of the failure. {@link ErrorDetails} explains each. */
   readonly code: ErrorCode
@@ -139,7 +246,7 @@ export class CoordinationError extends Error {
     return new CoordinationError(code, message, details, options)
   }
 
-  /** The fields with 64-bit numbers as decimal text. */
+  /** Returns the error's fields for `JSON.stringify`, with 64-bit numbers as decimal text. */
   toJSON(): Record<string, unknown> {
     return JSON.parse(
       JSON.stringify({ ...this, message: this.message }, (_key, value: unknown) =>
@@ -149,8 +256,9 @@ export class CoordinationError extends Error {
   }
 }
 
-/** A `CoordinationError` of one code, with what that code carries. */
+/** A `CoordinationError` with one specific code, and with the fields of that code. */
 export type CoordinationErrorOf<Code extends ErrorCode> = CoordinationError & {
+  /** The one code that errors of this type have. */
   readonly code: Code
 } & ErrorDetails[Code]
 
@@ -182,11 +290,27 @@ export function thrownMessage(thrown: unknown): string {
 export function isCoordinationError(
   error: object | string | number | bigint | boolean | symbol | null | undefined,
 ): error is CoordinationError
-/** For what a `catch` gives: after this check, `switch (error.code)` knows the fields of each code. */
+/**
+ * Checks a value that was caught. After this check, `switch (error.code)` narrows the error to the fields of each code.
+ */
 export function isCoordinationError(
   error: unknown,
 ): error is { [Code in ErrorCode]: CoordinationErrorOf<Code> }[ErrorCode]
-/** Whether `error` is a `CoordinationError` with this code. */
+/**
+ * Whether `error` is a `CoordinationError` with the given code.
+ *
+ * @example
+ * ```ts
+ * import { isCoordinationError } from 'mandate'
+ *
+ * try {
+ *   await leadership.renew()
+ * } catch (error) {
+ *   if (isCoordinationError(error, 'FENCED')) console.log('The term is over:', error.reason)
+ *   throw error
+ * }
+ * ```
+ */
 export function isCoordinationError<Code extends ErrorCode>(
   error: unknown,
   code: Code,

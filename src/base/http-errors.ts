@@ -4,14 +4,19 @@ import { type CoordinationErrorOf, type ErrorCode, isCoordinationError } from '.
 /** The status and headers with which a service responds to an error. */
 export interface HttpError {
   /**
+   * The HTTP status to respond with.
+   *
    * - 400: the request has an invalid entity name or `id`.
-   * - 422: its `id` belongs to another request.
-   * - 500: a retry will not help, or the error is not the library's. Log it.
+   * - 422: the request's `id` was used before by a different request.
+   * - 500: a retry will not help, or the error is not the library's. Log the error.
    * - 502: it is unknown whether the call took effect. Retry with the same `id`.
    * - 503: the call had no effect. Retry it.
    */
   readonly status: 400 | 422 | 500 | 502 | 503
-  /** `retry-after` in seconds with 503, and otherwise empty. Each call creates a new object. */
+  /**
+   * The headers to respond with: `retry-after` in seconds for status 503, and otherwise none. You may change the
+   * object.
+   */
   readonly headers: Record<string, string>
 }
 
@@ -50,19 +55,25 @@ const statuses: { readonly [Code in ErrorCode]: Status | ((error: CoordinationEr
 }
 
 /**
- * Returns the HTTP status and headers for any thrown value, by whether the call that threw it took effect.
+ * Returns the HTTP status and headers for any thrown value. The status tells the caller whether the failed call took
+ * effect.
  *
- * An error that is not the library's gives 500, also if its `cause` is one: the code that wrapped it may have had effects
- * of its own. Pass such errors on to the framework, which keeps the 400 and 413 of its body parser.
+ * An error that is not the library's gives 500, even if its `cause` is an error of the library. The reason is that the
+ * code that wrapped the error may have had effects of its own. Pass such errors on to your framework, so that the 400
+ * and 413 of its body parser are kept.
  *
  * @example
- * ```js
- * app.use((error, _request, response, next) => {
+ * ```ts
+ * import express, { type ErrorRequestHandler } from 'express'
+ * import { httpErrorOf, isCoordinationError } from 'mandate'
+ *
+ * const onError: ErrorRequestHandler = (error: unknown, _request, response, next) => {
  *   if (!isCoordinationError(error)) return next(error)
  *   const { status, headers } = httpErrorOf(error)
  *   if (status === 500) console.error(error)
  *   response.set(headers).sendStatus(status)
- * })
+ * }
+ * express().use(onError)
  * ```
  */
 export function httpErrorOf(error: unknown): HttpError {

@@ -18,32 +18,40 @@ export interface Timer {
 
 /** The clocks, timers and random numbers of a client. Tests replace it with a `ManualClock`. */
 export interface Runtime {
-  /** Milliseconds on a clock that only runs forward; its zero means nothing. */
+  /** Returns milliseconds on a clock that only runs forward. Only the difference between two readings has a meaning. */
   monotonicNow(): number
-  /** Milliseconds since 1970 on the wall clock, which may jump. */
+  /** Returns milliseconds since 1970 on the wall clock, which may jump. */
   wallNow(): number
   /**
-   * Calls `callback` once, when `monotonicNow` has advanced by at least `delayMs`. I/O that had arrived by then must be
-   * handled first, so that a paused process does not time out a request whose answer is in the socket. A timer that a
-   * client sets must keep the process alive.
+   * Calls `callback` once, when `monotonicNow` has advanced by at least `delayMs`.
+   *
+   * An implementation must first handle the I/O that has arrived by then. Otherwise a process that was paused would
+   * time out a request whose response is already in the socket. A timer that a client sets must keep the process alive.
    */
   setTimer(delayMs: number, callback: () => void): Timer
   /**
-   * Resolves in the next turn of the event loop. Without it, a timer of 0 ms stands in. Leave it out of a clock that could jump to its
-   * next timer meanwhile.
+   * Resolves in the next turn of the event loop. Without this method, the library uses a timer of 0 ms. Leave the
+   * method out of a simulated clock that could jump to its next timer during that turn.
    */
   nextTurn?(): Promise<void>
-  /** `length` random bytes, fit for identities. */
+  /** Returns `length` random bytes that are good enough for unique ids. */
   randomBytes(length: number): Uint8Array
-  /** A number in 0..1 (1 excluded), fit for jitter. */
+  /** Returns a random number that is at least 0 and less than 1. The library uses it for jitter. */
   random(): number
-  /** A name of this process that differs from every other process's: host, process id and 8 random hex digits. */
+  /** Returns a name that no other process has: host, process id and 8 random hex digits. */
   processName(): string
   /**
-   * For how many ms the event loop has been busy so far, the CPU time of all threads, and how many cores the process may use. Without it, a fleet
-   * counts neither as load.
+   * Reports how much this process has worked so far. Without this method, a fleet counts neither the event loop nor the
+   * CPU as load.
    */
-  usage?(): { readonly busyMs: number; readonly cpuMs: number; readonly cores: number }
+  usage?(): {
+    /** For how long the event loop has been busy so far, in ms. */
+    readonly busyMs: number
+    /** The CPU time that all threads of the process have used so far, in ms. */
+    readonly cpuMs: number
+    /** How many cores the process may use. */
+    readonly cores: number
+  }
 }
 
 /** One moment on both clocks. */

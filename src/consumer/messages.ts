@@ -4,35 +4,57 @@ import { readStamp, type Stamp } from '../format/stamp.js'
 import type { GuardedOffsets } from '../producer/records.js'
 import type { FeedRecord } from './fetch/feed.js'
 
-/** Committed messages of one partition, in their order. There is at least one. */
+/** Committed messages of one partition, in offset order. A batch has at least one message. */
 export interface ReadBatch {
+  /** The topic that the messages were read from. */
   readonly topic: string
+  /** The number of the partition that the messages were read from. */
   readonly partition: number
+  /** The committed messages, in offset order. The list is never empty. */
   readonly messages: readonly ReadMessage[]
-  /** Where reading goes on after this batch. Give it to `from` to resume there. */
+  /**
+   * The offset at which reading continues after this batch, as decimal text. To resume there, pass it in the option
+   * `from`.
+   */
   readonly nextOffset: string
 }
 
-/** A batch of a loop that has a consumer group. */
+/** A batch of a `read` that has a `groupId`. */
 export interface GroupBatch extends ReadBatch {
-  /** Pass these offsets to `send` with the results, so that each message takes effect in Kafka exactly once. */
+  /**
+   * The consumer offsets after this batch. Pass them to `send` with your results, so that each message takes effect in
+   * Kafka exactly once.
+   */
   readonly offsets: GuardedOffsets
 }
 
 /** A message in the shape that kafkajs consumers get, so that existing message handlers accept it unchanged. */
 export interface ConsumedMessage {
+  /** The bytes of the key, or null if the message has no key. */
   readonly key: Buffer | null
+  /** The bytes of the value, or null for a tombstone. */
   readonly value: Buffer | null
-  /** A repeated header has an array of values. A header without a value is left out. */
+  /**
+   * The headers by name. A header that occurs several times has an array of values. A header without a value is left
+   * out.
+   */
   readonly headers: { [name: string]: Buffer | Buffer[] | undefined }
+  /** The position of the message in its partition, as decimal text. */
   readonly offset: string
+  /** The time of the message in ms since 1970, as decimal text. */
   readonly timestamp: string
+  /** Always 0. The field exists so that the message has the shape of kafkajs. */
   readonly attributes: number
 }
 
-/** A message that a client or a leader has read. It keeps a header without a value, so that a copy loses nothing. */
+/**
+ * A message that a client or a leader has read. Unlike a `ConsumedMessage`, it keeps headers that have no value, so a
+ * copy of the message loses nothing.
+ */
 export interface ReadMessage extends Omit<ConsumedMessage, 'headers'> {
-  /** A repeated header has an array of values. */
+  /**
+   * The headers by name. A header that occurs several times has an array of values. A header without a value is null.
+   */
   readonly headers: { [name: string]: Buffer | null | (Buffer | null)[] | undefined }
 }
 

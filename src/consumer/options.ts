@@ -19,33 +19,42 @@ import { maxBatchMessages } from './fetch/read-budget.js'
 export interface TableOptions {
   /** The partitions to read. Default: all. */
   readonly partitions?: readonly number[] | undefined
-  /** Ends the reading, which rejects with the signal's reason. */
+  /** Cancels the read, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** The first offset to read in a partition. Without `topic` it holds for each topic that is read. */
+/** The first offset to read in a partition. */
 export interface StartOffset {
+  /** The topic that this offset is for. Default: each topic that is read. */
   readonly topic?: string | undefined
+  /** The number of the partition that this offset is for. */
   readonly partition: number
+  /** The offset of the first message to read, such as the `nextOffset` of an earlier batch. */
   readonly offset: string | bigint | number
 }
 
 /** Options of `read`. */
 export interface ReadOptions extends TableOptions {
   /**
-   * Where to begin; default `earliest`. A `Date`, or milliseconds since 1970, begins at the first message of that time or
-   * later. Like `latest`, it begins before the messages of a transaction that is still open. Partitions that a list leaves
-   * out, and those that are added later, begin at their oldest message.
+   * Where reading begins. Default `earliest`. A `Date`, or a number of ms since 1970, begins at the first message of
+   * that time or later. A time and `latest` both begin before the messages of any transaction that is still open. With
+   * a list of offsets, partitions that are not listed or are added later begin at their oldest message.
    */
   // biome-ignore lint/style/noRestrictedGlobals: only the type is used, and no clock is read.
   readonly from?: 'earliest' | 'latest' | Date | number | readonly StartOffset[] | undefined
-  /** `end` stops at the ends that the partitions have when `read` is called. Default: the loop waits for more. */
+  /**
+   * With `end`, the loop stops at the end that each partition had when `read` was called. Default: the loop waits for
+   * more messages.
+   */
   readonly until?: 'end' | undefined
-  /** The most messages in one batch. Default and at most 5000; fewer if the client reads many partitions. More gets a warning. */
+  /**
+   * The maximum number of messages in one batch. The default and the upper limit are 5000, and a greater value causes a
+   * warning. Batches are smaller if the client reads many partitions.
+   */
   readonly maxMessages?: number | undefined
 }
 
-/** Options of a `read` whose offsets a consumer group keeps. */
+/** Options of a `read` that resumes from the offsets of a consumer group. */
 export interface GroupReadOptions extends Omit<ReadOptions, 'from'> {
   /** The consumer group whose offsets say where reading begins. */
   readonly groupId: string

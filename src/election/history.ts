@@ -22,24 +22,36 @@ import { applyRecord, emptyRoleState, forgetBelow, type RoleState } from './role
 export type TermEnding = 'open' | 'vacated' | 'succeeded' | 'unreadable'
 
 /**
- * A term as the log records it. Prints as JSON, 64-bit numbers as text.
+ * One term of a role, as the coordination topic records it. `JSON.stringify` writes its 64-bit numbers as text.
  *
  * @interface
  */
 export type PastTerm = WithJson<{
+  /** The id of the member that led the term. */
   readonly holder: MemberId
+  /**
+   * The producer id and epoch that the broker checked in this term. Tokens have no order: to compare terms, use `term`.
+   */
   readonly token: FencingToken
+  /** The number of the term. Each later term has a greater one, so this is the fencing number for a database. */
   readonly term: bigint
-  /** False where `term` is only the smallest offset at which the token was seen. */
+  /** False if `term` is an estimate: the smallest offset at which the token was seen. */
   readonly termExact: boolean
-  /** Time of the first lease record that the log still holds, in ms since 1970: by the broker's clock, or the holder's where the topic has no append times. */
+  /**
+   * When the term began, in ms since 1970: the time of its oldest lease record that the topic still has. The time is
+   * the broker's, or the leader's if the topic has no append times.
+   */
   readonly beganAt: bigint
-  /** False where compaction took the first record, so that the term began before `beganAt`. */
+  /** False if compaction has removed the term's first record, so that the term began before `beganAt`. */
   readonly beganExact: boolean
-  /** Time of the last lease record, by the same clock. */
+  /** The time of the term's last lease record, in ms since 1970, by the same clock as `beganAt`. */
   readonly confirmedAt: bigint
+  /** How the term ended, or `open` if the topic shows no end. */
   readonly ending: TermEnding
-  /** Time of the record that ended it, by the same clock; undefined while open and where that record is not dated. */
+  /**
+   * The time of the record that ended the term, in ms since 1970, by the same clock as `beganAt`. Undefined if the term
+   * is open, or if that record has no time.
+   */
   readonly endedAt?: bigint
 }>
 

@@ -16,53 +16,72 @@ import { roster } from './succession.js'
  * The state of a role's lease, as an observer sees it.
  *
  * - `vacant`: nobody holds the role.
- * - `held`: a lease is live.
- * - `expired`: the last holder's lease has expired and nobody took over yet.
- * - `unproven`: a lease of unknown age was there when reading began; a renewal, or one lease length, settles it.
- * - `unreadable`: the lease cannot be decoded.
- * - `unknown`: the log is being read again, or only the transaction coordinator can tell whether its lease is the
- * role's.
+ * - `held`: the holder's lease is live.
+ * - `expired`: the last holder's lease has expired, and nobody has taken over yet.
+ * - `unproven`: the observer found a lease when it began to read, and cannot tell its age. The state becomes `held` at
+ *   the next renewal, or `expired` after one lease without a renewal.
+ * - `unreadable`: the lease record cannot be decoded.
+ * - `unknown`: the observer is reading the coordination topic again, or only the transaction coordinator can tell
+ *   whether the lease record belongs to the role.
  */
 export type LeadershipState = 'vacant' | 'held' | 'expired' | 'unproven' | 'unreadable' | 'unknown'
 
 /** A member in the queue of a role. */
 export interface WaitingMember {
+  /** The id of the member that waits. */
   readonly memberId: MemberId
-  /** The offset of its registration in the coordination topic. */
+  /** The offset of the member's registration in the coordination topic. The queue is sorted by this offset. */
   readonly offset: bigint
+  /** The member's place in the queue, from 0. The member with rank 0 is the first to try a takeover. */
   readonly rank: number
 }
 
 /**
- * The state of a role as one observer saw it. Prints as JSON, 64-bit numbers as text.
+ * The state of a role as one observer saw it. `JSON.stringify` writes its 64-bit numbers as text.
  *
  * @interface
  */
 export type LeadershipStatus = WithJson<{
+  /** The name of the role that this status describes. */
   readonly role: Role
+  /** Whether the role has a live leader. `held` means that it has one. */
   readonly state: LeadershipState
-  /** The member that the lease names. */
+  /** The id of the member that the newest lease names. That lease may have expired, so check `state` too. */
   readonly holder?: MemberId
-  /** The token that the lease names. */
+  /**
+   * The holder's producer id and epoch, which the broker checks. Tokens have no order, so give a database `term`
+   * instead. Absent if there is no lease.
+   */
   readonly token?: FencingToken
   /**
    * The producer id and epoch that the transaction coordinator has for the role. It differs from `token` after another
-   * process has bumped the epoch. `describe` and `roles` give it, unless the coordinator does not know the role or could
-   * not be asked. It belongs to no term until a lease names it, so do not fence with it.
+   * process has bumped the epoch. Only `describe` and `roles` set it, and only if the coordinator responded and knows
+   * the role. It belongs to no term until a lease names it, so do not fence with it.
    */
   readonly coordinatorToken?: FencingToken
+  /**
+   * The number of the holder's term. It rises with each new term, with gaps, so this is the fencing number for a
+   * database. Absent if there is no lease.
+   */
   readonly term?: bigint
-  /** False if `term` is only the smallest offset at which the token was seen, or if there is no term. */
+  /** False if there is no term, or if `term` is an estimate: the smallest offset at which the token was seen. */
   readonly termExact: boolean
   /** Whether the holder's token was the newest when the transaction coordinator was last asked. */
   readonly authority: Authority
-  /** `authority` is `current`. */
+  /** True if `authority` is `current`, which means that no newer token existed when the coordinator was asked. */
   readonly current: boolean
-  /** Times by the holder's wall clock, in ms since 1970. `expiresInMs` is counted on the observer's own clock; undefined while unproven. */
-  readonly lease?: { readonly grantedAt: bigint; readonly deadline: bigint; readonly expiresInMs?: number }
+  /** The times of the holder's newest lease. Absent if there is no lease. */
+  readonly lease?: {
+    /** When the holder last renewed the lease, in ms since 1970 by the holder's wall clock. */
+    readonly grantedAt: bigint
+    /** When the lease expires, in ms since 1970 by the holder's wall clock. */
+    readonly deadline: bigint
+    /** The time until the lease expires, in ms by the observer's own clock. Undefined while `state` is `unproven`. */
+    readonly expiresInMs?: number
+  }
   /** The members that wait for the role, in the order of the queue. */
   readonly roster: readonly WaitingMember[]
-  /** The observer's wall clock, in ms since 1970. */
+  /** When this status was taken, in ms since 1970 by the observer's wall clock. */
   readonly observedAt: number
 }>
 

@@ -57,6 +57,17 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   /**
    * Creates the fleet without contacting Kafka.
    *
+   * @example
+   * ```ts
+   * import { Fleet } from 'mandate/fleet'
+   *
+   * const accounts = new Fleet({
+   *   client,
+   *   name: 'accounts',
+   *   address: 'http://10.0.0.7:3000',
+   *   durable: { initial: () => ({ balance: 0 }) },
+   * })
+   * ```
    * @throws `CONFIG` for a bad option.
    */
   constructor(options: FleetOptions<State, Stored, Body>) {
@@ -78,35 +89,69 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Makes this process a member that gets entities. Call it when your server listens. Once the shutdown of
-   * `gracefulShutdown` has begun, it resolves without joining.
+   * Makes this process a member of the fleet, so that it can own entities. Call it once your server is listening. If
+   * the shutdown of `gracefulShutdown` has already begun, the call resolves without joining.
    *
+   * @example
+   * ```ts
+   * import { once } from 'node:events'
+   * import { createServer } from 'node:http'
+   *
+   * const server = createServer().listen(3000)
+   * await once(server, 'listening')
+   * await fleet.join()
+   * ```
    * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`,
    * `CLOSED`.
    */
-  async join(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  async join(options: {
+    /** Cancels the call, which then rejects with the signal's reason. */
+    readonly signal?: AbortSignal | undefined
+  } = {}): Promise<void> {
     checkOptionsOf.join(options, this.#client.services.diagnostics)
     this.#forwarder.warnOfDroppedChanges = undefined
     await this.#participation.join(options.signal)
   }
 
   /**
-   * Moves everything to other members and ends the membership, within `timeoutMs` (default 15000). Never throws. Call
-   * it before your server stops, because requests keep arriving during the move. `forward` still works afterwards.
+   * Hands all entities and shards over to other members, and ends the membership. It never throws. Call it before your
+   * server stops, because requests keep arriving during the handover. `forward` still works afterwards.
+   *
+   * @example
+   * ```ts
+   * await fleet.leave({ timeoutMs: 10_000 })
+   * await client.close()
+   * ```
    */
-  async leave(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+  async leave(options: {
+    /** How long leaving may take, in ms. Default 15000. */
+    readonly timeoutMs?: number | undefined
+  } = {}): Promise<void> {
     checkOptionsOf.leave(options, this.#client.services.diagnostics)
     await this.#participation.leave(options?.timeoutMs)
   }
 
   /**
-   * Proxies an HTTP request to the entity's owner, unless this process is the owner. A body that was parsed is
-   * serialised again. It works without `join`. A request is sent again only if no other process has begun to handle it.
+   * Proxies an HTTP request to the entity's owner, unless this process is the owner. It works without `join`. If a
+   * parser has already read the body, `forward` serialises the body again. It retries a request only if no other
+   * process has begun to handle it.
+   *
+   * The result says who responds:
    *
    * - False: this process is the owner, and you must respond. Until `response` closes, `open` succeeds without waiting.
-   * - True: do not respond, because `forward` has done so. It sent the owner's response, or 503 with `Retry-After` if
-   *   nobody serves the entity now, or 502 if the connection to the owner broke, or 400 for an invalid entity name.
+   * - True: `forward` has responded, so you must not. It sent the owner's response, or 503 with `Retry-After` if nobody
+   *   serves the entity now, or 502 if the connection to the owner broke, or 400 for an invalid entity name.
    *
+   * @example
+   * ```ts
+   * import type { IncomingMessage, ServerResponse } from 'node:http'
+   *
+   * async function getBalance(name: string, request: IncomingMessage, response: ServerResponse) {
+   *   if (await fleet.forward(name, request, response)) return
+   *   await using account = await fleet.open(name)
+   *   response.end(String(await account.update((state) => state.balance)))
+   * }
+   * ```
    * @throws what `start` threw; `CONFIG` if the body was read and cannot be rebuilt; `TOPIC`, `UNAUTHORIZED`.
    */
   async forward(
@@ -122,14 +167,29 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * `forward` for a server's `upgrade` event, such as a WebSocket handshake.
+   * Does what `forward` does, for a server's `upgrade` event, such as a WebSocket handshake.
    *
-   * - False: this process is the owner, and you must take the socket. It keeps the entity here until it closes. It is
-   *   destroyed 250 ms after the entity begins to move, and at once if the lease is lost.
-   * - True: leave the socket alone. It is connected to the owner, or was refused as `forward` refuses a request.
-   *   A request that only offers HTTP/2 or TLS, such as that of `curl --http2`, goes to the server's `request` listeners.
+   * The result says who handles the socket:
    *
-   * @throws as `forward`. The socket is then still yours to close.
+   * - False: this process is the owner, and you must take the socket. While the socket is open, the entity does not go
+   *   idle. The socket is destroyed 250 ms after the entity begins to move, or at once if the lease is lost.
+   * - True: leave the socket alone. It is connected to the owner, or was refused as `forward` refuses a request. A
+   *   request that only offers HTTP/2 or TLS, such as that of `curl --http2`, goes to the server's `request` listeners.
+   *
+   * @example
+   * ```ts
+   * import type { IncomingMessage } from 'node:http'
+   * import type { Duplex } from 'node:stream'
+   * import { WebSocketServer } from 'ws'
+   *
+   * const sockets = new WebSocketServer({ noServer: true })
+   *
+   * async function onUpgrade(room: string, request: IncomingMessage, socket: Duplex, head: Buffer) {
+   *   if (await fleet.forwardUpgrade(room, request, socket, head)) return
+   *   sockets.handleUpgrade(request, socket, head, (webSocket) => webSocket.send(`Welcome to ${room}`))
+   * }
+   * ```
+   * @throws the errors of `forward`. You must then close the socket yourself.
    */
   async forwardUpgrade(
     entity: string,
@@ -143,11 +203,16 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Sends an HTTP request to the owner of the entity, as the global `fetch` does, except that `redirect` is `manual` by
-   * default. It needs no membership.
+   * Sends an HTTP request to the owner of the entity. It works like the global `fetch`, except that `redirect` is
+   * `manual` by default. This process need not be a member.
    *
-   * @throws `TRANSPORT`, which is `retriable` if no process has begun with the request; the signal's reason; `CONFIG`,
-   * `TOPIC`, `UNAUTHORIZED`, `CLOSED`.
+   * @example
+   * ```ts
+   * const response = await fleet.fetch('alice', '/accounts/alice/balance')
+   * console.log(response.status, await response.text())
+   * ```
+   * @throws `TRANSPORT`, which is `retriable` if no process has begun to handle the request; the signal's reason;
+   * `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `CLOSED`.
    */
   async fetch(entity: string, path: string, init: RequestInit = noOptions): Promise<Response> {
     checkOptionsOf.fetch(init, this.#client.services.diagnostics)
@@ -159,6 +224,15 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    * Returns a handle on the entity if this process owns it. If nobody owns it and placement chooses this process, this
    * process becomes the owner. If the entity is moving, the call waits for the move.
    *
+   * @example
+   * ```ts
+   * const account = await fleet.open('alice')
+   * try {
+   *   await account.update((state) => (state.balance += 10))
+   * } finally {
+   *   await account.close() // In TypeScript, `await using` does this for you.
+   * }
+   * ```
    * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; the
    * errors of `send` if the new ownership cannot be written to Kafka.
    */
@@ -171,19 +245,23 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Makes the record of a message to an entity, whose owner passes it to `durable.receive`. It needs no membership, and
-   * sends nothing: give the record to the `send` of an update, a shard, a leader or a job. The message exists if and only
-   * if that write is committed. Each `send` of the record makes another message.
+   * Creates the record of a message to an entity. The entity's owner will pass the body to `durable.receive`. This
+   * process need not be a member.
    *
-   * A `send` of the record rejects with `TOPIC` if the fleet has no state topic yet, or is not owned by partition.
+   * The call itself sends nothing: give the record to the `send` of an update, a shard, a leader or a job. The message
+   * exists if and only if that write is committed. Each `send` of the same record creates another message.
+   *
+   * That `send` rejects with `TOPIC` if the fleet has no state topic yet, or does not have `placement: 'partition'`.
    *
    * @example
    * ```ts
-   * turn.send(accounts.message('bob', { kind: 'credit', amount: 5 }))
-   * turn.send(seats.message(turn.name, { kind: 'expire' }, { afterMs: 600_000 }))
+   * await account.update((state, turn) => {
+   *   state.balance -= 5
+   *   turn.send(fleet.message('bob', { kind: 'credit', amount: 5 }))
+   *   turn.send(fleet.message(turn.name, { kind: 'remind' }, { afterMs: 600_000 })) // A timer.
+   * })
    * ```
-   *
-   * @throws `SCHEMA` for a body that JSON would not give back, or that has over 1,000,000 bytes; `CONFIG`.
+   * @throws `SCHEMA` for a body that JSON would not restore unchanged, or that has over 1,000,000 bytes; `CONFIG`.
    */
   message(entity: string, body: Body, options: MessageOptions = noOptions): GuardedRecord {
     const { settings, diagnostics } = this.#client.services
@@ -192,9 +270,17 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Lists the committed messages that the entity has not received, also timers that are not due. It needs no membership.
-   * The call reads the entity's whole partition and waits for open transactions, so a large partition needs a longer `timeoutMs`.
+   * Lists the committed messages that the entity has not received yet, including timers that are not due. This process
+   * need not be a member.
    *
+   * The call reads the entity's whole partition and waits for open transactions, so a large partition needs a longer
+   * `timeoutMs`.
+   *
+   * @example
+   * ```ts
+   * const { total, messages } = await fleet.messages('alice')
+   * console.log(`${total} pending`, messages[0]?.body)
+   * ```
    * @throws the signal's reason; `TRANSPORT` at the deadline; `TOPIC` if the fleet has no state topic; `CONFIG`,
    * `UNAUTHORIZED`, `CLOSED`.
    */
@@ -212,7 +298,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    * Asks the entity's owner to delete a pending message without receiving it. Resolves when the request is written;
    * `messages` shows the progress. The message may still be received before the owner has read the request.
    *
-   * @throws `CONFIG` if the message is not pending; as `messages`.
+   * @throws `CONFIG` if the message is not pending; the errors of `messages`.
    */
   async discard(entity: string, id: string, options: AskOptions = {}): Promise<void> {
     const { fleet } = this.#settings
@@ -232,12 +318,22 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Runs `work` for each shard that this process owns. A set is a fixed number (`shards`) of entities that are always
-   * served, shared among all processes that lead the set. Shard N reads partition N of topics with `shards` partitions.
+   * Runs `work` for each shard that this process owns. `set` names a group of shards, and `shards` is their fixed
+   * number. Shards are always served, and are spread over all processes that lead the set. Shard N reads partition N of
+   * topics that have `shards` partitions.
    *
-   * A `work` that throws, or returns before its shard's signal aborts, is restarted after a back-off. The call resolves
+   * If `work` throws, or returns before its shard's signal aborts, it is restarted after a back-off. The call resolves
    * once `signal` has aborted and every `work` has settled. It also resolves if this process leaves the fleet.
    *
+   * @example
+   * ```ts
+   * await fleet.lead('billing', 12, async (shard) => {
+   *   for await (const { messages, offsets } of shard.read('orders', { groupId: 'billing' })) {
+   *     const invoices = messages.map(({ key, value }) => ({ key, value: `Invoice for ${value}` }))
+   *     await shard.send({ topic: 'invoices', messages: invoices }, { offsets })
+   *   }
+   * })
+   * ```
    * @throws what `join` throws; `CONFIG` if `shard.read` or `shard.table` is called with a bad argument, or with a
    * topic whose partition count differs from `shards`.
    */
@@ -245,21 +341,40 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
     set: string,
     shards: number,
     work: (shard: Shard) => Promise<void>,
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options: {
+      /** Stops this process from leading the set. The call resolves when every `work` has settled. */
+      readonly signal?: AbortSignal | undefined
+    } = {},
   ): Promise<void> {
     checkOptionsOf.lead(options, this.#client.services.diagnostics)
     await this.#participation.lead(defineSet(this.#settings.fleet, set, shards, work), options.signal)
   }
 
-  /** The state of this process in the fleet. It sends no request, so a probe may call it often. */
+  /**
+   * Reports the state of this process in the fleet. It sends no request, so a probe may call it often.
+   *
+   * @example
+   * ```ts
+   * import { createServer } from 'node:http'
+   *
+   * // A readiness probe.
+   * createServer((_request, response) => response.writeHead(fleet.health().hasJoined ? 200 : 503).end()).listen(8081)
+   * ```
+   */
   health(): FleetHealth {
     return this.#participation.health()
   }
 
   /**
-   * Reports which member owns an entity or a shard, and why it got it. With `placement: 'partition'`, `describe`,
-   * `history` and `watch` answer for the entity's partition, which is the shard `/@state/NUMBER`.
-   * @throws the signal's reason; `TRANSPORT` if Kafka is away; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
+   * Reports which member owns an entity or a shard, and why that member got it. With `placement: 'partition'`,
+   * `describe`, `history` and `watch` report on the entity's partition, which is the shard `/@state/NUMBER`.
+   *
+   * @example
+   * ```ts
+   * const { state, owner, address } = await fleet.describe('alice')
+   * if (state === 'held') console.log(`${owner} serves alice at ${address}`)
+   * ```
+   * @throws the signal's reason; `TRANSPORT` if Kafka is unreachable; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
    */
   async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
     const name = parseObservedName(this.#settings.fleet, entity)
@@ -270,8 +385,10 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Lists up to 100 latest owners of an entity or shard, oldest first. It reads the fleet's whole log, and misses
-   * owners that compaction has removed. @throws as `describe`
+   * Lists up to 100 of the latest owners of an entity or a shard, oldest first. The call reads the fleet's whole log.
+   * Owners whose records compaction has removed are missing.
+   *
+   * @throws the errors of `describe`.
    */
   async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
     const name = parseObservedName(this.#settings.fleet, entity)
@@ -281,7 +398,12 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
     )
   }
 
-  /** A page of the entities and shards that have an owner. Partitions stand for their entities. @throws as `describe` */
+  /**
+   * Lists one page of the entities and shards that have an owner. With `placement: 'partition'`, it lists the
+   * partitions instead of their entities.
+   *
+   * @throws the errors of `describe`.
+   */
   async entities(options: AskOptions & EntityFilter = {}): Promise<EntityPage> {
     checkOptionsOf.entities(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, 'entities()', (deadline) =>
@@ -290,14 +412,20 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Yields each entity that was stored before the call, once and in no order, with a committed state that is at least as
-   * new as the call. It is no snapshot of one instant: an entity that is created or forgotten meanwhile may come or not.
-   * The listing needs no membership. Without the option `durable`, state is read as JSON.
+   * Yields each entity that was stored before the call, once and in no particular order. Each comes with a committed
+   * state that is at least as new as the call. The listing is not a snapshot of one instant: an entity that is created
+   * or forgotten during the listing may or may not appear.
    *
-   * Like `CoordinationClient.read`, it waits for open transactions and outlasts outages, until `signal` aborts.
+   * This process need not be a member. If the fleet was created without the option `durable`, the state is read as
+   * JSON. Like `CoordinationClient.read`, the listing waits for open transactions and through outages, until `signal`
+   * aborts.
    *
+   * @example
+   * ```ts
+   * for await (const { name, state } of fleet.stored()) console.log(name, state.balance)
+   * ```
    * @throws `SCHEMA` at an entity that cannot be decoded; `TOPIC` if the fleet has no state topic; `TRANSPORT` if Kafka
-   * is away at the start; as `CoordinationClient.read`.
+   * is unreachable at the start; the errors of `CoordinationClient.read`.
    */
   stored(
     options: StoredOptions = {},
@@ -306,7 +434,11 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
     return storedEntities(this.#client, this.#settings, options) as AsyncIterableIterator<StoredEntity<never>>
   }
 
-  /** The members, in the order of their ids. @throws as `describe` */
+  /**
+   * Lists the members of the fleet, sorted by id.
+   *
+   * @throws the errors of `describe`.
+   */
   async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
     checkOptionsOf.members(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, 'members()', (deadline) =>
@@ -314,7 +446,12 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
     )
   }
 
-  /** Predicts the next moves at the current load, without moving or joining. @throws as `describe` */
+  /**
+   * Predicts which entities the members would move next at the current load. It moves nothing, and does not join the
+   * fleet.
+   *
+   * @throws the errors of `describe`.
+   */
   async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
     checkOptionsOf.plan(options, this.#client.services.diagnostics)
     const members = await this.#client.ask(options, 'plan()', (deadline) =>
@@ -327,10 +464,18 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   /**
    * Yields the current status of the named (default: all owned) entities, and then each change. If an entity changes
    * several times before your loop asks for the next value, you get only its newest status.
+   *
+   * @example
+   * ```ts
+   * for await (const { entity, state, owner } of fleet.watch(['alice', 'bob'])) console.log(entity, state, owner)
+   * ```
    */
   watch(
     entities?: string | readonly string[],
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options: {
+      /** Ends the watch. The iteration then rejects with the signal's reason. */
+      readonly signal?: AbortSignal | undefined
+    } = {},
   ): AsyncIterableIterator<EntityStatus> {
     checkOptionsOf.watch(options, this.#client.services.diagnostics)
     const names = entities === undefined ? undefined : [entities].flat()
@@ -340,16 +485,30 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Asks a member to give everything away and to take nothing new until it restarts. With `forGood`, its id can never
-   * join again; this works even if the member is not running. With `keepServing`, the member serves on until another
-   * can take its work. Resolves when the request is written; `members` shows the progress. The result has `unserved`
-   * if no other member can take the work. Its type includes `void`, so the promise still fits a `Promise<void>`.
+   * Asks a member to hand over all its entities and shards, and to take no new ones until it restarts. The call
+   * resolves when the request is written, and `members` shows the progress.
    *
-   * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.
+   * The result has the field `unserved` if no other member can take the work. The result's type includes `void`, so
+   * that the promise still fits a `Promise<void>`.
+   *
+   * @example
+   * ```ts
+   * const { unserved } = await fleet.drain('pod-2')
+   * if (unserved !== undefined) console.warn(`Nobody will serve ${unserved}`)
+   * ```
+   * @throws `CONFIG` for an id that is not a member; `DECOMMISSIONED`; the errors of `describe`.
    */
   async drain(
     member: string,
-    options: AskOptions & { readonly forGood?: boolean | undefined; readonly keepServing?: boolean | undefined } = {},
+    options: AskOptions & {
+      /**
+       * If true, the member id is also decommissioned: it cannot join again until `prune` with `bars` lifts the
+       * decommission. This works even if the member is not running. Default false.
+       */
+      readonly forGood?: boolean | undefined
+      /** If true, the member keeps serving until another member can take its work. Default false. */
+      readonly keepServing?: boolean | undefined
+    } = {},
     // biome-ignore lint/suspicious/noConfusingVoidType: released programs use the result as a `Promise<void>`.
   ): Promise<DrainResult & void> {
     checkOptionsOf.drain(options, this.#client.services.diagnostics)
@@ -358,8 +517,11 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Cancels `drain`, unless the member is gone or has called `leave`. Nothing moves back. It also lifts the bar of an
-   * id that was no member when it was barred, such as a mistyped one. @throws as `drain`
+   * Cancels a `drain`, unless the member is gone or has called `leave`. Entities that have already moved stay where
+   * they are. The call also lifts the decommission of an id that was not a member when it was decommissioned, such as a
+   * mistyped id.
+   *
+   * @throws the errors of `drain`.
    */
   async cancelDrain(member: string, options: AskOptions = {}): Promise<void> {
     checkOptionsOf.cancelDrain(options, this.#client.services.diagnostics)
@@ -367,32 +529,45 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Asks the owner to hand an entity to the member `to`, or by default to one that placement chooses. Resolves when the
-   * request is written. With `force`, the entity moves after 5 s even if `start` or `finish` hangs or fails. To move a
-   * shard, you must set `force` and omit `to`.
+   * Asks an entity's owner to hand the entity over to another member. The call resolves when the request is written. To
+   * move a shard, you must set `force` and omit `to`.
    *
-   * With `placement: 'partition'` the entity's whole partition moves, and a warning says so. `/@state/NUMBER` names a
-   * partition. The fair share then usually moves another partition away from the target.
+   * With `placement: 'partition'`, the entity's whole partition moves, and a warning says so. You can also name a
+   * partition, as `/@state/NUMBER`. To keep the shares even, the fleet then usually moves another partition away from
+   * the target.
    *
    * @throws `CONFIG` if the entity has no owner, or the target member accepts no entities; what `describe` throws.
    */
   async move(
     entity: string,
-    options: AskOptions & { readonly to?: string | undefined; readonly force?: boolean | undefined } = {},
+    options: AskOptions & {
+      /** The id of the member that should get the entity. Default: the member that placement chooses. */
+      readonly to?: string | undefined
+      /** If true, the entity moves after 5 s even if `start` or `finish` hangs or fails. Default false. */
+      readonly force?: boolean | undefined
+    } = {},
   ): Promise<void> {
     checkOptionsOf.move(options, this.#client.services.diagnostics)
     const to = options.to === undefined ? undefined : parseMemberId(options.to)
     await this.#operator.move(parseObservedName(this.#settings.fleet, entity), { to, isForced: options.force }, options)
   }
 
-  /** Changes a member's weight until it restarts. Resolves when the request is written. @throws as `drain` */
+  /**
+   * Changes a member's weight until it restarts. Resolves when the request is written.
+   *
+   * @throws the errors of `drain`.
+   */
   async setWeight(member: string, weight: number, options: AskOptions = {}): Promise<void> {
     checkValue('weight', weight, aWeight)
     checkOptionsOf.setWeight(options, this.#client.services.diagnostics)
     await this.#operator.setWeight(parseMemberId(member), weight, options)
   }
 
-  /** Lists what dead members and vacant entities have left in Kafka, for `prune` to remove. @throws as `describe` */
+  /**
+   * Lists what dead members and vacant entities have left in Kafka, for `prune` to remove.
+   *
+   * @throws the errors of `describe`.
+   */
   async leftovers(options: AskOptions & Pick<PruneOptions, 'contains'> = {}): Promise<readonly Leftover[]> {
     checkOptionsOf.leftovers(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, 'leftovers()', (deadline) =>
@@ -401,9 +576,12 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Removes what `leftovers` lists, and resolves with what was removed. Notes and bars stay unless you name them. It
-   * needs the permissions of a member, but no membership. It waits up to a lease to see that a member is dead.
-   * `timeoutMs` is 120000 by default. @throws as `describe`; what was removed until then stays removed
+   * Removes what `leftovers` lists, and resolves with what was removed. Notes and decommissioned ids are kept unless
+   * you set `notes` or `bars`. This process needs the permissions of a member, but need not be one.
+   *
+   * The call waits for up to a lease to be sure that a member is dead, so `timeoutMs` is 120000 by default.
+   *
+   * @throws the errors of `describe`. What was removed before the error stays removed.
    */
   async prune(options: AskOptions & PruneOptions = {}): Promise<readonly Leftover[]> {
     checkOptionsOf.prune(options, this.#client.services.diagnostics)

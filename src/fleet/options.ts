@@ -28,9 +28,12 @@ import { originOf } from './routing/trail.js'
 
 /** Options of a `Fleet`. */
 export interface FleetOptions<State, Stored = never, Body = unknown> {
-  /** The client to use. If this process crashes, its entities wait for `leaseMs`. `client.close()` calls `leave`. */
+  /**
+   * The client that connects the fleet to Kafka. Its `leaseMs` is how long this process's entities wait for a new owner
+   * after a crash. `client.close()` calls `leave`.
+   */
   readonly client: CoordinationClient
-  /** Processes that give the same name share their entities. A slash is not allowed. */
+  /** The name of the fleet. Processes that give the same name share their entities. It must not contain a slash. */
   readonly name: string
   /** This process's URL, such as `http://10.0.0.7:3000`. Without it, no request can be forwarded to this member. */
   readonly address?: string | undefined
@@ -41,10 +44,12 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
    */
   readonly durable?: DurableOptions<Stored, Body> | undefined
   /**
-   * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last`
-   * says how the previous term ended; it is undefined for a new entity and for one that was released without a note.
+   * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. The
+   * argument `last` says how the previous term ended. It is undefined for a new entity, and for one that was released
+   * without a note.
    *
-   * With `placement: 'partition'` it is called at the first `open` after a move or the idle time, and gets no `last`.
+   * With `placement: 'partition'`, `start` is called at the first `open` after the entity has moved or gone idle, and
+   * gets no `last`.
    *
    * Write `start` before `finish`, or TypeScript does not know the type of the state.
    */
@@ -52,32 +57,34 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
     | ((entity: WithUpdate<Ownership, Stored>, last: LastTerm | undefined) => State | Promise<State>)
     | undefined
   /**
-   * Called before an entity moves or goes idle, to save what is only in memory. It may `send`. It may return a note of
-   * at most 512 bytes for the next owner. If it throws, it is called again after a back-off. Nobody serves the entity
-   * until it has succeeded.
+   * Called before an entity moves or goes idle, to save what is only in memory. It may call `send`, and may return a
+   * note of at most 512 bytes for the next owner. If it throws, it is called again after a back-off, and nobody serves
+   * the entity until it has succeeded.
    *
-   * With `placement: 'partition'` the note is dropped, and a partition that moves waits for `finish` only a few seconds.
-   * The partition may then end its entities without `finish`, so store what must last with `update`.
+   * With `placement: 'partition'`, the note is dropped. A partition that moves also waits for `finish` only a few
+   * seconds, and may then end its entities without it. So use `update` to store whatever must last.
    */
   readonly finish?:
     | ((entity: WithUpdate<OwnedEntity<State>, Stored>) => string | void | Promise<string | undefined> | Promise<void>)
     | undefined
   /**
-   * An entity stays here for this time, in ms, after its last handle was closed. Default 30000; `Infinity` keeps it.
+   * How long an entity stays on this member after its last handle was closed, in ms. Default 30000; `Infinity` keeps
+   * it.
    *
-   * With `placement: 'partition'` the entity then only ends in memory, and its owner stays the same. Without `start` and
-   * `finish` it may end sooner, if more than 10000 entities are idle.
+   * With `placement: 'partition'`, an idle entity is only removed from memory, and its owner stays the same. If such a
+   * fleet has neither `start` nor `finish`, that may happen sooner when more than 10000 entities are idle.
    */
   readonly idleMs?: number | undefined
   /**
-   * When this member is drained, open handles can still write for this time, in ms, after their `signal` has aborted.
-   * Default 30000; `Infinity` waits until they are closed. It does not apply to `leave`, to shards, or with
+   * How long open handles can still write after a drain of this member has aborted their `signal`, in ms. Default
+   * 30000; `Infinity` waits until they are closed. It does not apply to `leave`, to shards, or with
    * `placement: 'partition'`.
    */
   readonly drainGraceMs?: number | undefined
   /**
-   * After this time, in ms, the fleet forgets that an entity without an owner and without a note did not end cleanly.
-   * Its next `start` gets no `last`. Use one value in all processes. Default 7 days; `Infinity` keeps everything.
+   * How long the fleet remembers that an entity did not end cleanly, in ms, if the entity has no owner and no note.
+   * After that, the entity's next `start` gets no `last`. Use the same value in all processes. Default 7 days;
+   * `Infinity` never forgets.
    */
   readonly forgetAfterMs?: number | undefined
   /**
@@ -88,15 +95,15 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
   /** Where this member runs, such as a zone, in at most 512 bytes. Shown to operators. Default none. */
   readonly location?: string | undefined
   /**
-   * Your program's version, in at most 512 bytes. In a deploy, entities prefer the version that joined last, to avoid a
-   * second move. Default none.
+   * Your program's version, in at most 512 bytes. During a deploy, entities prefer members of the version that joined
+   * last, so that they need not move twice. Default none.
    */
   readonly version?: string | undefined
   /**
-   * How the owner of an entity is chosen. Use one value in all processes. Default `load`.
+   * How the owner of an entity is chosen. Use the same value in all processes. Default `load`.
    *
-   * `partition` needs `durable`, and suits many entities that are mostly idle. A durable fleet cannot change to it or
-   * from it once its state topic is in use: `join` then rejects with `TOPIC`.
+   * `partition` needs `durable`, and suits many entities that are mostly idle. Once a durable fleet's state topic is in
+   * use, the fleet cannot switch to or from `partition`: `join` then rejects with `TOPIC`.
    */
   readonly placement?: Placement | undefined
   /**
@@ -105,13 +112,17 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
    */
   readonly load?: (() => number) | undefined
   /**
-   * Returns what an entity costs now, in any unit, such as the bytes that it holds or its recent time in worker threads.
-   * A busy member divides its load by these numbers. Without it, the member times the entities' callbacks.
+   * Returns how much load an entity causes now, in any unit, such as the bytes that it holds or its recent time in
+   * worker threads. A busy member attributes its load to its entities in proportion to these numbers. By default, the
+   * member measures the time of each entity's callbacks.
    */
   readonly cost?: ((state: State, name: string) => number) | undefined
-  /** The member is full when `send`, `shard.read` and the requests given to `forward` carry this much. Default none. */
+  /**
+   * The traffic at which this member counts as fully loaded, in bytes per second. `send`, `shard.read` and the requests
+   * given to `forward` all count. Default: no limit.
+   */
   readonly maxBytesPerSecond?: number | undefined
-  /** The member is full with this many open handles, and `open` then rejects with `NOT_OWNER`. Default none. */
+  /** How many handles may be open on this member. At this limit, `open` rejects with `NOT_OWNER`. Default: no limit. */
   readonly maxHandles?: number | undefined
 }
 

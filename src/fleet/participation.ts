@@ -41,23 +41,26 @@ import { CallHealth } from './routing/call-health.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
 
-/** The state of this process in its fleet. */
+/** The result of `Fleet.health`: the state of this process in its fleet. */
 export interface FleetHealth {
   /**
-   * For a readiness probe: true from `join` or `lead` until `leave`, unless the member id is superseded or decommissioned.
-   * It stays true during a drain, and through faults that hit all members at once, such as an outage of Kafka.
+   * Whether this process is a member of the fleet. Use this field for a readiness probe. It is true from `join` or
+   * `lead` until `leave`, unless the member id is superseded or decommissioned. It stays true during a drain, and
+   * during faults that hit all members at once, such as an outage of Kafka. The type marks the field as optional, but
    * `health()` always sets it.
    */
   readonly hasJoined?: boolean
   /**
-   * This process can own entities now: it holds its lease, and is neither drained nor leaving. An outage of Kafka makes
-   * it false on all members at once, so give a readiness probe `hasJoined`.
+   * Whether this process can own entities now: it holds its lease, and is neither drained nor leaving. Do not use this
+   * field for a readiness probe, because an outage of Kafka makes it false on all members at once. Use `hasJoined`.
    */
   readonly isReady: boolean
   /**
-   * For an alert, not for a probe: a restart mends few of the causes. False if this process has no lease or cannot read
-   * the fleet's log, if nobody takes entities or shards, if `unservedMs` exceeds both `leaseMs` and 10 s, if a shard cannot read,
-   * if a live member has the same `address`, or if calls have failed for a lease. `problem` then gives the reason.
+   * Whether the fleet works, as far as this process can tell. Use this field for an alert and not for a probe, because
+   * a restart fixes few of the causes. It is false if this process has no lease or cannot read the fleet's log, if no
+   * member takes entities or shards, if `unservedMs` exceeds both `leaseMs` and 10 s, if a shard cannot read, if
+   * another live member has the same `address`, or if calls have failed for a whole lease. `problem` then gives the
+   * reason.
    */
   readonly isHealthy: boolean
   /**
@@ -67,7 +70,10 @@ export interface FleetHealth {
   readonly unservedMs: number
   /** Why the fleet is not healthy. It may hold addresses and the messages of your own errors. */
   readonly problem?: string
-  /** As `ClientHealth.reading`: the topics that are still being read from their start, such as the fleet's state. */
+  /**
+   * The topics that this process is still reading from their start, such as the fleet's state topic. Such a read is not
+   * a fault.
+   */
   readonly reading?: readonly ReadProgress[]
 }
 

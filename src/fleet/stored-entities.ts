@@ -16,8 +16,9 @@ export interface StoredOptions {
 
 /** An entity that has state in Kafka. */
 export interface StoredEntity<Stored = unknown> {
+  /** The name by which `Fleet.open` opens the entity. */
   readonly name: string
-  /** A committed state. It is a copy, so a change to it is not stored. */
+  /** A committed state of the entity. It is a copy, so a change to it is not stored. */
   readonly state: Stored
 }
 

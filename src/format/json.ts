@@ -6,7 +6,10 @@
  * own, without cycles. It must not change what it is given, which may be the caller's.
  */
 
-/** How a value looks in JSON: each `bigint` as decimal text, each object with a `toJSON` as what that gives. */
+/**
+ * The type of a value in JSON. Each `bigint` becomes decimal text, and each object with a `toJSON` becomes the result
+ * of that method.
+ */
 export type JsonOf<T> = T extends bigint
   ? string
   : T extends string | number | boolean | null | undefined

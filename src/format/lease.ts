@@ -25,11 +25,18 @@ import { formatVersion, readVersion } from './version.js'
 
 /** The value of a lease record of the coordination topic: who holds a role, and until when the others wait. */
 export interface Lease {
+  /** The id of the member that holds the role. */
   readonly member: MemberId
+  /** The holder's producer id and epoch. Tokens have no order, so they cannot fence a database. */
   readonly token: FencingToken
-  /** Milliseconds since 1970 by the holder's wall clock; moves at each renewal. Any int64 is legal. */
+  /**
+   * When the holder wrote this lease, in ms since 1970 by its wall clock. Each renewal changes it. Any int64 is valid.
+   */
   readonly grantedAt: bigint
-  /** Milliseconds since 1970; `deadline - grantedAt` is the holder's lease length. May lie before `grantedAt`. */
+  /**
+   * When the lease expires, in ms since 1970. `deadline - grantedAt` is the length of the holder's lease. A deadline
+   * before `grantedAt` is valid in the format.
+   */
   readonly deadline: bigint
 }
 

@@ -11,7 +11,10 @@ import { type ByteReader, formatError, isWellFormed, readInt16, readUtf8, utf8, 
 declare const roleBrand: unique symbol
 declare const memberBrand: unique symbol
 
-/** The name of what one member leads at a time. It is the `transactional.id` of the role's guarded writes, verbatim. */
+/**
+ * The name of one leader election. It is a string that `parseRole` has checked. The role's leader uses it unchanged as
+ * its `transactional.id`.
+ */
 export type Role = string & { readonly [roleBrand]: true }
 
 /** The name of a member: a process that takes part in elections. It is a string that `parseMemberId` has checked. */

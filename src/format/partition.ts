@@ -11,9 +11,9 @@ import { parseRole, roleBytes } from './names.js'
 const kafkaSeed = 0x9747b28c
 
 /**
- * The partition of `role` on a topic of `partitions` partitions.
+ * Returns the partition that holds the records of `role`, if the coordination topic has `partitions` partitions.
  *
- * @throws `CONFIG` for a text that names no role, or a count that is not a positive integer.
+ * @throws `CONFIG` for an invalid role name, or a count that is not a positive integer.
  */
 export function rolePartition(role: string, partitions: number): number {
   if (!Number.isSafeInteger(partitions) || partitions < 1) {

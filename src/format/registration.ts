@@ -10,8 +10,12 @@ import { formatVersion, readVersion } from './version.js'
 
 /** The value of a registration record of the coordination topic, by which a member joins the queue for a role. */
 export interface Registration {
+  /** The id of the member that joins the queue. */
   readonly member: MemberId
-  /** Milliseconds since 1970 by the member's wall clock; any int64 is legal and none is trusted. */
+  /**
+   * When the member registered, in ms since 1970 by its own wall clock. Any int64 is valid, and the election does not
+   * rely on it.
+   */
   readonly registeredAt: bigint
 }
 

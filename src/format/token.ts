@@ -10,15 +10,19 @@ import { maxInt16, maxInt64 } from './bytes.js'
 const tokenText = /^(0|[1-9]\d{0,18}):(0|[1-9]\d{0,4})$/
 
 /**
- * The producer id and epoch by which the broker fences a leader. Each term gets a new token by a mint (an epoch bump by
- * InitProducerId). A token is immutable. Tokens are not ordered in time: give `Leadership.term` to a fence outside
- * Kafka.
+ * The producer id and epoch by which the broker fences a leader. Each term gets a new token from an epoch bump
+ * (InitProducerId). A token is immutable.
+ *
+ * Despite its name, this is not the rising number that a database compares: a later leader may have a smaller token.
+ * Give a database or any other system outside Kafka `Leadership.term`.
  */
 export class FencingToken {
-  /** Ranks below every minted token and is equal to none; stands for "no token yet". No lease can carry it. */
+  /** Stands for "no token yet". It sorts below every real token and equals none of them. No lease can carry it. */
   static readonly NO_EPOCH: FencingToken = new FencingToken(-1n, -1)
 
+  /** The id that the transaction coordinator has assigned to the role's producer, from 0 to 2^63-1. */
   readonly producerId: bigint
+  /** The epoch of that producer id, from 0 to 32767. Each epoch bump raises it, and a new producer id restarts it. */
   readonly producerEpoch: number
 
   private constructor(producerId: bigint, producerEpoch: number) {
@@ -52,9 +56,9 @@ export class FencingToken {
   }
 
   /**
-   * The token of its text form, such as `4242:7`: two decimals without sign, blanks or leading zeros.
+   * Parses the text form of a token, such as `4242:7`: two decimal numbers without sign, blanks or leading zeros.
    *
-   * @throws `CONFIG` for any other text, the one of `NO_EPOCH` included.
+   * @throws `CONFIG` for any other text, including the text of `NO_EPOCH`.
    */
   static parse(text: string): FencingToken {
     const token = tokenOfText(text)
@@ -66,9 +70,11 @@ export class FencingToken {
   }
 
   /**
-   * -1, 0 or 1 by producer id, then epoch: the order that every port of this format shares for sorting.
+   * Compares two tokens by producer id and then by epoch, and returns -1, 0 or 1. Every port of the format sorts tokens
+   * this way.
    *
-   * Not a fencing order: the later of two leaders may well have the smaller token. Compare terms for that.
+   * Do not fence by this order, because the later of two leaders may have the smaller token. Compare their terms
+   * instead.
    */
   static compare(a: FencingToken, b: FencingToken): -1 | 0 | 1 {
     if (a.producerId !== b.producerId) return a.producerId < b.producerId ? -1 : 1
@@ -76,22 +82,25 @@ export class FencingToken {
     return 0
   }
 
-  /** Whether this sorts above `other`, as in `compare`. Not a fencing order: compare terms for that. */
+  /**
+   * Whether this token sorts above `other` in the order of `compare`. That does not make it the newer one: compare
+   * terms to find that out.
+   */
   supersedes(other: FencingToken): boolean {
     return FencingToken.compare(this, other) > 0
   }
 
-  /** Whether both are the same pair, and so of the same term of a role. */
+  /** Whether both tokens have the same producer id and epoch, and so belong to the same term of a role. */
   equals(other: FencingToken): boolean {
     return this.producerId === other.producerId && this.producerEpoch === other.producerEpoch
   }
 
-  /** `producerId:producerEpoch`, such as `4242:7`. */
+  /** Returns `producerId:producerEpoch`, such as `4242:7`. */
   toString(): string {
     return `${this.producerId}:${this.producerEpoch}`
   }
 
-  /** The text form. */
+  /** Returns the same text as `toString`, for `JSON.stringify`. */
   toJSON(): string {
     return this.toString()
   }

@@ -9,13 +9,25 @@ import type { DueRun } from './runs.js'
 
 /** Options of `runOncePer`. */
 export interface OncePerOptions {
-  /** How long this start has waited, as for the role, in ms. The wait must not carry it into the next period. Default 0. */
+  /**
+   * How long this process has already waited, for example for the role, in ms. The run is dated back by this time, so
+   * that a long wait does not move it into the next period. Default 0.
+   */
   readonly waitedMs?: number | undefined
-  /** A crash may cut off a run. With `run`, the next start in the period runs it again. Default `run`. */
+  /**
+   * What to do if a crash has interrupted this period's run. `run` runs the job again, and `skip` does not. Default
+   * `run`.
+   */
   readonly interrupted?: 'run' | 'skip' | undefined
-  /** The broker's clock may be set back behind the last run. With `wait`, runs stop until it has passed that run. With `run`, they go on. Default `wait`. */
+  /**
+   * What to do if the broker's clock was set back to before the last run. `wait` runs nothing until the clock has
+   * passed that run, and `run` runs the job anyway. Default `wait`.
+   */
   readonly clockSetBack?: 'wait' | 'run' | undefined
-  /** Ends the wait for the notes topic. A work that throws after the abort counts as cut off, and not as failed. */
+  /**
+   * Cancels the wait for the notes topic. If `work` throws after this signal has aborted, the run counts as
+   * interrupted, not as failed.
+   */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -9,21 +9,28 @@ import { newestRunsFirst } from '../topics/notes-view.js'
 
 /** The run for which a scheduled job is called. */
 export interface DueRun {
-  /** Milliseconds since 1970 by the broker's clock, as all times of a run. */
+  /** When the run was due, in ms since 1970. All times of a run are by the broker's clock. */
   readonly dueAt: number
-  /** 1, or more if the attempts before were cut off. */
+  /** The number of this attempt, from 1. It is above 1 if earlier attempts of the run were interrupted. */
   readonly attempt: number
 }
 
-/** A run of a job as `runs` lists it: recorded, or due next. */
+/** A run of a job, as `runs` lists it. It is either a recorded run, or the run that is due next. */
 export interface PastRun extends DueRun {
+  /** How the run ended, or `running` while it has not. The next run, which has not begun, has `due`. */
   readonly outcome: 'due' | RunOutcome
+  /** The id of the leader that recorded the run. Absent for the run that is due next. */
   readonly memberId?: string
+  /** When the run began, in ms since 1970. Absent if it has not begun. */
   readonly beganAt?: number
+  /** When the run ended, in ms since 1970. Absent if no end is recorded. */
   readonly endedAt?: number
-  /** Of `skipped`: all due times from `dueAt` to this one were left out. */
+  /**
+   * For the outcome `skipped`, the last skipped due time, in ms since 1970. All due times from `dueAt` to this one were
+   * skipped.
+   */
   readonly lastDueAt?: number
-  /** Why the due time was left out, or had to be made up. */
+  /** Why the job missed this due time, so that it was skipped or ran late. */
   readonly reason?: MissReason
 }
 

@@ -16,13 +16,22 @@ import { TimeZone } from './time-zone.js'
 
 /** Options of `schedule`. */
 export interface ScheduleOptions extends AcquireOptions {
-  /** An IANA name, such as `Europe/Berlin`. Default `UTC`. */
+  /** The time zone of the cron expression, as an IANA name such as `Europe/Berlin`. Default `UTC`. */
   readonly timeZone?: string | undefined
-  /** Due times may pass while nobody leads, or during a run. With `run`, one run makes up for all of them. With `skip`, they are left out. Default `run`. */
+  /**
+   * What to do about due times that passed while nobody led, or during another run. `run` starts one run for all of
+   * them, and `skip` starts none. Default `run`.
+   */
   readonly missed?: 'run' | 'skip' | undefined
-  /** A crash may cut off a run. With `run`, the next leader runs it again. With `skip`, it is left out. Default `run`. */
+  /**
+   * What to do about a run that a crash has interrupted. With `run` the next leader runs it again, and with `skip` it
+   * does not. Default `run`.
+   */
   readonly interrupted?: 'run' | 'skip' | undefined
-  /** The broker's clock may be set back behind the last run. With `wait`, runs stop until it has passed that run. With `run`, they go on. Default `wait`. */
+  /**
+   * What to do if the broker's clock was set back to before the last run. `wait` runs nothing until the clock has
+   * passed that run, and `run` continues the schedule. Default `wait`.
+   */
   readonly clockSetBack?: 'wait' | 'run' | undefined
 }
 

@@ -7,7 +7,9 @@ import type { PartitionLease, ServiceMember } from './results.js'
 
 /** The partitions that one node should release and acquire next, each list in ascending order. */
 export interface FairShare {
+  /** The numbers of the partitions that the node should stop working on and release. */
   readonly release: readonly number[]
+  /** The numbers of the partitions that the node should try to acquire. */
   readonly acquire: readonly number[]
 }
 
@@ -16,6 +18,16 @@ export interface FairShare {
  * list the group. The owners of the leases must be the names of the nodes. Given the same members and leases, no two
  * nodes get the same partition to acquire.
  *
+ * @example
+ * ```ts
+ * import { fairShare, LeaseStore } from 'mandate/leases'
+ *
+ * const store = new LeaseStore({ client })
+ * await store.heartbeat('shop', 'node-1', 'http://node-1:3000', 30_000, ['billing'])
+ * const share = fairShare('node-1', 'billing', 64, await store.members('shop'), await store.owners('billing'))
+ * for (const partition of share.release) await store.release('billing', partition, 'node-1')
+ * for (const partition of share.acquire) await store.acquire('billing', partition, 'node-1', 30_000)
+ * ```
  * @throws `CONFIG` for a bad argument.
  */
 export function fairShare(

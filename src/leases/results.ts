@@ -4,10 +4,16 @@ import type { StoreLeaseEntry, StoreNodeEntry } from './table/view.js'
 
 /** One partition of a group, held by one owner for a time. */
 export interface PartitionLease {
+  /** The name of the set of partitions that the lease belongs to. It is not a Kafka consumer group. */
   readonly group: string
+  /** The number of the leased partition within its group. */
   readonly partition: number
+  /** The name of the lease's holder, as it was given to `acquire`. */
   readonly owner: string
-  /** Rises with every change of owner. An external system can compare epochs to refuse an older owner's writes. */
+  /**
+   * The fencing number of the lease, which rises with every change of owner. A database can compare epochs to refuse a
+   * former owner's writes.
+   */
   readonly epoch: bigint
   /** Returns the fields for `JSON.stringify`, with the bigint `epoch` as a decimal string. */
   toJSON(): object
@@ -21,7 +27,9 @@ export interface HeldLease extends PartitionLease {
 
 /** A process that has registered with `heartbeat`, and whose ttl has not expired. */
 export interface ServiceMember {
+  /** The name under which the process sends its heartbeats. */
   readonly node: string
+  /** Where the node can be reached, as its last `heartbeat` gave it. */
   readonly address: string
   /** The lease groups in which this node wants partitions. `fairShare` gives it partitions of these groups only. */
   readonly groups: readonly string[]

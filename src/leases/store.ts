@@ -28,17 +28,22 @@ const checkOptions = optionChecker<LeaseStoreOptions>('LeaseStore', { client: aC
 
 /** The result of `LeaseStore.health`. */
 export interface LeaseStoreHealth {
-  /** For an alert, not for a probe: false if calls have failed for the client's `leaseMs`, or the store is closed. */
+  /**
+   * False if calls have failed for the client's `leaseMs`, or if the store is closed. Use it for an alert, not for a
+   * probe.
+   */
   readonly isHealthy: boolean
+  /** Why the store is unhealthy, as a message for people. Absent if it is healthy. */
   readonly problem?: string
 }
 
 /**
  * Stores leases on numbered partitions, and lists of live nodes, for frameworks that schedule their own tasks.
  *
- * A lease blocks no writes, so an old and a new owner may both act for a moment. While Kafka is unreachable, calls
- * reject with `TRANSPORT`; such a call may still have taken effect, and is safe to repeat. Other rejections are
- * `CONFIG`, `UNAUTHORIZED`, `TOPIC`, `UNSUPPORTED` and `CLOSED`.
+ * A lease does not fence writes, so an old and a new owner may both act for a moment.
+ *
+ * While Kafka is unreachable, calls reject with `TRANSPORT`. Such a call may still have taken effect, and is safe to
+ * retry. Calls can also reject with `CONFIG`, `UNAUTHORIZED`, `TOPIC`, `UNSUPPORTED` and `CLOSED`.
  */
 export class LeaseStore implements AsyncDisposable {
   readonly #client: ClientInternals
@@ -52,7 +57,19 @@ export class LeaseStore implements AsyncDisposable {
   readonly #unregister: () => void
   #closed: Promise<void> | undefined
 
-  /** Creates the store without contacting Kafka. @throws `CONFIG` for a bad option */
+  /**
+   * Creates the store without contacting Kafka.
+   *
+   * @example
+   * ```ts
+   * import { LeaseStore } from 'mandate/leases'
+   *
+   * const store = new LeaseStore({ client })
+   * console.log(await store.owners('billing'))
+   * await store.close()
+   * ```
+   * @throws `CONFIG` for a bad option
+   */
   constructor(options: LeaseStoreOptions) {
     checkOptions(options)
     this.#client = internalsOf(options.client)
@@ -69,6 +86,15 @@ export class LeaseStore implements AsyncDisposable {
   /**
    * Leases a free or expired partition to `owner` for `ttlMs`. If `owner` already holds it, the lease is extended and
    * keeps its epoch. Resolves with undefined if another owner holds it.
+   *
+   * @example
+   * ```ts
+   * import { LeaseStore } from 'mandate/leases'
+   *
+   * const store = new LeaseStore({ client })
+   * const lease = await store.acquire('billing', 7, 'node-1', 30_000)
+   * if (lease !== undefined) console.log(`Holding partition 7 with epoch ${lease.epoch}`)
+   * ```
    */
   async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
     checkIdentifiers({ group, owner })
@@ -86,7 +112,10 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Extends the leases that `owner` still holds, up to 2,500 per transaction. Returns those, sorted by partition. */
+  /**
+   * Extends the leases that `owner` still holds, and resolves with those leases, sorted by partition. One transaction
+   * extends up to 2,500 leases.
+   */
   async renew(
     group: string,
     partitions: Iterable<number>,
@@ -106,7 +135,10 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Aborts the lease's signal, then frees the partition for others at once. False if the owner did not hold it. */
+  /**
+   * Aborts the lease's signal, and then frees the partition for others at once. Resolves with false if `owner` did not
+   * hold the lease.
+   */
   async release(group: string, partition: number, owner: string): Promise<boolean> {
     checkIdentifiers({ group, owner })
     checkValue('partition', partition, aPartition)
@@ -174,8 +206,9 @@ export class LeaseStore implements AsyncDisposable {
   }
 
   /**
-   * Releases the leases and removes the nodes that this store was the last to write. The client stays open. Never
-   * rejects: if Kafka does not answer within the client's `requestTimeoutMs`, they expire instead.
+   * Releases the leases and removes the nodes that this store was the last to write. The client stays open. The call
+   * never rejects: if Kafka does not respond within the client's `requestTimeoutMs`, the leases and nodes expire
+   * instead.
    */
   close(): Promise<void> {
     return this.#closeWithin(undefined)

@@ -14,10 +14,14 @@ import { observerFor } from './observer.js'
 
 /** Options of `collectMetrics`. */
 export interface MetricsOptions {
+  /** The client to report on. Its fleets are included. */
   readonly client: CoordinationClient
   /** The application's `Registry` of prom-client. */
   readonly registry: Registry<RegistryContentType>
-  /** Gives many roles one label, such as `tenant` for every `tenant-N`. Default: the role's name. */
+  /**
+   * Maps a role's name to its label, so that many roles can share one time series, such as `tenant` for every
+   * `tenant-N`. Default: the role's name.
+   */
   readonly roleLabel?: ((role: string) => string) | undefined
 }
 
@@ -36,9 +40,19 @@ const checkOptions = optionChecker<MetricsOptions>('collectMetrics', {
 })
 
 /**
- * Reports the client and its fleets to the registry, until the client is closed. A second call for the same two changes nothing.
+ * Reports the metrics of the client and its fleets to the registry, until the client is closed. A second call with the
+ * same client and registry changes nothing.
  *
- * @throws `CONFIG` for a bad option, and where another copy of the package uses the registry.
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http'
+ * import { collectMetrics } from 'mandate/metrics'
+ * import { register } from 'prom-client'
+ *
+ * collectMetrics({ client, registry: register })
+ * createServer(async (_request, response) => response.end(await register.metrics())).listen(9464)
+ * ```
+ * @throws `CONFIG` for a bad option, or if another copy of the package already uses the registry.
  */
 export function collectMetrics(options: MetricsOptions): void {
   checkOptions(options)

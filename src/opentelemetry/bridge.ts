@@ -30,9 +30,12 @@ import { packageVersion } from '../version.js'
 
 /** Options of `startTracing`. */
 export interface TracingOptions {
-  /** Default: the global provider, also one that is registered later. */
+  /** The provider that creates the spans. Default: the global provider, even if it is registered later. */
   readonly tracerProvider?: TracerProvider | undefined
-  /** Also traces the renewals that nobody called for: one trace for each role and interval. Default false. */
+  /**
+   * If true, the automatic renewals of leases are traced too, which gives one trace for each renewal of each role.
+   * Default false.
+   */
   readonly scheduledRenewals?: boolean | undefined
 }
 
@@ -52,6 +55,14 @@ const hasSpan = Symbol.for('mandate.opentelemetry')
 /**
  * Traces every client and fleet of this process.
  *
+ * @example
+ * ```ts
+ * import { startTracing } from 'mandate/opentelemetry'
+ *
+ * const tracing = startTracing() // Uses the global provider of your OpenTelemetry SDK.
+ * await leadership.send({ topic: 'commands', messages: [{ value: 'open' }] })
+ * tracing.stop()
+ * ```
  * @throws `CONFIG` for a bad option.
  */
 export function startTracing(options: TracingOptions = {}): Tracing {

@@ -19,13 +19,22 @@ const getter: TextMapGetter<NonNullable<TracedMessage['headers']>> = {
 /**
  * Returns the trace context in which the message was sent, or the root context if its headers have none.
  *
+ * @example
+ * ```ts
+ * import { trace } from '@opentelemetry/api'
+ * import { contextOf } from 'mandate/opentelemetry'
+ *
+ * for await (const { messages } of client.read('commands')) {
+ *   for (const message of messages) trace.getTracer('valves').startSpan('command', {}, contextOf(message)).end()
+ * }
+ * ```
  * @param message
  */
 export function contextOf({ headers }: TracedMessage): Context {
   return propagation.extract(ROOT_CONTEXT, headers ?? {}, getter)
 }
 
-/** Links for the span that processes a batch: one to each span that sent some of the messages. */
+/** Returns the links for a span that processes a batch: one link to each span that sent some of the messages. */
 export function linksTo(messages: Iterable<TracedMessage>): Link[] {
   const links = new Map<string, Link>()
   for (const message of messages) {

@@ -1,6 +1,6 @@
 /**
- * OpenTelemetry spans of the library's operations, and trace context in the headers of guarded (fenced) records. Needs
- * the package `@opentelemetry/api`.
+ * OpenTelemetry spans of the library's operations, and trace context in the headers of fenced writes. Needs the
+ * package `@opentelemetry/api`.
  *
  * @module mandate/opentelemetry
  */

@@ -10,36 +10,43 @@ import type { Deadline } from '../kafka/requests/deadline.js'
 export interface LeaseOptions {
   /** How long the other members wait after each renewal before they take over. Default 30000; from 100 to 900000. */
   readonly leaseMs?: number | undefined
-  /** How often the holder renews. Default a third of the lease; less than the lease. */
+  /** How often the leader renews its lease. It must be less than the lease. Default: a third of the lease. */
   readonly renewIntervalMs?: number | undefined
   /** How much longer each member in the queue waits than the one before it. Default a sixth of the lease. */
   readonly staggerMs?: number | undefined
-  /** After this time the broker aborts a transaction left open. Default the lease; not less. */
+  /**
+   * After this time the broker aborts a transaction that was left open. It must be at least the lease. Default: the
+   * lease.
+   */
   readonly transactionTimeoutMs?: number | undefined
 }
 
 /** Options of `acquire` and `tryAcquire`. The lease options override the client's for this role. */
 export interface AcquireOptions extends LeaseOptions {
-  /** Ends the wait: `acquire` and `tryAcquire` reject with its reason; `lead` and `schedule` resign and resolve. */
+  /**
+   * Cancels the call. `acquire` and `tryAcquire` then reject with the signal's reason. `lead` and `schedule` resign and
+   * resolve.
+   */
   readonly signal?: AbortSignal | undefined
 }
 
 /** Options of `lead`. */
 export interface LeadOptions extends AcquireOptions {
   /**
-   * What `lead` does when the work throws while it leads. Both resign the role, so that another member leads. `reject` (default): `lead`
-   * rejects with the error, and this process leads no more. `retry`: `lead` logs the error, pauses up to 5 s and campaigns again.
+   * What `lead` does when `work` throws during a term. In both cases the member first resigns, so that another member
+   * can lead. With `reject` (the default), `lead` rejects with the error. With `retry`, `lead` logs the error, pauses
+   * for up to 5 s and joins the election again.
    */
   readonly onError?: 'reject' | 'retry'
 }
 
-/** Options of the calls that ask the cluster a question. */
+/** Options of the calls that query the cluster. */
 export interface AskOptions {
-  /** Ends the call, which rejects with its reason. */
+  /** Cancels the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
-   * How long the answer may take, in ms. The default is three times the client's `requestTimeoutMs`, and begins anew
-   * while the client's first read of a topic makes progress.
+   * How long the call may take, in ms. The default is three times the client's `requestTimeoutMs`. That default
+   * restarts whenever the client's first read of a topic makes progress.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -48,14 +55,15 @@ export type Question<T> = (deadline: Deadline & { readonly signal: AbortSignal }
 
 /** Options of `describe`. */
 export interface DescribeOptions extends AskOptions {
-  /** Reads the role's note too. Default false. */
+  /** If true, the status includes the role's note. Default false. */
   readonly notes?: boolean | undefined
 }
 
 /** Options of `depose`. */
 export interface DeposeOptions extends AskOptions {
   /**
-   * Ends only the term with this token. Where another term has begun by then, that term goes on and its state is returned: compare the tokens.
+   * Ends the term only if it has this token. If another term has begun, that term continues, and the call returns its
+   * status. Compare the returned token with yours to tell which happened.
    */
   readonly token?: FencingToken | string | undefined
 }

@@ -28,36 +28,47 @@ import { type LeaseOptions, leaseOptionsOf, leaseTable } from './call-options.js
 
 export const defaultTopic = '__coordination_state'
 
-/** How to connect to Kafka, in the names of kafkajs. */
+/** The settings for connecting to Kafka. They have the same names as in kafkajs. */
 export interface KafkaOptions {
-  /** `host:port` of some brokers, as a list or with commas. A prefix such as `SASL_SSL://` sets the default of `ssl`. */
+  /**
+   * The `host:port` of some brokers, as a list or separated by commas. A prefix such as `SASL_SSL://` sets the default
+   * of `ssl`.
+   */
   readonly brokers: string | readonly string[] | (() => readonly string[] | Promise<readonly string[]>)
   /**
-   * `true`, or options of `tls.connect`, such as `ca`, `cert` and `key` with PEM contents. Default: as the prefix of
-   * `brokers` says, else false.
+   * Whether to use TLS: `true`, or options of `tls.connect`, such as `ca`, `cert` and `key` with PEM contents. Default:
+   * what the prefix of `brokers` says, or else false.
    */
   readonly ssl?: boolean | ConnectionOptions | undefined
-  /** The log-in; default none. */
+  /** The SASL mechanism and credentials for authentication. Default: none. */
   readonly sasl?: SaslOptions | undefined
   /** The client id that brokers log and apply quotas to. Default `mandate`. */
   readonly clientId?: string | undefined
-  /** How long a connection may take to be made, TLS included, in ms. Default 4000. */
+  /** How long it may take to open a connection, including the TLS handshake, in ms. Default 4000. */
   readonly connectionTimeout?: number | undefined
 }
 
 /** A SASL mechanism and its credentials. */
 export type SaslOptions =
   | {
+      /** A mechanism that authenticates with a user name and a password. */
       readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512' | 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
+      /** The name of the Kafka user to authenticate as. */
       readonly username: string
+      /** The secret of that user. Use `plain` only with TLS, because it sends the password unencrypted. */
       readonly password: string
     }
   | {
+      /** The mechanism that authenticates with an OAuth bearer token. */
       readonly mechanism: 'oauthbearer' | 'OAUTHBEARER'
       /** Returns the bearer token. */
-      readonly oauthBearerProvider: () => Promise<{ readonly value: string }>
+      readonly oauthBearerProvider: () => Promise<{
+        /** The bearer token to send to the broker. */
+        readonly value: string
+      }>
     }
   | {
+      /** The name of a custom mechanism, as the broker knows it. */
       readonly mechanism: string
       /** The provider of a custom mechanism, as kafkajs takes it. */
       readonly authenticationProvider: (connection: never) => object
@@ -66,47 +77,59 @@ export type SaslOptions =
 /** Options of a `CoordinationClient`. */
 export interface ClientOptions extends LeaseOptions {
   /**
-   * `{ brokers, ssl, sasl }`, or the kafkajs `Kafka` of the application. That is never closed, and none of its
-   * producers or consumers is used. The type takes any value; `satisfies KafkaOptions` has the compiler check settings.
+   * How to reach Kafka: `{ brokers, ssl, sasl }`, or your application's kafkajs `Kafka`. The library never closes that
+   * `Kafka`, and uses none of its producers or consumers. The type accepts any value, so write `satisfies KafkaOptions`
+   * to have the compiler check your settings.
    */
   readonly kafka: KafkaOptions | NonNullable<unknown> | null | undefined
-  /** The clocks, timers and randomness; default this machine's. Tests pass a `ManualClock`. */
+  /** The source of clocks, timers and randomness. Default: this machine's. Tests pass a `ManualClock`. */
   readonly runtime?: Runtime | undefined
   /**
-   * The name of this member in the queue of each role, 1 to 249 bytes; default host, process id and random digits. With
-   * a stable id, such as a pod's name, a restarted leader takes its role back at once. Of two processes with one id,
-   * the older ends with `SUPERSEDED`.
+   * The id of this process in elections, 1 to 249 bytes. Default: host, process id and random digits. With a stable id,
+   * such as a pod's name, a restarted leader takes its role back at once. If two processes have the same id, the older
+   * one fails with `SUPERSEDED`.
    */
   readonly memberId?: string | undefined
-  /** The coordination topic. Default `__coordination_state`. */
+  /**
+   * The name of the coordination topic, which holds the leases and queues of all roles. Default `__coordination_state`.
+   */
   readonly topic?: string | undefined
   /** Whether the library's topics are created if they are missing. Default true. */
   readonly createTopic?: boolean | undefined
-  /** Partitions of a topic that is made. Default 16. If given, an existing topic must have as many. */
+  /**
+   * The number of partitions with which the coordination topic is created. Default 16. If you set it, an existing topic
+   * must have the same number.
+   */
   readonly partitions?: number | undefined
-  /** Replication of a topic that is made. Default 3, or the number of brokers where that is smaller. */
+  /**
+   * The replication factor with which the library's topics are created. Default 3, or the number of brokers if that is
+   * smaller.
+   */
   readonly replicationFactor?: number | undefined
   /**
-   * How long one request may take, in ms. Default 5000. Unless it is set, a leader's writes get half its lease (from
-   * 5000 to 12000), and the end of its transactions gets 12000: Kafka needs up to 11 s to recover from a crashed
-   * broker, and a commit that times out ends the term.
+   * How long one request may take, in ms. Default 5000. Unless you set it, a leader's writes get half its lease (from
+   * 5000 to 12000), and the end of a transaction gets 12000. The reason is that Kafka typically needs about 12 s to
+   * recover from a crashed broker, and a commit that times out ends the term.
    */
   readonly requestTimeoutMs?: number | undefined
   /** How many bytes of records may wait in `send`, per leadership. Further calls wait for space. Default 32 MiB. */
   readonly maxQueuedBytes?: number | undefined
   /**
-   * How much memory all unsettled calls of `send` of this client may take. Above it, `send` rejects with a retriable `TRANSPORT`. Default: half of
-   * the heap limit of the process.
+   * How much memory all unsettled calls of `send` of this client may take, in bytes. Above this limit, `send` rejects
+   * with a retriable `TRANSPORT`. Default: half of the heap limit of the process.
    */
   readonly maxBacklogBytes?: number | undefined
-  /** Whether the records of guarded (fenced) writes carry role, term and token as headers. Default true. */
+  /** Whether the records of fenced writes carry the role, term and token as headers. Default true. */
   readonly stampRecords?: boolean | undefined
   /**
-   * How guarded records are compressed; default not at all. `zstd` needs Node.js 22.15 or 23.8. A batch that does not get smaller is sent
-   * uncompressed, and so are all records of the coordination topic.
+   * How the records of fenced writes are compressed. Default: not at all. `zstd` needs Node.js 22.15 or 23.8. A batch
+   * that does not get smaller is sent uncompressed, and so are all records of the coordination topic.
    */
   readonly compression?: 'gzip' | 'zstd' | undefined
-  /** Functions that decompress the topics that are read, the library's own too. For bundles, which cannot load `snappy`, `lz4-napi` or `zstddec`. */
+  /**
+   * Functions that decompress the topics that this client reads, including the library's own. Give them in a bundled
+   * program, which cannot load `snappy`, `lz4-napi` or `zstddec`.
+   */
   readonly decoders?: Decoders | undefined
   /** Where to log, such as a pino logger or the `Logger` of NestJS; default nowhere. */
   readonly logger?: Logger | TextLogger | undefined

@@ -2,7 +2,7 @@
 import type { LeasePolicy } from '../election/policy.js'
 import type { Settings } from './settings.js'
 
-/** Kafka needs up to 11 s to go on without a broker that crashed. */
+/** Kafka typically needs about 12 s to recover from a crashed broker. */
 const longestReplicationMs = 12_000
 
 /** The last part of a lease, in ms, which is kept for its renewal: nothing else may be in flight then. */

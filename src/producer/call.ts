@@ -20,9 +20,15 @@ import { TrackedOffsets } from './tracked-offsets.js'
 
 /** Options of `send`. */
 export interface SendOptions {
-  /** Consumer offsets that are committed in the same transaction. The broker checks the token, not the group's generation (KIP-447). */
+  /**
+   * Consumer offsets to commit in the same transaction. The broker checks the leader's token, and not the generation of
+   * the consumer group (KIP-447).
+   */
   readonly offsets?: GuardedOffsets | undefined
-  /** The role's note, as `Leadership.note` stores it, committed in the same transaction. Entities and shards refuse it. */
+  /**
+   * A note for the role, as `Leadership.note` stores it, to commit in the same transaction. The `send` of an entity or
+   * a shard refuses this option.
+   */
   readonly note?: string | undefined
 }
 

@@ -9,7 +9,10 @@ import { coordinationError, isCoordinationError } from '../base/errors.js'
 import type { EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
 import type { GuardedMessage, GuardedRecord, PreparedSend } from './records.js'
 
-/** Turns the value of a message into bytes or text. `mandate/schema-registry` makes codecs; `{ encode: JSON.stringify }` is one too. */
+/**
+ * Turns the value of a message into bytes or text. `mandate/schema-registry` creates codecs, and
+ * `{ encode: JSON.stringify }` is a codec too.
+ */
 export interface Codec<Value> {
   /**
    * Serialises one value. It must not return a promise. If it throws within `send`, that call rejects with the error
@@ -18,11 +21,17 @@ export interface Codec<Value> {
   encode(value: Value): Uint8Array | string
 }
 
-/** A record whose values are encoded by `codec`. Null stays a tombstone. */
+/** The messages for one topic, with a codec that encodes their values. */
 export interface CodecRecord<Value> {
+  /** The topic to write to. It must exist. */
   readonly topic: string
+  /** The messages to write, with their values not yet encoded. */
   // The intersection makes the compiler take `Value` from the codec alone. `NoInfer` would need TypeScript 5.4.
-  readonly messages: readonly (Omit<GuardedMessage, 'value'> & { readonly value: (Value & {}) | null })[]
+  readonly messages: readonly (Omit<GuardedMessage, 'value'> & {
+    /** The value that `codec` encodes. Null is not encoded: it is written as a tombstone. */
+    readonly value: (Value & {}) | null
+  })[]
+  /** Turns each value into bytes or text. */
   readonly codec: Codec<Value>
 }
 

@@ -18,11 +18,20 @@ import type { GuardedOffsets, RecordPosition } from './records.js'
 import { shareTransaction } from './share-transaction.js'
 import { tracedSend } from './traced-send.js'
 
-/** What a `transact` callback writes with. It rejects after the callback has ended or its time is up. */
+/**
+ * The object with which the callback of `transact` writes. Its methods reject after the callback has ended or timed
+ * out.
+ */
 export interface TransactionScope {
-  /** Writes within the transaction; visible to committed readers only after it commits. Takes and throws what `Leadership.send` does. */
+  /**
+   * Writes within the transaction. Committed readers see the records only after the commit. The arguments and errors
+   * are those of `Leadership.send`.
+   */
   send<Value>(records: Sendable<Value>, options?: SendOptions): Promise<readonly RecordPosition[]>
-  /** Commits consumer offsets with the transaction. The broker checks the token, not the group's generation (KIP-447). */
+  /**
+   * Commits consumer offsets with the transaction. The broker checks the leader's token, and not the generation of the
+   * consumer group (KIP-447).
+   */
   sendOffsets(offsets: GuardedOffsets): Promise<void>
 }
 

@@ -14,15 +14,26 @@ import { stampNames } from '../format/stamp.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
 import type { EncodedStamp, FieldHeader, RecordToEncode } from '../kafka/wire/bytes/record-buffer.js'
 
-/** One message of a guarded (fenced) write, in the shape of kafkajs. */
+/** One message of a fenced write, in the shape of kafkajs. */
 export interface GuardedMessage {
+  /** The key, which chooses the partition unless `partition` is set. Text is written as UTF-8. Default: no key. */
   readonly key?: string | Uint8Array | null | undefined
-  /** Null is a tombstone on a compacted topic. */
+  /**
+   * The content of the message. Text is written as UTF-8. Null is a tombstone, which deletes the key from a compacted
+   * topic.
+   */
   readonly value: string | Uint8Array | null
-  /** Default: chosen by the key as Java's clients do (murmur2); messages without a key all go to one partition, another one for each call. */
+  /**
+   * The partition to write to. By default the key chooses it, as in the Java client (murmur2). All messages of a call
+   * that have no key go to one partition, which changes from call to call.
+   */
   readonly partition?: number | undefined
+  /** The headers by name. An array writes the header once for each value. Default: none of your own. */
   readonly headers?: { readonly [name: string]: HeaderValue | readonly HeaderValue[] | undefined } | undefined
-  /** Milliseconds since 1970; default now. A negative one, which is how Kafka says "none", is now too. */
+  /**
+   * The time of the message, in ms since 1970. Default: now. A negative value, which means "none" in Kafka, is also
+   * replaced by now.
+   */
   readonly timestamp?: string | number | undefined
 }
 
@@ -30,11 +41,13 @@ export interface GuardedMessage {
 export type HeaderValue = string | Uint8Array | null
 
 /**
- * The messages for one topic in a guarded (fenced) write. It has the shape of kafkajs without `acks`, `timeout` and
+ * The messages for one topic in a fenced write. It has the shape of a kafkajs record without `acks`, `timeout` and
  * `compression`.
  */
 export interface GuardedRecord {
+  /** The topic to write to. It must exist. */
   readonly topic: string
+  /** The messages to write. They are committed together, or not at all. */
   readonly messages: readonly GuardedMessage[]
 }
 
@@ -44,13 +57,16 @@ export interface MessageRecord extends GuardedRecord {
 }
 
 /**
- * Where one message landed. Prints as JSON, the offset as text.
+ * Where one message was written. `JSON.stringify` writes the offset as text.
  *
  * @interface
  */
 export type RecordPosition = WithJson<{
+  /** The topic that the message was written to. */
   readonly topic: string
+  /** The number of the partition that the message was written to. */
   readonly partition: number
+  /** The position of the message in that partition. */
   readonly offset: bigint
 }>
 
@@ -58,12 +74,19 @@ export type RecordPosition = WithJson<{
  * Consumer offsets to commit within a transaction, in the shape of kafkajs. An offset names the next message to read.
  */
 export interface GuardedOffsets {
+  /** The id of the consumer group for which the offsets are committed. */
   readonly consumerGroupId: string
+  /** The offsets to commit, grouped by topic. */
   readonly topics: readonly {
+    /** The name of the topic that was consumed. */
     readonly topic: string
+    /** One offset for each partition of the topic that was consumed. */
     readonly partitions: readonly {
+      /** The number of the partition that was consumed. */
       readonly partition: number
+      /** The offset of the next message to read, which is that of the last processed message plus 1. */
       readonly offset: string | bigint
+      /** A text that Kafka stores with the offset. Default: none. */
       readonly metadata?: string | null
     }[]
   }[]

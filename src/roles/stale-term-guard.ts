@@ -26,9 +26,9 @@ export type ConsumedHeaders =
 /**
  * The verdict of a `StaleTermGuard` on a record.
  *
- * - `admitted`: its term is at least the greatest that was seen of its role.
- * - `stale`: its term is older, whether the record was committed or not.
- * - `unstamped`: it has no readable stamp, so the caller must decide.
+ * - `admitted`: the record's term is at least the greatest that the guard has seen for its role.
+ * - `stale`: the record's term is older. This says nothing about whether the record was committed.
+ * - `unstamped`: the record has no readable role and term in its headers, so the caller must decide.
  */
 export type Admission = 'admitted' | 'stale' | 'unstamped'
 
@@ -36,34 +36,40 @@ export type Admission = 'admitted' | 'stale' | 'unstamped'
 export type SavedTerms = Readonly<Record<string, string>>
 
 /**
- * Keeps an older term of a role from undoing the effects of a newer one outside Kafka.
+ * Keeps an older term of a role from undoing the effects of a newer term outside Kafka. The guard compares the `term`
+ * in each record's headers, which is the rising number. It does not compare tokens.
  *
- * It does not filter aborted records: one of the greatest term seen is `admitted`. And `stale` includes committed
- * records that arrive after a newer term's, as from another partition. To process every committed record and no other,
- * use `client.read` without a guard.
+ * The guard does not filter aborted records: an aborted record of the newest term is `admitted`. And a committed record
+ * is `stale` if it arrives after a record of a newer term, for example from another partition. To process every
+ * committed record and no other, use `client.read` without a guard.
  *
- * One guard per place at which records have their effect (a device, a table), fed in the order of arrival. An empty guard admits the
- * first record of a role whatever its term, so a target that outlives the process saves its guard before each effect.
+ * Keep one guard for each target, such as a device or a table, and feed it the records in the order of arrival. An
+ * empty guard admits the first record of a role, whatever its term. So if the target outlives the process, save the
+ * guard before each effect.
  *
- * What it does not do: a stamp is a claim. Whoever may WRITE to the consumed topic can forge one, and a single forged term of
- * 2^62 makes every true record of that role `stale` from then on; a forged role name costs memory, since one term is
- * remembered for each role name ever seen. Give WRITE on a guarded topic to members only.
+ * The guard trusts the headers, so give the WRITE permission on the topic only to members. Anyone who may write can
+ * forge a header. One forged term of 2^62 makes every later record of that role `stale`. Forged role names cost memory,
+ * because the guard remembers a term for each name.
  *
  * @example
+ * ```ts
+ * import { StaleTermGuard } from 'mandate'
+ *
  * const guard = new StaleTermGuard()
  * for await (const { messages } of client.read('commands')) {
  *   for (const { headers, value } of messages) {
- *     if (guard.admit(headers) === 'admitted') await moveValve(value)
+ *     if (guard.admit(headers) === 'admitted') console.log('Move the valve:', String(value))
  *   }
  * }
+ * ```
  */
 export class StaleTermGuard {
   readonly #greatestTerms: Map<string, bigint> = new Map()
 
   /**
-   * Starts empty, or with what `toJSON` gave.
+   * Creates an empty guard, or restores one from the result of `toJSON`.
    *
-   * @throws `CONFIG` for anything else: a guard that dropped a damaged entry would admit old terms.
+   * @throws `CONFIG` if `saved` is damaged. A guard that dropped a damaged entry would admit old terms.
    */
   constructor(saved: SavedTerms = {}) {
     if (Object.prototype.toString.call(saved) !== '[object Object]' || saved instanceof StaleTermGuard) {
@@ -89,7 +95,8 @@ export class StaleTermGuard {
   }
 
   /**
-   * As `admit`, for a term that came another way, such as in an HTTP header. Anything but a whole number from 0 or its decimal text is `unstamped`.
+   * Like `admit`, for a term that did not come in a record, but for example in an HTTP header. The result is
+   * `unstamped` unless `term` is a whole number of at least 0, or the decimal text of one.
    *
    * @throws `CONFIG` for a role that is no text.
    */
@@ -99,7 +106,7 @@ export class StaleTermGuard {
     return given === undefined ? 'unstamped' : this.#admit(role, given)
   }
 
-  /** The state to save. */
+  /** Returns the greatest term of each role. Save it, and pass it to the constructor after a restart. */
   toJSON(): SavedTerms {
     return Object.fromEntries([...this.#greatestTerms].map(([role, term]) => [role, term.toString()]))
   }

@@ -28,24 +28,35 @@ import type { ProtobufOptions } from './protobuf-types.js'
 export interface SchemaRegistryOptions {
   /** Where the registry serves Confluent's API, such as `http://registry:8081`. */
   readonly url: string
-  /** Basic authentication, or a function that gives a bearer token for each request. */
+  /**
+   * How to authenticate: a user name and password for basic authentication, or a function that returns a bearer token
+   * for each request. Default: no authentication.
+   */
   readonly auth?:
-    | { readonly username: string; readonly password: string }
+    | {
+      /** The user for basic authentication, such as an API key. */
+      readonly username: string
+      /** The secret of that user. */
+      readonly password: string
+    }
     | (() => string | Promise<string>)
     | undefined
   /** Further headers of each request, such as `target-sr-cluster`. */
   readonly headers?: Readonly<Record<string, string>> | undefined
-  /** For a private certificate authority, a client certificate or a proxy. */
+  /** The HTTP agent for the requests. Give one for a private certificate authority, a client certificate or a proxy. */
   readonly agent?: Agent | undefined
-  /** How long one look-up may take with all its retries; default 5000. */
+  /** How long fetching one schema may take with all its retries, in ms. Default 5000. */
   readonly timeoutMs?: number | undefined
   /** Options of avsc's `Type.forSchema`, such as `logicalTypes`. */
   readonly avro?: object | undefined
-  /** Whether a value of the schema `"bytes"` has Avro's length before it. Default: written with it, and read in both forms. */
+  /**
+   * Whether a value of the Avro schema `"bytes"` has Avro's length before it (`prefixed`) or not (`raw`). Default: it
+   * is written with the length, and read in both forms.
+   */
   readonly avroBytes?: 'raw' | 'prefixed' | undefined
   /** Options of Ajv, such as `formats`; or `{ ajvInstance }`. */
   readonly json?: object | undefined
-  /** Whether a JSON integer beyond 2^53 is a bigint. Default: it is rounded, with a warning. */
+  /** If true, a JSON integer beyond 2^53 is decoded as a bigint. Default: it is rounded, with a warning. */
   readonly jsonBigInts?: boolean | undefined
   /** Gets the warnings. Default: `process.emitWarning`. */
   readonly logger?: Pick<Logger, 'warn'> | undefined
@@ -55,10 +66,11 @@ export interface SchemaRegistryOptions {
 
 /** Options of `SchemaRegistry.codec`. */
 export interface CodecOptions {
-  /** Default: the latest version of the subject at the time of the call. */
+  /** The version of the subject to use. Default: the latest version at the time of the call. */
   readonly version?: number | undefined
   /** What `encode` does with a field that the Avro schema lacks; default `'drop'`. */
   readonly unknownFields?: 'drop' | 'refuse' | undefined
+  /** Cancels fetching the schema. The call then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
 

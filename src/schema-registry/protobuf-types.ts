@@ -1,16 +1,19 @@
 /** The user's generated Protobuf type: what it must offer, and how it tells its name. */
 import { coordinationError } from '../base/errors.js'
 
-/** A message type of protobufjs or ts-proto, or two functions around another library such as `@bufbuild/protobuf`. */
+/**
+ * A message type of protobufjs or ts-proto. For another library, such as `@bufbuild/protobuf`, write these two
+ * functions yourself.
+ */
 export interface ProtobufType<Value, Decoded = Value> {
-  /** Gives the bytes of the message, or a writer that holds them. */
+  /** Encodes a message. It returns the bytes, or a writer that holds them. */
   encode(value: Value):
     | Uint8Array
     | {
         /** Returns the encoded message. */
         finish(): Uint8Array
       }
-  /** Gets the bytes of the message, without schema id and indexes. */
+  /** Decodes a message. The bytes come without the schema id and the message indexes. */
   decode(bytes: Uint8Array): Decoded
 }
 
@@ -18,7 +21,7 @@ export interface ProtobufType<Value, Decoded = Value> {
 export interface ProtobufOptions<Value, Decoded = Value> {
   /** The generated type that writes and reads the message. */
   readonly protobuf?: ProtobufType<Value, Decoded> | undefined
-  /** The message's full name, such as `shop.Order.Line`. Default: the name that the type tells. */
+  /** The message's full name, such as `shop.Order.Line`. Default: the name that the generated type reports. */
   readonly messageName?: string | undefined
 }
 

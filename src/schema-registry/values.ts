@@ -3,10 +3,13 @@ import { badValueError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError, type ErrorDetails, thrownMessage } from '../base/errors.js'
 import { formatOf, Misfit, type Schema } from './schemas.js'
 
-/** Where bytes were read, for errors and for a schema id in a header. */
+/** The record from which bytes were read. `decode` names it in errors, and looks for a schema id in its headers. */
 export interface RecordSource {
+  /** The topic that the record was read from. */
   readonly topic: string
+  /** The number of the partition that the record was read from. */
   readonly partition: number
+  /** The position of the record in that partition. */
   readonly offset: string | bigint | number
   /** The record's headers. `__value_schema_id` or `__key_schema_id` names the schema, where a producer has set it. */
   readonly headers?: Readonly<Record<string, unknown>> | undefined

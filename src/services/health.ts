@@ -14,54 +14,79 @@ import type { FencingToken } from '../format/token.js'
 import type { ReadProgress } from '../topics/read/first-reads.js'
 
 /**
- * The activity of this process in a role.
+ * What this process does in a role.
  *
  * - `leading`: it holds the role.
- * - `standing-by`: it campaigns for the role.
- * - `between-terms`: `lead` has lost a term. It campaigns again once the work has settled and a short pause is over.
- * - `stopped`: a term was lost or a campaign failed, and this client does not campaign for the role any more.
+ * - `standing-by`: it waits in the role's queue.
+ * - `between-terms`: `lead` has lost a term. It joins the election again after `work` has settled and a short pause.
+ * - `stopped`: it lost a term or failed in the election, and does not take part any more.
  */
 export type RoleActivity = 'leading' | 'standing-by' | 'between-terms' | 'stopped'
 
 /**
- * The health of one role. Prints as JSON, 64-bit numbers as text.
+ * The health of this process in one role. `JSON.stringify` writes its 64-bit numbers as text.
  *
  * @interface
  */
 export type RoleHealth = WithJson<{
+  /** The name of the role that this entry describes. */
   readonly role: Role
+  /** Whether this process leads the role, waits for it, or does neither. */
   readonly activity: RoleActivity
+  /** False if this process has a problem in the role, which `problem` then describes. */
   readonly isHealthy: boolean
-  /** Why it is not healthy. */
+  /** Why the role is unhealthy, as a message for people. Absent if it is healthy. */
   readonly problem?: string
-  /** The member that leads, as far as this process knows without asking; absent where nobody does or that is not known. */
+  /**
+   * The id of the role's leader, as far as this process knows without a request. Absent if nobody leads or the leader
+   * is not known.
+   */
   readonly holder?: MemberId
-  /** Of the term, while leading. */
+  /**
+   * The producer id and epoch of this process's term. Tokens have no order, so give a database `term`. Set only while
+   * leading.
+   */
   readonly token?: FencingToken
-  /** While leading. */
+  /**
+   * The number of this process's term, which rises with each term and so can fence a database. Set only while leading.
+   */
   readonly term?: bigint
-  /** The time until this leader's own deadline, while leading. */
+  /** The time until this leader's own deadline, in ms. Set only while leading. */
   readonly remainingMs?: number
-  /** Ms since a renewal was confirmed, while leading. */
+  /** The time since the broker last confirmed a renewal, in ms. Set only while leading. */
   readonly confirmedMsAgo?: number
-  /** Ms since the role's partition gave its last answer, while standing by; undefined before the first. */
+  /**
+   * The time since the last response from the role's partition, in ms. Set only while standing by, and only after the
+   * first response.
+   */
   readonly heardMsAgo?: number
-  /** The newest error, also where the role has recovered since. */
-  readonly lastError?: { readonly message: string; readonly code?: string; readonly msAgo: number }
+  /** The newest error in this role. It stays here after the role has recovered. */
+  readonly lastError?: {
+    /** The text of the error, for people. */
+    readonly message: string
+    /** The `code` of the error, if it is a `CoordinationError`. */
+    readonly code?: string
+    /** The time since the error happened, in ms. */
+    readonly msAgo: number
+  }
 }>
 
 type RoleHealthFields = Omit<RoleHealth, 'toJSON'>
 
 /**
- * The health of a client. Prints as JSON.
+ * The result of `CoordinationClient.health`. `JSON.stringify` works on it.
  *
  * @interface
  */
 export type ClientHealth = WithJson<{
-  /** Every role is healthy, and the client is open. */
+  /** True if the client is open and all its roles are healthy. */
   readonly isHealthy: boolean
+  /** One entry for each role in which this client takes part, or has stopped taking part after a failure. */
   readonly roles: readonly RoleHealth[]
-  /** The topics that this client has been reading from their start for over a second. That is no fault. Absent if there is none. */
+  /**
+   * The topics that this client has been reading from their start for more than a second. Such a read is not a fault.
+   * Absent if there is none.
+   */
   readonly reading?: readonly ReadProgress[]
 }>
 

@@ -19,9 +19,9 @@ export interface ShutdownOptions {
   readonly cleanup?: (() => unknown) | undefined
 }
 
-/** How a shutdown went. */
+/** The outcome of a graceful shutdown. */
 export interface ShutdownResult {
-  /** The number of requests that were still running when their time was over. Their connections were destroyed. */
+  /** The number of requests that were still running at their deadline. Their connections were destroyed. */
   readonly cutRequests: number
   /** False if a request was cut off, or if `cleanup` failed or did not end in time. A warning then says which. */
   readonly isClean: boolean

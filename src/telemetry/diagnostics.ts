@@ -14,7 +14,7 @@ export interface Logger {
   info(fields: object, message: string): void
   /** Gets lost terms, late renewals and failures. */
   warn(fields: object, message: string): void
-  /** Takes fields and a message, as the other levels do. */
+  /** Completes the shape of pino. It takes the same arguments as the other levels. */
   error(fields: object, message: string): void
 }
 
@@ -22,40 +22,53 @@ export interface Logger {
 export interface AcquireSplit {
   /** How long this member waited for those ahead of it in the queue. */
   readonly staggerMs: number
-  /** From the instant at which the rules allowed a challenge to the coordinator's answer that confirmed it. */
+  /**
+   * The time from when the election rules allowed a takeover until the transaction coordinator's response confirmed
+   * that.
+   */
   readonly detectMs: number
-  /** The mint (epoch bump) that made the token. */
+  /** The time of the epoch bump that created the token. */
   readonly mintMs: number
-  /** Committing the first lease. */
+  /** The time that it took to commit the first lease. */
   readonly firstLeaseMs: number
-  /** Since the role was given up, if this member was waiting for it then. */
+  /** The time since the previous leader resigned. Set only if this member was waiting for the role then. */
   readonly handoverMs?: number
-  /** Since the last renewal of a leader that did not give the role up, if this member was waiting then. */
+  /**
+   * The time since the last renewal of a previous leader that did not resign. Set only if this member was waiting for
+   * the role then.
+   */
   readonly failoverMs?: number
 }
 
 /** The fields of a diagnostic message that identify a term. */
 export interface TermFields {
+  /** The name of the role that the term belongs to. */
   readonly role: string
+  /** The id of the member that leads the term. */
   readonly member: string
+  /** The term's producer id and epoch, such as `4242:7`. Tokens have no order: to compare terms, use `term`. */
   readonly token: string
-  /** Decimal text. */
+  /** The number of the term, as decimal text. It rises with each term of the role. */
   readonly term: string
 }
 
 /** The fields of a diagnostic message that identify a partition of one of the library's topics. */
 export interface PartitionFields {
-  /** Absent for the coordination topic. */
+  /** The name of the partition's topic. Absent for the coordination topic. */
   readonly topic?: string
-  /** Of a fleet's log; `/leases` for the lease store. */
+  /** The name of the fleet whose records are meant, or `/leases` for the lease store. Absent for other records. */
   readonly fleet?: string
+  /** The number of the partition within its topic. */
   readonly partition: number
 }
 
 /** The fields of a diagnostic message about one record. */
 export interface RecordFields extends PartitionFields {
+  /** The role that the record is about, if it is known. */
   readonly role?: string
+  /** The position of the record in its partition, as decimal text. */
   readonly offset: string
+  /** Why the record is ignored or cannot be decoded, as a message for people. */
   readonly reason: string
 }
 
@@ -66,74 +79,140 @@ export interface RecordFields extends PartitionFields {
 export interface DiagnosticMessages {
   /** A term began. */
   acquired: TermFields & AcquireSplit
-  /** A renewal was confirmed. */
-  renewed: TermFields & { readonly durationMs: number; readonly remainingMs: number }
+  /** The broker confirmed a renewal of the lease. */
+  renewed: TermFields & {
+    /** How long the renewal took, in ms. */
+    readonly durationMs: number
+    /** The time until the leader's new deadline, in ms. */
+    readonly remainingMs: number
+  }
   /** Half a lease passed without a confirmed renewal. */
-  'renewal-late': TermFields & { readonly sinceConfirmedMs: number }
+  'renewal-late': TermFields & {
+    /** The time since the broker last confirmed a renewal, in ms. */
+    readonly sinceConfirmedMs: number
+  }
   /** A term ended, but not by resigning. */
-  lost: TermFields & { readonly code: string; readonly error: Error }
-  /** `resign()` has ended. */
-  resigned: TermFields & { readonly durationMs: number; readonly outcome: string }
-  /** A member took a step of its campaign, or waits for something. */
-  challenge: {
-    readonly role: string
-    readonly member: string
-    readonly by: string
+  lost: TermFields & {
+    /** The code of the error that ended the term, such as `FENCED`. */
+    readonly code: string
+    /** The error that ended the term. It is also the reason of `leadership.signal`. */
+    readonly error: Error
+  }
+  /** A call of `resign()` has finished. */
+  resigned: TermFields & {
+    /** How long the resignation took, in ms. */
+    readonly durationMs: number
+    /** The result of `resign()`: `resigned` or `already-ended`. */
     readonly outcome: string
-    /** Details of the outcome. */
+  }
+  /** A member that wants a role took a step in the election, or is waiting for something. */
+  challenge: {
+    /** The role that the member wants to lead. */
+    readonly role: string
+    /** The id of the member that took the step. */
+    readonly member: string
+    /** What led to the step, such as `rules` for the rules of the election. */
+    readonly by: string
+    /** A short word for what the step achieved, or for what the member waits for. */
+    readonly outcome: string
+    /** Details of the outcome, as a message for people. */
     readonly reason?: string
   }
   /** A record of one of the library's topics is ignored. */
   'foreign-record': RecordFields
   /** A record of one of the library's topics cannot be decoded. */
   'unreadable-record': RecordFields
-  /** This process aborts a transaction that holds readers back. `topic` and `partition` are where it was found. */
+  /** This process is aborting an open transaction that blocks committed readers. */
   healed: {
+    /** The id of the blocking transaction's producer. */
     readonly transactionalId: string
+    /** The topic in which the open transaction was found. */
     readonly topic: string
+    /** The number of the partition in which the open transaction was found. */
     readonly partition: number
-    /** `left-open`: its writer has frozen or died. `lost-marker`: Kafka has ended it without a marker there. */
+    /**
+     * Why the transaction was still open. `left-open`: its writer has frozen or died. `lost-marker`: Kafka ended the
+     * transaction, but wrote no marker to this partition.
+     */
     readonly cause: 'left-open' | 'lost-marker'
   }
-  /** The reader of a shard has been held up for 5 s, or goes on. */
+  /** The reader of a shard has been stalled for 5 s, or has resumed. */
   'shard-waiting': {
+    /** The name of the shard's fleet. */
     readonly fleet: string
+    /** The name of the shard, in the form `/SET/NUMBER`. */
     readonly shard: string
+    /** The topic that the shard is reading. */
     readonly topic: string
+    /**
+     * What the reader waits for: an open transaction in the partition, a group offset whose transaction is still open,
+     * ordinary consumers in the group, or a partition that is unavailable.
+     */
     readonly reason: 'open-transaction' | 'undecided-offset' | 'consumers' | 'unavailable'
+    /** `began` when the stall is reported, and `ended` when reading has resumed. */
     readonly state: 'began' | 'ended'
   }
-  /** `schedule` was called. `next` has the next three due times by this machine's clock, in ISO 8601 with the zone's offset. */
+  /** The program called `schedule`. */
   scheduled: {
+    /** The role whose leader runs the job. */
     readonly role: string
+    /** The cron expression that was passed to `schedule`. */
     readonly cron: string
+    /** The IANA name of the time zone in which the expression is read. */
     readonly timeZone: string
+    /** The next three due times by this machine's clock, in ISO 8601 with the offset of the time zone. */
     readonly next: readonly string[]
   }
-  /** A run has begun, has ended or was left out. The fields are those of `PastRun`. */
+  /** A run of a job has begun, has ended or was skipped. */
   run: {
+    /** The role whose leader runs the job. */
     readonly role: string
+    /** The id of the member that leads the role. */
     readonly member: string
+    /** The rising number of the leader's term, as decimal text. */
     readonly term: string
+    /** The state of the run: `running`, `done`, `failed`, `interrupted` or `skipped`. */
     readonly outcome: string
+    /** When the run was due, in ms since 1970 by the broker's clock. */
     readonly dueAt: number
+    /** The number of this attempt, from 1. It is above 1 if earlier attempts of the run were interrupted. */
     readonly attempt: number
+    /** When the run began, in ms since 1970. */
     readonly beganAt?: number | undefined
+    /** When the run ended, in ms since 1970. Undefined if no end is recorded. */
     readonly endedAt?: number | undefined
+    /** For the outcome `skipped`, the last skipped due time, in ms since 1970. */
     readonly lastDueAt?: number | undefined
+    /** Why the job missed the due time: `no-leader`, `overlap` or `late`. */
     readonly reason?: string | undefined
   }
   /** A read of a topic from its start has taken over a second. It is reported every 5 s, and when it is complete. */
-  reading: { readonly topic: string; readonly percent: number; readonly bytes: number; readonly elapsedMs: number }
-  /** A partition is being read again from its start, or has been. */
-  reread: PartitionFields & { readonly state: 'started' | 'caught-up' }
+  reading: {
+    /** The name of the topic that is being read. */
+    readonly topic: string
+    /** An estimate of how much has been read, from 0 to 100. */
+    readonly percent: number
+    /** How many bytes have been read so far. */
+    readonly bytes: number
+    /** The time since the read began, in ms. */
+    readonly elapsedMs: number
+  }
+  /** This process has begun or finished reading a partition again from its start. */
+  reread: PartitionFields & {
+    /** `started` when the read begins, and `caught-up` when it has reached the end of the partition. */
+    readonly state: 'started' | 'caught-up'
+  }
   /** A transaction of a term ended. */
   transaction: TermFields & {
-    /** `committed`, `aborted` or `unknown`. */
+    /** How the transaction ended: `committed`, `aborted` or `unknown`. */
     readonly outcome: string
+    /** How many records the transaction held, including the library's own. */
     readonly records: number
-    /** `records` without the library's own: leases, notes, positions and the rows of a fleet. */
+    /**
+     * How many of the records were your application's. Leases, notes, positions and the rows of a fleet do not count.
+     */
     readonly guardedRecords: number
+    /** How long the transaction took, in ms. */
     readonly durationMs: number
   }
 }

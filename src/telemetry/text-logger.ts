@@ -4,13 +4,13 @@ import type { Logger } from './diagnostics.js'
 
 /** A logger in the shape of NestJS: it has `log` and no `info`. It gets the message and its fields as one text. */
 export interface TextLogger {
-  /** As `Logger.debug`. */
+  /** Gets routine events, such as renewals and transactions. */
   debug(message: string): unknown
-  /** As `Logger.info`. */
+  /** Gets what `Logger.info` gets: the beginning of a term, resignations and runs of jobs. */
   log(message: string): unknown
-  /** As `Logger.warn`. */
+  /** Gets lost terms, late renewals and failures. */
   warn(message: string): unknown
-  /** As `Logger.error`. */
+  /** Gets what `Logger.error` gets, as one text. */
   error(message: string): unknown
 }
 

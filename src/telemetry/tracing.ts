@@ -7,32 +7,52 @@ import diagnosticsChannel from 'node:diagnostics_channel'
 
 /** Names the role or the entity of an operation. */
 export interface TraceSubject {
+  /** The member id of the process that runs the operation. */
   readonly member: string
-  /** Of a role; an entity has `fleet` and `entity` instead. */
+  /** The name of the role, if the operation is a role's. An entity's operation has `fleet` and `entity` instead. */
   readonly role?: string
+  /** The name of the fleet, if the operation is an entity's or a shard's. */
   readonly fleet?: string
+  /** The name of the entity or shard that the operation is for. */
   readonly entity?: string
-  /** Decimal text; absent before the term is won. */
+  /** The rising number of the term, as decimal text. Absent until the term is won. */
   readonly term?: string
-  /** No caller waits for the operation, so the async context is that of an earlier, unrelated call. */
+  /** True if no caller waits for the operation. Its async context is then that of an earlier, unrelated call. */
   readonly isBackground?: boolean
 }
 
 /** The fields of each operation on the tracing channels of `node:diagnostics_channel`. */
 export interface TraceFields {
+  /** A member's wait to become the leader of a role. */
   acquire: TraceSubject
+  /** A renewal of a lease. */
   renew: TraceSubject
+  /** A fenced write: one call of `send`. */
   write: TraceSubject & {
+    /** The names of the topics that the call writes to. */
     readonly topics: readonly string[]
+    /** How many messages the call writes. */
     readonly messages: number
-    /** A send within `transact` settles before its commit. */
+    /** True for a `send` within `transact`. Such a call settles before its transaction is committed. */
     readonly isInTransact: boolean
-    /** Subscribers of `start` may add headers here, for the messages of this call alone. */
+    /**
+     * Subscribers of the `start` event may add headers to this object. They are written with the messages of this call
+     * only.
+     */
     readonly headers: Record<string, string>
   }
+  /** A call of `transact`, including its callback and its commit. */
   transact: TraceSubject
+  /** A leader's resignation from its role. */
   resign: TraceSubject
-  entity: TraceSubject & { readonly step: 'claim' | 'start' | 'finish' | 'release' | 'load' | 'update' }
+  /** A step in the life of an entity or a shard. */
+  entity: TraceSubject & {
+    /**
+     * Which step it is: becoming the owner (`claim`), your `start` or `finish`, giving up ownership (`release`),
+     * loading durable state (`load`), or an `update`.
+     */
+    readonly step: 'claim' | 'start' | 'finish' | 'release' | 'load' | 'update'
+  }
 }
 
 /** The name of a tracing channel without the prefix `mandate:`. */
@@ -40,9 +60,14 @@ export type TraceName = keyof TraceFields
 
 /** The message of a tracing channel. All events of one operation get the same object. */
 export type TraceMessage<Name extends TraceName = TraceName> = TraceFields[Name] & {
+  /** What the operation resolved with. It is set when the operation has succeeded. */
   readonly result?: unknown
+  /** What the operation threw. It is set when the operation has failed. */
   readonly error?: unknown
-  /** Subscribers of `start` may set this to run the operation in a context whose storage they cannot give to `bindStore`. */
+  /**
+   * A subscriber of the `start` event may set this function to run the operation in a context of its own. Use it if you
+   * cannot pass the context's storage to `bindStore`.
+   */
   around?: <T>(operation: () => T) => T
 }
 

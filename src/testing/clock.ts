@@ -42,7 +42,19 @@ const checkSettleOptions = optionChecker<{ withinMs?: number }>(
 
 /**
  * A clock that stands still until a test moves it. Give it to clients and to a `MemoryCluster` as `runtime`, and a
- * whole fail-over takes no real time. Its random numbers come from a seed, so a test is repeatable.
+ * whole failover takes no real time. Its random numbers come from a seed, so a test is repeatable.
+ *
+ * @example
+ * ```ts
+ * import { CoordinationClient } from 'mandate'
+ * import { ManualClock, MemoryCluster } from 'mandate/testing'
+ *
+ * const clock = new ManualClock()
+ * const client = new CoordinationClient({ kafka: new MemoryCluster({ runtime: clock }), runtime: clock })
+ * const leadership = await clock.settle(client.acquire('controller'))
+ * await clock.advance(60_000) // A minute of renewals, without waiting for it.
+ * console.log(leadership.signal.aborted) // false
+ * ```
  */
 export class ManualClock implements Runtime {
   readonly #random: () => number
@@ -57,7 +69,7 @@ export class ManualClock implements Runtime {
     this.#wallOffset = options.wallMs ?? newYear2026
   }
 
-  /** Timers that are set and not cancelled. */
+  /** The number of timers that are set, and have neither fired nor been cancelled. */
   get pendingTimers(): number {
     return this.#due.filter(({ isCancelled }) => !isCancelled).length
   }
@@ -74,11 +86,18 @@ export class ManualClock implements Runtime {
   }
 
   /**
-   * Moves the clock from one timer to the next until `task` has settled, then resolves or rejects as `task` did. Rejects after `withinMs`.
+   * Moves the clock from one timer to the next until `task` has settled, and then resolves or rejects as `task` did.
    *
-   * The clock does not wait for real time: while `task` does real I/O, all timers fire. Await it first, or replace it.
+   * The clock does not wait for real I/O. If `task` reads a file or a socket, all timers fire in the meantime. So await
+   * such I/O first, or replace it with a stub.
    */
-  async settle<T>(task: Promise<T>, options: { readonly withinMs?: number | undefined } = {}): Promise<T> {
+  async settle<T>(task: Promise<T>, options: {
+    /**
+     * How far the clock may move, in ms. If `task` has not settled by then, the call rejects. Default 3600000 (one
+     * hour).
+     */
+    readonly withinMs?: number | undefined
+  } = {}): Promise<T> {
     checkSettleOptions(options)
     const { withinMs = longestSettleMs } = options
     let isSettled = false

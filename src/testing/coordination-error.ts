@@ -10,12 +10,24 @@ import { unchecked } from '../base/option-rules.js'
 
 const checkOptions = optionChecker<ErrorOptions>('coordinationError', { cause: unchecked }, toleratesAllButNull)
 
-/** Creates the library's error of a code, for a test that needs a stub to fail as the library does. */
+/**
+ * Creates a `CoordinationError` with the given code, so that a stub in a test can fail as the library does.
+ *
+ * @example
+ * ```ts
+ * import { coordinationError } from 'mandate/testing'
+ *
+ * const send = () => Promise.reject(coordinationError('TRANSPORT', 'Kafka is unreachable', { retriable: true }))
+ * ```
+ */
 export function coordinationError<Code extends ErrorCode>(
   code: Code,
   message: string,
   details: ErrorDetails[Code],
-  options: { cause?: unknown } = {},
+  options: {
+    /** The underlying error, which becomes the `cause` of the new one. Default: none. */
+    cause?: unknown
+  } = {},
 ): CoordinationErrorOf<Code> {
   checkOptions(options)
   return errorOf(code, message, details, options)

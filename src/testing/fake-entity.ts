@@ -29,17 +29,19 @@ import type { CommittedGroupOffsets } from './recorded-connection.js'
 
 /** Options of `fakeEntity`. */
 export interface FakeEntityOptions<State, Stored = never> {
+  /** The name of the entity that the fake stands for. */
   readonly name: string
-  /** What `start` would have returned. */
+  /** The entity's `state`, which in a real fleet is what `start` returned. Default undefined. */
   readonly state?: State
   /**
-   * As the fleet's option. Let `initial` return the state with which the test begins. Its times pass in real time. A fake
-   * never calls `receive`: call it within an `update`.
+   * Makes the fake durable, like the fleet's option of the same name. Let `initial` return the state with which the
+   * test begins. Times such as `timeoutMs` pass in real time. A fake never calls `receive`: to test that function, call
+   * it within an `update`.
    */
   readonly durable?: DurableOptions<Stored, never> | undefined
-  /** Default `fleet`. */
+  /** The name of the entity's fleet. Default `fleet`. */
   readonly fleet?: string | undefined
-  /** Default 1. */
+  /** The rising number that the handle has as its `term`. Default 1. */
   readonly term?: bigint | number | undefined
 }
 
@@ -66,6 +68,16 @@ const checkOptions = optionChecker<FakeEntityOptions<unknown>>('fakeEntity', {
 /**
  * Creates a handle on an entity, for unit tests of code that takes one. No fleet has to run.
  *
+ * @example
+ * ```ts
+ * import assert from 'node:assert/strict'
+ * import { fakeEntity } from 'mandate/testing'
+ *
+ * const account = fakeEntity({ name: 'alice', durable: { initial: () => ({ balance: 10 }) } })
+ * assert.equal(await account.update((state) => (state.balance -= 3)), 7)
+ * account.lose()
+ * assert.ok(account.signal.aborted)
+ * ```
  * @throws `CONFIG` for a bad option.
  */
 export function fakeEntity<State = undefined, Stored = never>(

@@ -41,16 +41,17 @@ import { type CommittedGroupOffsets, RecordedConnection } from './recorded-conne
 
 /** Options of `fakeLeadership`. */
 export interface FakeLeadershipOptions {
+  /** The name of the role that the fake leads. */
   readonly role: string
-  /** Default 1. */
+  /** The rising number that the fake has as its `term`. Default 1. */
   readonly term?: bigint | number | undefined
-  /** Default `1:0`. */
+  /** The producer id and epoch that the fake has as its `token`. Tokens have no order. Default `1:0`. */
   readonly token?: FencingToken | string | undefined
-  /** Default `fake`. */
+  /** The member id that the fake leads under. Default `fake`. */
   readonly memberId?: string | undefined
-  /** What `remainingMs` answers until the end; default 30000. */
+  /** What `remainingMs()` returns until the term ends, in ms. Default 30000. */
   readonly remainingMs?: number | undefined
-  /** Partitions of every topic; default 1. A topic is created when the work first names it. */
+  /** How many partitions every topic has. Default 1. A topic is created when the code under test first uses it. */
   readonly partitions?: number | undefined
 }
 
@@ -88,6 +89,18 @@ const checkOptions = optionChecker<FakeLeadershipOptions>('fakeLeadership', {
  * Creates a `Leadership` for unit tests of the work that is given to `lead`. It commits and refuses writes as in
  * production. Its clock stands still, so only the test ends the term.
  *
+ * @example
+ * ```ts
+ * import assert from 'node:assert/strict'
+ * import { fakeLeadership } from 'mandate/testing'
+ *
+ * const leadership = fakeLeadership({ role: 'valves' })
+ * await leadership.send({ topic: 'commands', messages: [{ value: 'open' }] })
+ * assert.equal(String(leadership.committed[0]?.value), 'open')
+ *
+ * leadership.lose()
+ * await assert.rejects(leadership.send({ topic: 'commands', messages: [{ value: 'close' }] }), { code: 'FENCED' })
+ * ```
  * @throws `CONFIG` for a bad option.
  */
 export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {

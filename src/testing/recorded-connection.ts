@@ -12,14 +12,21 @@ import { type CommittedRecord, committedRecord } from './memory/committed-record
 
 /** Consumer offsets that one transaction committed for a group. */
 export interface CommittedGroupOffsets {
+  /** The id of the consumer group for which the offsets were committed. */
   readonly consumerGroupId: string
+  /** The committed offsets, grouped by topic. */
   readonly topics: readonly {
+    /** The name of the topic that was consumed. */
     readonly topic: string
+    /** One offset for each partition of the topic that was consumed. */
     readonly partitions: readonly {
+      /** The number of the partition that was consumed. */
       readonly partition: number
+      /** The offset of the next record that the group reads. */
       readonly offset: bigint
       /** The leader epoch of the record before `offset`. */
       readonly leaderEpoch?: number
+      /** The text that was committed with the offset, or null. */
       readonly metadata: string | null
     }[]
   }[]

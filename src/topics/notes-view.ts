@@ -14,17 +14,27 @@ import type { SettledRecord } from './read/markers.js'
 import type { TableRules } from './table/table-view.js'
 
 /**
- * A role's note, and the leader that wrote it. Prints as JSON, the term as text.
+ * A role's note, and the leader that wrote it. `JSON.stringify` writes the term as text.
  *
  * @interface
  */
-export type RoleNote = WithJson<{ readonly text: string; readonly memberId: string; readonly term: bigint }>
+export type RoleNote = WithJson<{
+  /** The content of the note, as the leader stored it. */
+  readonly text: string
+  /** The id of the leader that wrote the note. */
+  readonly memberId: string
+  /** The number of the term in which the note was written. Each later term has a greater number. */
+  readonly term: bigint
+}>
 
-/**
- * The status of a role, with its note if the option `notes` asked for it. A note outlives its term. It is the present
- * leader's if `note.term` equals `term`.
- */
-export type StatusWithNote = LeadershipStatus & { readonly note?: RoleNote }
+/** The status of a role, with its note if the option `notes` asked for it. */
+export type StatusWithNote = LeadershipStatus & {
+  /**
+   * The role's newest note. A note outlives its term: the current leader wrote it only if `note.term` equals the
+   * status's `term`.
+   */
+  readonly note?: RoleNote
+}
 
 export interface RoleRows {
   readonly note?: RoleNote | undefined

@@ -39,39 +39,63 @@ export type VerifyCode =
  * How serious a finding is.
  *
  * - `error`: roles cannot be led, or the library's guarantees do not hold.
- * - `warning`: the library works now, and may stop in an outage, an attack or after some months.
- * - `info`: worth knowing, or not checked.
+ * - `warning`: the library works now, but may stop working in an outage, in an attack or after some months.
+ * - `info`: the finding is only worth knowing, or a check could not be done.
  */
 export type VerifySeverity = 'error' | 'warning' | 'info'
 
-/** The bytes of a topic that a starting process would read. */
+/** How much of a topic a starting process would read. */
 export interface VerifySize {
+  /** The size over all partitions, in bytes. */
   readonly bytes: number
-  /** The part of `bytes` that is transaction markers. */
+  /** How many of `bytes` are transaction markers. */
   readonly markerBytes: number
-  /** `estimate`: a large topic was sampled. `at-least`: a part of it could not be read in time. */
+  /**
+   * How reliable the sizes are. `estimate`: the topic is large, and was sampled. `at-least`: a part of the topic could
+   * not be read in time.
+   */
   readonly accuracy: 'exact' | 'estimate' | 'at-least'
-  readonly largestPartition: { readonly partition: number; readonly bytes: number; readonly markerBytes: number }
+  /** The partition of the topic that has the most bytes. */
+  readonly largestPartition: {
+    /** The number of that partition. */
+    readonly partition: number
+    /** The size of that partition, in bytes. */
+    readonly bytes: number
+    /** How many of that partition's bytes are transaction markers. */
+    readonly markerBytes: number
+  }
 }
 
 /** A problem that `verify` found in the cluster, with its remedy, or the size of a topic. Fields that do not apply are absent. */
 export interface VerifyFinding {
+  /** A stable name for the kind of finding, for scripts to branch on. */
   readonly code: VerifyCode
+  /** How serious the finding is. */
   readonly severity: VerifySeverity
+  /** What the check saw, as a message for people. */
   readonly found: string
-  /** Why it matters. */
+  /** Why the finding matters, as a message for people. */
   readonly why: string
+  /** What the check should have seen, as a message for people. */
   readonly wanted: string
+  /** What to do about the finding, as a message for people. */
   readonly remedy: string
+  /** The name of the topic that the finding is about. */
   readonly topic?: string
+  /** The number of the partition that the finding is about. */
   readonly partition?: number
+  /** The name of the role that the finding is about. */
   readonly role?: string
+  /** The id of the broker that the finding is about. */
   readonly broker?: number
   /** A command for a POSIX shell, to which `remedy` refers. */
   readonly command?: string
-  /** Only with the code `topic-size`. */
+  /** How much of the topic a starting process would read. Set only with the code `topic-size`. */
   readonly size?: VerifySize
-  /** Only with the code `topic-size`, for a state topic that has stored its way of owning. */
+  /**
+   * Whether a fleet's state topic is owned by entity or by partition. Set only with the code `topic-size`, and only if
+   * the topic has recorded this.
+   */
   readonly ownedBy?: 'entity' | 'partition'
 }
 

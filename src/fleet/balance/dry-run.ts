@@ -10,13 +10,18 @@ import { surveyOf } from '../placement/survey.js'
 
 /** A move of an entity between two members that `Fleet.plan` predicts. */
 export interface PlannedMove {
+  /** The name of the entity that would move. */
   readonly entity: string
+  /** The id of the member that owns the entity now. */
   readonly from: string
+  /** The id of the member that would get the entity. */
   readonly to: string
   /**
+   * Why the entity would move.
+   *
    * - `relief`: `from` is saturated.
    * - `spread`: `from` is busy, and `to` is underused.
-   * - `bytes`, `entities`: `from` has far more of these than its share.
+   * - `bytes`, `entities`: `from` has far more than its share of the traffic, or of the entities.
    */
   readonly reason: 'relief' | 'spread' | 'bytes' | 'entities'
 }

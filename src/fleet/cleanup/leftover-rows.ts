@@ -21,12 +21,14 @@ import { type RowWriter, rowWriter } from '../member/rows.js'
 /** Something that a fleet keeps in Kafka although no running process uses it. */
 export interface Leftover {
   /**
+   * What was left behind.
+   *
    * - `member`: a member whose lease has expired, and that nobody has evicted.
-   * - `registration`: a process that died within `join`.
-   * - `entity`: an entity without a live owner and without a note. Its row only says that it did not end cleanly.
-   * - `note`: a vacant entity with a note.
+   * - `registration`: the registration of a process that died during `join`.
+   * - `entity`: an entity that has no live owner and no note. Its record only says that it did not end cleanly.
+   * - `note`: an entity that has no owner, but has a note.
    * - `bar`: a decommissioned member id.
-   * - `request`: an operator's request whose member or term has ended.
+   * - `request`: an operator's request to a member or a term that has ended.
    */
   readonly kind: 'member' | 'registration' | 'entity' | 'note' | 'bar' | 'request'
   /** The name of the entity, or the id of the member. */

@@ -5,59 +5,80 @@ import { optionChecker } from '../../base/option-checks.js'
 import { aSignal, ofType, required, rule, wholeNumber, withMethods } from '../../base/option-rules.js'
 import type { Codec, Sendable } from '../../index.js'
 
-/** Turns state into bytes and back. A codec of `mandate/schema-registry` is one. */
+/** Turns an entity's state into bytes and back. The codecs of `mandate/schema-registry` fit this interface. */
 export interface StateCodec<Stored> extends Codec<Stored> {
-  /** Must return a new object each time. Text from `encode` arrives as UTF-8. */
+  /**
+   * Turns stored bytes back into state. It must return a new object each time. If `encode` returned text, the bytes are
+   * its UTF-8.
+   */
   decode(bytes: Buffer): Stored | null | Promise<Stored | null>
 }
 
-/** Gives each entity of a fleet state that is kept in Kafka. Use the same values in all processes. */
+/** Options that give each entity of a fleet a state that is stored in Kafka. Use the same values in all processes. */
 export interface DurableOptions<Stored, Body = unknown> {
-  /** Returns the state of an entity that has none: an object or a list. It is stored with the entity's first change. */
+  /**
+   * Returns the first state of a new entity, which must be an object or an array. That state is stored with the
+   * entity's first change.
+   */
   readonly initial: (name: string) => Stored
   /**
-   * Receives a message of `Fleet.message`, as an update of the entity `turn.name`. It needs `placement: 'partition'`.
+   * Handles a message that was created by `Fleet.message`. It runs as an update of the entity `turn.name`, and needs
+   * `placement: 'partition'`.
    *
-   * The new state, the records of `turn.send` and the deletion of the message are committed in one transaction. It may be
-   * called again for the same message, but only one call takes effect. If it throws, it is called again after a pause,
-   * and the entity's later messages wait.
+   * The new state, the records of `turn.send` and the deletion of the message are committed in one transaction.
+   * `receive` may be called more than once for a message, but only one call takes effect. If it throws, it is called
+   * again after a pause, and the entity's later messages wait.
    */
   readonly receive?: ((state: Stored, body: Body, turn: NamedTurn) => void | PromiseLike<void>) | undefined
-  /** Default: JSON, which refuses values that would not come back as they were. */
+  /**
+   * How the state is turned into bytes. Default: JSON. The default refuses values that JSON would not restore
+   * unchanged.
+   */
   readonly codec?: StateCodec<Stored> | undefined
   /** For how long the `id` of an update is remembered, in ms. Default 600000. */
   readonly idMs?: number | undefined
-  /** While one entity remembers this many ids, it refuses new ones. Default 500000. */
+  /**
+   * How many update ids one entity may remember. At this limit, the entity refuses updates with new ids. Default
+   * 500000.
+   */
   readonly maxIds?: number | undefined
   /**
-   * The time that the function of an update may take, and also the load of an entity's state, in ms. Default 30000.
-   * A load waits longer while the index of the state makes progress.
+   * How long the function of an update may take, in ms. The same limit applies to loading an entity's state, but a load
+   * waits longer while the index of the state topic is still making progress. Default 30000.
    */
   readonly timeoutMs?: number | undefined
-  /** The partitions of the state topic, if it has to be made. Default 32 with `placement: 'partition'`, and otherwise 16. */
+  /**
+   * The number of partitions with which the state topic is created. Default 32 with `placement: 'partition'`, and
+   * otherwise 16.
+   */
   readonly partitions?: number | undefined
   /**
-   * The most memory for stored values of idle entities, in bytes. An entity whose value is not among them costs a Fetch.
-   * Default 256 MiB with `placement: 'partition'`, and otherwise 0.
+   * How much memory may be used to cache the stored state of idle entities, in bytes. Loading an entity that is not in
+   * the cache costs a Fetch request. Default 256 MiB with `placement: 'partition'`, and otherwise 0.
    */
   readonly cacheBytes?: number | undefined
 }
 
-/** What the function of an update can do besides changing the state. */
+/**
+ * The second argument of an update's function. It lets the function write records in the same transaction as the state.
+ */
 export interface Turn {
   /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
   send<Value>(records: Sendable<Value>): void
-  /** Aborts when the update is given up while its function runs, as when its handle ends. Pass it to whatever the function awaits. */
+  /**
+   * Aborts if the update is cancelled while its function runs, for example because the entity's handle has ended. Pass
+   * it to whatever the function awaits.
+   */
   readonly signal: AbortSignal
 }
 
 /** The `turn` that `update` and `receive` pass to their functions. */
 export interface NamedTurn extends Turn {
-  /** The name of the entity. */
+  /** The name of the entity that is being updated. */
   readonly name: string
 }
 
-/** The function of an update. It changes `state` in place, and returns the answer. */
+/** The function of an update. It changes `state` in place, and returns the update's result. */
 export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | PromiseLike<Answer>
 
 /** A `Change` that may also read `turn.name`. */
@@ -65,19 +86,23 @@ export type NamedChange<Stored, Answer> = (state: Stored, turn: NamedTurn) => An
 
 /** Options of `update`. */
 export interface UpdateOptions {
-  /** An idempotency key of 1 to 255 characters. A later update of the entity with this id gets the first one's answer. */
+  /**
+   * An idempotency key of 1 to 255 characters. A later update of the same entity with this id does not run, and
+   * resolves with the result of the first. Default: none.
+   */
   readonly id?: string | undefined
   /**
-   * A text that describes the request of `id`, such as its route and body. If the id is known with another fingerprint,
-   * the update runs nothing, and rejects with `CONFIG` whose `option` is `'fingerprint'`.
+   * A text that describes the request to which `id` belongs, such as its route and body. If the entity knows the id
+   * with a different fingerprint, the update does not run. It rejects with `CONFIG`, whose `option` is `'fingerprint'`.
    */
   readonly fingerprint?: string | undefined
   /**
-   * Called if the `id` was known, so that the update resolves with the stored response and its function has not run.
-   * It is called once, before the promise resolves, and never if it rejects. What it throws is only logged.
+   * A callback that tells you that this update was a duplicate: the entity already knew its `id`, so the update's
+   * function did not run, and `update` resolves with the stored result. The callback is called once, before `update`
+   * resolves, and never if `update` rejects. An error that the callback throws is only logged.
    */
   readonly onReplay?: (() => void) | undefined
-  /** Cancels the update, unless its function has returned. */
+  /** Cancels the update. It has no effect once the update's function has returned. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -14,7 +14,7 @@ import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js
 
 /** Options of `open`. */
 export interface OpenOptions {
-  /** Aborts the wait for the entity. Without a signal, `open` waits 2 s for a moving entity, then rejects. */
+  /** Cancels the wait for the entity. Without a signal, `open` waits 2 s for a moving entity, and then rejects. */
   readonly signal?: AbortSignal | undefined
   /**
    * If true, ends the handle of any earlier exclusive `open` of this entity. The entity is then released as soon as its

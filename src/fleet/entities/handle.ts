@@ -11,16 +11,21 @@ import type { Gate } from './gates.js'
 
 /**
  * This process's ownership of one entity for one term. It has the `term`, `signal`, `send`, `renew` and `remainingMs`
- * of a `Leadership`, so it can be passed to functions that need only those.
+ * of a `Leadership`, so you can pass it to functions that need only those.
  *
- * `signal` aborts when your code must stop using the entity. After a planned stop, such as a handoff, `send` still
+ * `signal` aborts when your code must stop using the entity. After a planned stop, such as a handover, `send` still
  * works until the handle is closed or its grace period ends. If the member has lost its lease, `send` rejects at once.
  *
- * With `placement: 'partition'`, `term` is that of the entity's partition. It rises with each new owner, but stays the
- * same when the entity goes idle or is forgotten, and starts again.
+ * `term` rises with each new owner, so it is the number to give to a database. With `placement: 'partition'`, it is the
+ * term of the entity's partition. It then stays the same when the entity goes idle or is forgotten, and later starts
+ * again.
  */
-export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' | 'renew' | 'remainingMs'> {
-  /** The name of the entity. */
+export interface Ownership extends Pick<Leadership, 'send' | 'renew' | 'remainingMs'> {
+  /** The number of this owner's term. It rises with each new owner, so this is the fencing number for a database. */
+  readonly term: bigint
+  /** Aborts when your code must stop using the entity, as before a handover or after a lost lease. */
+  readonly signal: AbortSignal
+  /** The name of the entity that this process owns. */
   readonly name: string
   /** Returns the fields that identify this term, for `JSON.stringify`. */
   toJSON(): object
@@ -30,25 +35,44 @@ export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' |
 export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
   /** The value that `start` returned. All handles of a term share it. */
   readonly state: State
-  /** Closes the handle. Calls that have begun go on. The entity becomes idle when its last handle is closed. */
+  /**
+   * Closes the handle. Calls that have already begun are completed. The entity becomes idle when its last handle is
+   * closed.
+   */
   close(): Promise<void>
 }
 
-/** What each handle of a fleet with the option `durable` can do. */
+/** The method that each handle has if its fleet has the option `durable`. */
 export interface Updatable<Stored> {
   /**
-   * Runs `change` on the entity's stored state, after all earlier updates. The new state, the records of `turn.send` and
-   * the remembered answer are committed in one transaction. Resolves after that with what `change` returned.
+   * Runs `change` on the entity's stored state, after all earlier updates of the entity. `change` modifies the state in
+   * place and returns a result. The new state and the records of `turn.send` are committed in one transaction, together
+   * with the result if the update has an `id`. After the commit, the call resolves with the result.
    *
-   * @throws what `change` threw; the errors of `send`; `SCHEMA` if the state or the answer cannot be stored or decoded;
-   * `CONFIG` with the option `fingerprint` if the `id` is known with another one;
-   * `TRANSACTION_ABORTED` or a retriable `TRANSPORT`, after which it may be repeated. Only after `COMMIT_UNKNOWN` may
-   * the update have taken effect.
+   * If the call rejects, the update has had no effect, unless the error is `COMMIT_UNKNOWN`.
+   *
+   * @example
+   * ```ts
+   * const balance = await account.update(
+   *   (state, turn) => {
+   *     state.balance += 10
+   *     turn.send({ topic: 'deposits', messages: [{ key: turn.name, value: '10' }] })
+   *     return state.balance
+   *   },
+   *   { id: 'deposit-4711' }, // A retry with this id adds nothing, and gets the same result.
+   * )
+   * ```
+   * @throws what `change` threw; the errors of `send`; `SCHEMA` if the state or the result cannot be stored or decoded;
+   * `CONFIG` with the option `fingerprint` if the `id` is known with a different fingerprint; `TRANSACTION_ABORTED` or
+   * a retriable `TRANSPORT`, after which you may retry.
    */
   update<Answer>(change: NamedChange<Stored, Answer>, options?: UpdateOptions): Promise<Answer>
 }
 
-/** `Base`, with `update` unless `Stored` is `never`, as it is in a fleet without the option `durable`. */
+/**
+ * The type `Base`, plus the method `update` if the fleet is durable. In a fleet without the option `durable`, `Stored`
+ * is `never`.
+ */
 export type WithUpdate<Base, Stored> = [Stored] extends [never] ? Base : Base & Updatable<Stored>
 
 /** A handle on a durable entity that this process owns. */

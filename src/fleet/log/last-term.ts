@@ -5,10 +5,14 @@ import type { MemberId } from '../../format/names.js'
 
 /** How an entity's last term ended. */
 export interface LastTerm {
+  /** The id of the member that owned the entity in that term. */
   readonly memberId: string
-  /** False after a crash or a forced move: `finish` did not succeed, so what was only in memory is lost. */
+  /**
+   * True if `finish` succeeded. False after a crash or a forced move, which means that whatever was only in memory is
+   * lost.
+   */
   readonly isClean: boolean
-  /** What `finish` returned. There is none after a crash. */
+  /** The text that the previous owner's `finish` returned. Absent after a crash. */
   readonly note?: string
 }
 

@@ -20,10 +20,13 @@ import { rowNameOf } from '../log/partitions.js'
  * @interface
  */
 export type PastOwner = WithJson<{
+  /** The id of the member that owned the entity. */
   readonly owner: string
+  /** The number of that owner's term. Each later owner has a greater one, so it can fence a database. */
   readonly term: bigint
   /** When the owner got the entity, in ms since 1970. */
   readonly since: number
+  /** Why this member got the entity, if that was recorded. */
   readonly reason?: EntityReason
 }>
 

@@ -23,9 +23,12 @@ export interface EntityPage {
   readonly total: number
   /** At most 100 entities, sorted by name. */
   readonly entities: readonly EntityStatus[]
-  /** Pass it as `after` to get the next page. Absent on the last page. */
+  /** The cursor of the next page: pass it as `after`. Absent on the last page. */
   readonly next?: string
-  /** With `placement: 'partition'`, the number of partitions. They are listed as `/@state/NUMBER`, their entities not. */
+  /**
+   * With `placement: 'partition'`, the number of partitions. The page then lists each partition as `/@state/NUMBER`,
+   * and does not list single entities.
+   */
   readonly partitions?: number
 }
 

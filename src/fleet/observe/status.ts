@@ -17,17 +17,28 @@ import { unservedWork } from '../log/successors.js'
  * @interface
  */
 export type EntityStatus = WithJson<{
+  /** The name of the entity or shard that this status describes. */
   readonly entity: string
-  /** With `placement: 'partition'`, the entity's partition. The fields below are then those of the partition. */
+  /**
+   * With `placement: 'partition'`, the number of the entity's partition. The other fields then describe that partition.
+   */
   readonly partition?: number
-  /** `vacant` if it has no owner, else the state of the owner's lease. */
+  /**
+   * `vacant` if the entity has no owner. Otherwise the state of the owner's lease, which is `held` for a live owner.
+   */
   readonly state: LeadershipState
+  /** The id of the member that owns the entity. Absent if the entity is vacant. */
   readonly owner?: string
+  /** The owner's URL. Absent if the entity is vacant, or the owner has no `address`. */
   readonly address?: string
+  /**
+   * The number of the owner's term. It rises with each new owner, so this is the fencing number for a database. Absent
+   * if the entity is vacant.
+   */
   readonly term?: bigint
   /** When the owner got the entity, in ms since 1970. */
   readonly since?: number
-  /** The reason why this owner has it. */
+  /** Why the owner got the entity. */
   readonly reason?: EntityReason
 }>
 
@@ -35,12 +46,23 @@ type EntityFields = Omit<EntityStatus, 'toJSON'>
 
 /** One member of a fleet, as `Fleet.members` lists it. */
 export interface MemberStatus {
+  /** The id under which the member has joined. */
   readonly memberId: string
-  /** `unproven`: this process cannot tell yet whether the member is alive. `gone`: its id is decommissioned. */
+  /**
+   * Whether the member is alive and takes work. `live`: it does. `draining`: it is giving its work away. `unproven`:
+   * this process cannot tell yet whether the member is alive. `expired`: its lease has expired. `gone`: its id is
+   * decommissioned.
+   */
   readonly state: 'live' | 'draining' | 'unproven' | 'expired' | 'gone'
+  /** The URL to which requests for the member are forwarded. Absent if it has no `address`. */
   readonly address?: string
+  /** Where the member runs, such as a zone, if it has set the option `location`. */
   readonly location?: string
+  /** The version of the member's program, if it has set the option `version`. */
   readonly version?: string
+  /**
+   * The member's share of the entities, relative to other members: its option `weight`, or the value from `setWeight`.
+   */
   readonly weight: number
   /** The number of entities and shards that the member owns. A partition counts as one shard. */
   readonly owned: number
@@ -53,7 +75,10 @@ export interface MemberStatus {
    * and ends below 0.70, so a saturated member may show a lower `load` than one that is not.
    */
   readonly isSaturated?: boolean
-  /** The bytes that its entities and shards send and read in a second. An idle member reports 0 below 64 KiB. */
+  /**
+   * How many bytes the member's entities and shards send and read per second. An idle member reports 0 if that is below
+   * 64 KiB.
+   */
   readonly bytesPerSecond?: number
   /** True if the member has too much load, and no other member can take any of it. The fleet needs more members. */
   readonly isStranded: boolean
@@ -61,11 +86,17 @@ export interface MemberStatus {
   readonly hottest?: string
   /** When the member last renewed its lease, in ms since 1970 by its own clock. */
   readonly heardAt?: number
-  /** The reason why the member's drain makes no progress. */
+  /** Why the member's drain makes no progress. Absent unless a drain is blocked. */
   readonly blocked?: string
-  /** For a draining member, the work that no other member takes, so that nobody serves it. See `DrainResult`. */
+  /**
+   * For a draining member, the work that no other member takes, so that nobody serves it. The values are those of
+   * `DrainResult.unserved`.
+   */
   readonly unserved?: string
-  /** The member was drained with `forGood`. Its state is `gone`, or will be unless the drain is cancelled. */
+  /**
+   * True if the member was decommissioned by a drain with `forGood`. Its state is `gone`, or will be unless the drain
+   * is cancelled.
+   */
   readonly isBarred?: true
 }
 

@@ -16,24 +16,31 @@ import { type StoredRecord, selectedRecords } from './stored-state.js'
 
 /** A message that is committed, and that its entity has not received. */
 export interface MessageStatus<Body = unknown> {
-  /** Pass it to `discard`. */
+  /** Identifies the message. Pass it to `Fleet.discard` to delete the message. */
   readonly id: string
+  /** The name of the entity that is to receive the message. */
   readonly entity: string
-  /** Undefined if the stored value cannot be decoded. Such a message fails until it is discarded. */
+  /**
+   * The body that was given to `Fleet.message`. Undefined if the stored value cannot be decoded; such a message keeps
+   * failing until it is discarded.
+   */
   readonly body: Body | undefined
-  /** When the broker appended it, in ms since 1970. */
+  /** When the broker appended the message, in ms since 1970. */
   readonly sentAt: number
-  /** `sentAt` plus `afterMs`. */
+  /** The earliest time at which the message is received, in ms since 1970: `sentAt` plus `afterMs`. */
   readonly dueAt: number
-  /** The role in the record's stamp, which is `FLEET/ENTITY` for an entity. Undefined for a record without a stamp. */
+  /**
+   * Who sent the message: the role in the record's headers, which is `FLEET/ENTITY` for an entity. Undefined if the
+   * record has no such header.
+   */
   readonly sender: string | undefined
-  /** Whether `discard` was called. The message is listed until its owner has deleted it. */
+  /** True if `discard` was called for the message. It stays in the list until the entity's owner has deleted it. */
   readonly isDiscardRequested: boolean
 }
 
 /** The result of `Fleet.messages`. */
 export interface MessageList<Body = unknown> {
-  /** The number of pending messages. The list is cut off if this exceeds its length. */
+  /** The number of all pending messages. If it exceeds the length of `messages`, that list is truncated. */
   readonly total: number
   /** At most 100 messages, the earliest `dueAt` first. */
   readonly messages: readonly MessageStatus<Body>[]

@@ -27,11 +27,15 @@ import {
   throwIfGone,
 } from './admission.js'
 
-/** What a drain leads to, judged by the fleet's members when the request was written. */
+/**
+ * The result of `Fleet.drain`. It says whether other members can take the drained member's work, judged by the members
+ * that the fleet had when the request was written.
+ */
 export interface DrainResult {
   /**
-   * The work that nobody serves after the drain, in words for people: `the entities`, `the partitions` or
-   * `the shards of 'SET'`. Absent if other members take all of it, or if the member keeps serving until they can.
+   * The work that nobody will serve after the drain, as text for people: `the entities`, `the partitions` or
+   * `the shards of 'SET'`. Absent if other members take all the work, or if the drained member keeps serving until they
+   * can.
    */
   readonly unserved?: string
 }

@@ -21,7 +21,7 @@ export interface PruneOptions {
   readonly contains?: string | undefined
   /** If true, vacant entities with a note are removed too, and their notes are lost. Default false. */
   readonly notes?: boolean | undefined
-  /** If true, decommissioned ids are removed too, and may join again. Default false. */
+  /** If true, decommissions are lifted too, so that those member ids may join again. Default false. */
   readonly bars?: boolean | undefined
 }
 

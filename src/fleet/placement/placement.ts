@@ -13,13 +13,15 @@ import { hashOf, rendezvousScore } from './rendezvous.js'
 import { isAtCeiling } from './saturation.js'
 
 /**
- * How the owner of an entity is chosen. The first three apply whenever an entity has none:
+ * How the owner of an entity is chosen. `load`, `count` and `here` choose whenever an entity has no owner.
+ *
  * - `load`: a weighted hash of the entity's name ranks the members. The first is chosen, unless the second sends
  *   clearly fewer bytes per second.
- * - `count`: the member with the fewest entities for its weight, or the member that was asked if it is close to that.
- * - `here`: the member that was asked.
- * - `partition`: the owner of the entity's partition of the state topic. It needs `durable`, suits millions of entities,
- *   and cannot be changed for an existing fleet.
+ * - `count`: the member with the fewest entities for its weight is chosen. The member that got the request is preferred
+ *   if it has nearly as few.
+ * - `here`: the member that got the request is chosen.
+ * - `partition`: the entity belongs to the owner of its partition of the state topic. This needs `durable`, suits
+ *   millions of entities, and cannot be changed for an existing fleet.
  */
 export type Placement = 'load' | 'count' | 'here' | 'partition'
 

@@ -11,8 +11,9 @@ export interface ForwardOptions {
   /** Redirect (307) to the owner instead of proxying. Use it only if clients can reach every member. Default false. */
   readonly redirect?: boolean | undefined
   /**
-   * The headers for the owner, in place of those that the caller sent. Pass `request.headers` to include the changes of
-   * middleware that does not run on the owner. The headers that frame the body are never taken from it.
+   * The headers to send to the owner, in place of those that the caller sent. Pass `request.headers` to include the
+   * changes of middleware that does not run on the owner. Headers that frame the body, such as `Content-Length`, are
+   * never taken from this option.
    */
   readonly headers?: IncomingHttpHeaders | OutgoingHttpHeaders | undefined
   /**

@@ -9,8 +9,9 @@ import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
 import type { ShardReading } from './shard-reading.js'
 
-/** Messages of the shard's partition of one topic, in their order. There is at least one. */
+/** Committed messages from the shard's partition of one topic. A batch has at least one message. */
 export interface Batch extends Pick<GroupBatch, 'topic' | 'partition' | 'offsets'> {
+  /** The committed messages, in offset order. The list is never empty. */
   readonly messages: readonly ConsumedMessage[]
 }
 
@@ -22,12 +23,25 @@ export interface Shard extends Ownership {
   /** The shard's number, from 0. `read` and `table` read the partition of this number. */
   readonly number: number
   /**
-   * Yields the committed messages of the shard's partition of each topic, from the offset stored for `groupId`, or else
-   * where `from` says. Reading waits while ordinary consumers are in that group. The loop ends when the shard is
-   * about to move; return from `work` then. It throws if this process has lost the shard.
+   * Yields the committed messages of the shard's partition of each topic. Reading starts at the offset that is stored
+   * for `groupId`, or else where `from` says. It waits while ordinary consumers are in that group.
+   *
+   * The loop ends when the shard is about to move; return from `work` then. The loop throws if this process has lost
+   * the shard.
    *
    * The next batch comes only after the shard's sends have settled. If a `send` with a batch's offsets has failed and
-   * no later `send` has committed them, the loop throws instead, because reading on would skip that batch.
+   * no later `send` has committed them, the loop throws instead, because continuing would skip that batch.
+   *
+   * @example
+   * ```ts
+   * import type { Shard } from 'mandate/fleet'
+   *
+   * async function copy(shard: Shard) {
+   *   for await (const { messages, offsets } of shard.read('orders', { groupId: 'archive' })) {
+   *     await shard.send({ topic: 'archive', messages }, { offsets })
+   *   }
+   * }
+   * ```
    */
   read(topics: string | readonly string[], options: ShardReadOptions): AsyncIterable<Batch>
   /**

@@ -33,8 +33,13 @@ import {
 } from './tagged-fields.js'
 
 /**
- * Why an owner has an entity: by `placement` while it was vacant, by a move for `load`, by a `drain`, by an
- * `operator`'s move, or as its `share` of a set of shards.
+ * Why a member became the owner of an entity.
+ *
+ * - `placement`: the entity had no owner, and placement chose this member.
+ * - `load`: the entity was moved to spread the load.
+ * - `drain`: the previous owner was drained.
+ * - `operator`: an operator moved the entity.
+ * - `share`: the entity is a shard, and belongs to this member's share of its set.
  */
 export type EntityReason = 'placement' | 'load' | 'drain' | 'operator' | 'share'
 

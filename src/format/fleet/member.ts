@@ -1,7 +1,8 @@
 /**
  * The row of a member: `version i16 = 0 | session i64 | state i16 (0 member, 1 gone) | tagged fields`.
  *
- * A tombstone of its key ends a member. The row of a decommissioned member stays for ever, as `gone`.
+ * A tombstone of its key ends a member. The row of a decommissioned member stays as `gone`, until `prune` lifts the
+ * decommission.
  */
 import { coordinationError } from '../../base/errors.js'
 import {

@@ -47,12 +47,15 @@ export interface DueRow extends NoteAuthor {
 }
 
 /**
- * The state of a recorded run. It is `failed` if the work threw, `interrupted` if it was cut off, as by a crash, and
- * `skipped` if its due time was left out.
+ * The state of a recorded run of a job. It is `failed` if the work threw, `interrupted` if the run was cut off (for
+ * example by a crash), and `skipped` if the job did not run for its due time.
  */
 export type RunOutcome = 'running' | 'done' | 'failed' | 'interrupted' | 'skipped'
 
-/** Why a due time was missed: nobody led, the run before was still going on, or the leader was paused. */
+/**
+ * Why a job missed a due time: nobody led (`no-leader`), the previous run had not finished (`overlap`), or the leader
+ * was paused (`late`).
+ */
 export type MissReason = 'no-leader' | 'overlap' | 'late'
 
 /** One attempt at a due time, or a stretch of due times that were left out. */

@@ -5,10 +5,13 @@
  */
 import type { EncodedBatch, FetchedBatch, ProducedBatch, RecordSelection } from './record-types.js'
 
-/** A broker's address, as Metadata and FindCoordinator answer it. */
+/** A broker's address, as the responses to Metadata and FindCoordinator give it. */
 export interface Node {
+  /** The broker's node id, which is unique in its cluster. */
   readonly id: number
+  /** The host name or IP address at which clients reach the broker. */
   readonly host: string
+  /** The TCP port on which the broker listens. */
   readonly port: number
 }
 
@@ -48,7 +51,9 @@ export interface MetadataTopic {
 
 /** @inline */
 export interface TopicPartitions {
+  /** The name of a topic. */
   readonly topic: string
+  /** The numbers of the topic's partitions that are meant. */
   readonly partitions: readonly number[]
 }
 
@@ -97,8 +102,11 @@ export interface AclBinding {
 }
 
 interface TransactionIdentity {
+  /** The id of the transactional producer. For a leader, it is the name of the role. */
   readonly transactionalId: string
+  /** The id that the transaction coordinator has assigned to the producer. */
   readonly producerId: bigint
+  /** The epoch that the producer has for its producer id. */
   readonly producerEpoch: number
 }
 
@@ -108,7 +116,10 @@ interface TransactionIdentity {
  */
 export interface ApiTable {
   ApiVersions: {
-    request: { readonly api: 'ApiVersions' }
+    request: {
+      /** Asks which versions of each request the broker supports. */
+      readonly api: 'ApiVersions'
+    }
     response: {
       readonly errorCode: number
       readonly apis: readonly ApiRange[]
@@ -133,14 +144,24 @@ export interface ApiTable {
     }
   }
   FindCoordinator: {
-    request: { readonly api: 'FindCoordinator'; readonly keyType: 'group' | 'transaction'; readonly key: string }
+    request: {
+      /** Asks which broker coordinates a consumer group or a transactional id. */
+      readonly api: 'FindCoordinator'
+      /** Whether the request is about consumer groups or transactional ids. */
+      readonly keyType: 'group' | 'transaction'
+      /** The group id or transactional id whose coordinator is wanted. */
+      readonly key: string
+    }
     response: { readonly errorCode: number; readonly errorMessage: string | null; readonly node: Node }
   }
   /** The coordinators of many keys. A key that the broker left out is missing. */
   FindCoordinators: {
     request: {
+      /** Asks for the coordinators of several consumer groups or transactional ids. */
       readonly api: 'FindCoordinators'
+      /** Whether the request is about consumer groups or transactional ids. */
       readonly keyType: 'group' | 'transaction'
+      /** The group ids or transactional ids whose coordinators are wanted. */
       readonly keys: readonly string[]
     }
     response: {
@@ -149,26 +170,52 @@ export interface ApiTable {
   }
   /** Producer id and epoch -1 = a plain mint; a pair = a conditional mint (I3). */
   InitProducerId: {
-    request: TransactionIdentity & { readonly api: 'InitProducerId'; readonly transactionTimeoutMs: number }
+    request: TransactionIdentity & {
+      /** Asks for a producer id and a new epoch, which fences the previous producer. */
+      readonly api: 'InitProducerId'
+      /** After this time the broker aborts an open transaction of the producer, in ms. */
+      readonly transactionTimeoutMs: number
+    }
     response: { readonly errorCode: number; readonly producerId: bigint; readonly producerEpoch: number }
   }
   AddPartitionsToTxn: {
-    request: TransactionIdentity & { readonly api: 'AddPartitionsToTxn'; readonly topics: readonly TopicPartitions[] }
+    request: TransactionIdentity & {
+      /** Adds partitions to the producer's transaction. */
+      readonly api: 'AddPartitionsToTxn'
+      /** The partitions to add, grouped by topic. */
+      readonly topics: readonly TopicPartitions[]
+    }
     response: { readonly topics: readonly TopicErrors[] }
   }
   AddOffsetsToTxn: {
-    request: TransactionIdentity & { readonly api: 'AddOffsetsToTxn'; readonly groupId: string }
+    request: TransactionIdentity & {
+      /** Adds the offsets of a consumer group to the producer's transaction. */
+      readonly api: 'AddOffsetsToTxn'
+      /** The id of the consumer group. */
+      readonly groupId: string
+    }
     response: { readonly errorCode: number }
   }
   /** Always acks = all. `timeoutMs` is how long the broker may wait for its replicas. */
   Produce: {
     request: {
+      /** Appends record batches to partitions. */
       readonly api: 'Produce'
+      /** The id of the transactional producer, or null for a write outside a transaction. */
       readonly transactionalId: string | null
+      /** How long the broker may wait for its replicas, in ms. */
       readonly timeoutMs: number
+      /** The batches to append, grouped by topic. */
       readonly topics: readonly {
+        /** The name of a topic. */
         readonly topic: string
-        readonly partitions: readonly { readonly partition: number; readonly batch: ProducedBatch }[]
+        /** One batch for each partition of the topic that is written. */
+        readonly partitions: readonly {
+          /** The number of a partition. */
+          readonly partition: number
+          /** The records to append to the partition. */
+          readonly batch: ProducedBatch
+        }[]
       }[]
     }
     response: {
@@ -186,20 +233,37 @@ export interface ApiTable {
     }
   }
   EndTxn: {
-    request: TransactionIdentity & { readonly api: 'EndTxn'; readonly committed: boolean }
+    request: TransactionIdentity & {
+      /** Commits or aborts the producer's transaction. */
+      readonly api: 'EndTxn'
+      /** True to commit the transaction, and false to abort it. */
+      readonly committed: boolean
+    }
     response: { readonly errorCode: number }
   }
   TxnOffsetCommit: {
     request: TransactionIdentity & {
+      /** Commits consumer offsets within a transaction. */
       readonly api: 'TxnOffsetCommit'
+      /** The id of the consumer group. */
       readonly groupId: string
+      /** The offsets to commit, grouped by topic. */
       readonly topics: readonly {
+        /** The name of a topic. */
         readonly topic: string
+        /** One offset for each partition of the topic that was consumed. */
         readonly partitions: readonly {
+          /** The number of a partition. */
           readonly partition: number
+          /** The offset of the next record that the group reads. */
           readonly offset: bigint
+          /**
+           * The leader epoch of the record before `offset`, so that a later reader notices a truncated log (KIP-320).
+           * Default -1.
+           */
           /** Of the record before `offset`, so that a later reader notices a log that was cut (KIP-320). Default -1. */
           readonly leaderEpoch?: number
+          /** A text that Kafka stores with the offset, or null. */
           readonly metadata: string | null
         }[]
       }[]
@@ -279,12 +343,22 @@ export interface ApiTable {
   }
   /** A group with `group.protocol=consumer` (KIP-848). Optional: a broker without it fails it as `unsupported`. */
   ConsumerGroupDescribe: {
-    request: { readonly api: 'ConsumerGroupDescribe'; readonly groupId: string }
+    request: {
+      /** Asks for the members of a group that uses the `consumer` protocol. */
+      readonly api: 'ConsumerGroupDescribe'
+      /** The id of the consumer group. */
+      readonly groupId: string
+    }
     response: { readonly errorCode: number; readonly members: readonly { readonly memberId: string }[] }
   }
   /** A group with `group.protocol=streams` (KIP-1071). Optional, as ConsumerGroupDescribe. */
   StreamsGroupDescribe: {
-    request: { readonly api: 'StreamsGroupDescribe'; readonly groupId: string }
+    request: {
+      /** Asks for the state of a group that uses the `streams` protocol. */
+      readonly api: 'StreamsGroupDescribe'
+      /** The id of the consumer group. */
+      readonly groupId: string
+    }
     response: { readonly errorCode: number; readonly state: string }
   }
   /** The groups of one type that the asked broker coordinates. Optional, as ConsumerGroupDescribe. */
@@ -323,16 +397,27 @@ export interface ApiTable {
     }
   }
   DescribeTransactions: {
-    request: { readonly api: 'DescribeTransactions'; readonly transactionalIds: readonly string[] }
+    request: {
+      /** Asks the coordinator for the state of transactional ids. */
+      readonly api: 'DescribeTransactions'
+      /** The ids whose producer, epoch and transaction are wanted. */
+      readonly transactionalIds: readonly string[]
+    }
     response: { readonly transactions: readonly TransactionDescription[] }
   }
   CreateTopics: {
     request: {
+      /** Creates one topic. */
       readonly api: 'CreateTopics'
+      /** The name of a topic. */
       readonly topic: string
+      /** How many partitions the new topic gets. */
       readonly partitions: number
+      /** How many replicas each partition gets. */
       readonly replicationFactor: number
+      /** The topic's settings by name, such as `cleanup.policy`. */
       readonly configs: ReadonlyMap<string, string>
+      /** How long the broker may take to create the topic, in ms. */
       readonly timeoutMs: number
     }
     response: { readonly errorCode: number; readonly errorMessage: string | null }
@@ -343,7 +428,12 @@ export interface ApiTable {
     response: { readonly errorCode: number }
   }
   DescribeConfigs: {
-    request: { readonly api: 'DescribeConfigs'; readonly topic: string }
+    request: {
+      /** Asks for the settings of a topic. */
+      readonly api: 'DescribeConfigs'
+      /** The name of a topic. */
+      readonly topic: string
+    }
     response: {
       readonly errorCode: number
       readonly errorMessage: string | null
@@ -352,17 +442,27 @@ export interface ApiTable {
   }
   /** The configuration of the broker that is asked, which must be the one named. */
   DescribeBrokerConfigs: {
-    request: { readonly api: 'DescribeBrokerConfigs'; readonly broker: number }
+    request: {
+      /** Asks a broker for its own settings. */
+      readonly api: 'DescribeBrokerConfigs'
+      /** The id of the broker, which must be the one that gets the request. */
+      readonly broker: number
+    }
     response: ApiTable['DescribeConfigs']['response']
   }
   /** Transactions that the broker coordinates; those of ids that the principal may not describe are left out. */
   ListTransactions: {
     request: {
+      /** Asks for the transactions that the broker coordinates. */
       readonly api: 'ListTransactions'
+      /** Only transactions in these states, such as `Ongoing`. */
       readonly states: readonly string[]
-      /** Default: of all producers. */
+      /** Only transactions of these producers. Default: those of all producers. */
       readonly producerIds?: readonly bigint[]
-      /** Only those begun longer ago than this, by the broker's clock. A broker before Kafka 3.8 lists younger ones too. */
+      /**
+       * Only transactions that began more than this many ms ago, by the broker's clock. A broker before Kafka 3.8 lists
+       * younger ones too.
+       */
       readonly longerThanMs: number
     }
     response: {
@@ -376,7 +476,14 @@ export interface ApiTable {
   }
   /** The producers that each partition's leader knows. */
   DescribeProducers: {
-    request: { readonly api: 'DescribeProducers'; readonly topic: string; readonly partitions: readonly number[] }
+    request: {
+      /** Asks which producers the leaders of some partitions know. */
+      readonly api: 'DescribeProducers'
+      /** The name of a topic. */
+      readonly topic: string
+      /** The numbers of the topic's partitions that are meant. */
+      readonly partitions: readonly number[]
+    }
     response: {
       readonly partitions: readonly {
         readonly partition: number
@@ -387,7 +494,12 @@ export interface ApiTable {
   }
   /** The ACLs that apply to a topic, those of patterns included. */
   DescribeAcls: {
-    request: { readonly api: 'DescribeAcls'; readonly topic: string }
+    request: {
+      /** Asks for the ACLs that apply to a topic. */
+      readonly api: 'DescribeAcls'
+      /** The name of a topic. */
+      readonly topic: string
+    }
     response: {
       readonly errorCode: number
       readonly errorMessage: string | null

@@ -3,11 +3,15 @@
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]
 
-/** One record to be produced. `timestamp` is milliseconds since 1970. */
+/** One record of a Produce request. */
 export interface ProducedRecord {
+  /** The bytes of the key, or null if the record has no key. */
   readonly key: Uint8Array | null
+  /** The bytes of the value, or null for a tombstone. */
   readonly value: Uint8Array | null
+  /** The headers as pairs of name and value, in their order. A name may occur several times. */
   readonly headers: readonly RecordHeader[]
+  /** The time that the producer gave the record, in ms since 1970. */
   readonly timestamp: bigint
 }
 
@@ -19,11 +23,17 @@ export type Compression = 'gzip' | 'zstd'
  * producer id -1, epoch -1 and sequence -1.
  */
 export interface ProducedBatch {
+  /** The id of the producer that writes the batch, or -1 for a plain batch. */
   readonly producerId: bigint
+  /** The epoch of that producer id, or -1 for a plain batch. */
   readonly producerEpoch: number
+  /** The sequence number of the first record, by which the broker detects duplicates. It is -1 for a plain batch. */
   readonly baseSequence: number
+  /** True if the batch is part of a transaction. */
   readonly transactional: boolean
+  /** How the records are compressed on the wire. Default: not at all. */
   readonly compression?: Compression | undefined
+  /** The content of the batch, in the order in which it is appended. */
   readonly records: readonly ProducedRecord[]
   /** @internal Set if the records are encoded already. Then `records` reads them back, which is slow. */
   readonly encoded?: EncodedRecords | undefined
@@ -42,11 +52,15 @@ export interface EncodedRecords {
   readBack(): ProducedRecord[]
 }
 
-/** One record as a Fetch brought it. */
+/** One record of a Fetch response. */
 export interface FetchedRecord {
+  /** The position of the record in its partition. */
   readonly offset: bigint
+  /** The bytes of the key, or null if the record has no key. */
   readonly key: Uint8Array | null
+  /** The bytes of the value, or null for a tombstone. */
   readonly value: Uint8Array | null
+  /** The headers as pairs of name and value, in their order. A name may occur several times. */
   readonly headers: readonly RecordHeader[]
 }
 
@@ -62,32 +76,47 @@ export type RecordParts = 'keys' | { readonly header: string }
 /** The size of a transaction marker in the log. It grows by a few bytes when the cleaner gives it a delete horizon. */
 export const shortestMarkerBytes = 78
 
-/** One record batch as a Fetch brought it; compaction may have emptied it. */
+/** One record batch of a Fetch response. Compaction may have removed all its records. */
 export interface FetchedBatch {
+  /** The offset that the first record had when the batch was appended. */
   readonly baseOffset: bigint
-  /** Base offset + last offset delta: the position behind this batch is one more. */
+  /** The offset that the last record had when the batch was appended. The next batch begins after it. */
   readonly lastOffset: bigint
+  /** The epoch of the partition's leader that appended the batch. */
   readonly partitionLeaderEpoch: number
+  /** The id of the producer that wrote the batch, or -1 for a plain batch. */
   readonly producerId: bigint
+  /** The epoch of that producer id, or -1 for a plain batch. */
   readonly producerEpoch: number
+  /** True if the batch is part of a transaction. */
   readonly transactional: boolean
-  /** The timestamp-type bit: true when the broker stamped `maxTimestamp` at append. */
+  /** True if the broker set `maxTimestamp` when it appended the batch. False if the producer set it. */
   readonly logAppendTime: boolean
+  /** The greatest timestamp in the batch, in ms since 1970. */
   readonly maxTimestamp: bigint
-  /** What a control batch decides; undefined for a batch of data. */
+  /** For a control batch, whether it is the marker of a commit or of an abort. Undefined for a batch of data. */
   readonly control: 'commit' | 'abort' | 'other' | undefined
-  /** Empty for a control batch, and for one whose records cannot be read (then `undecodable` says why). */
+  /** The records in offset order. Empty for a control batch, and for a batch that is `undecodable`. */
   readonly records: readonly FetchedRecord[]
-  /** Its size in the log, with that of the markers that were left out before it. Set if the Fetch had `skipsMarkers`. */
+  /**
+   * The size of the batch in the log, plus that of the markers that were skipped before it. Set only if the Fetch had
+   * `skipsMarkers`.
+   */
   readonly bytes?: number | undefined
+  /** Why the records of the batch cannot be decoded. Absent if they can. */
   readonly undecodable?: string
-  /** The batch is undecodable only in this process. Other members read it, so it must not be skipped. */
+  /**
+   * Set if the batch is undecodable only because this process lacks a codec. Other members can read the batch, so it
+   * must not be skipped.
+   */
   readonly missingCodec?: MissingCodec
 }
 
-/** A codec that this process cannot decompress. `reason` has the way out. */
+/** A compression codec that this process cannot decompress. */
 export interface MissingCodec {
+  /** The name of the compression, such as `snappy`. */
   readonly codec: string
+  /** A message for people that says why the codec is missing and how to add it. */
   readonly reason: string
 }
 
@@ -110,13 +139,16 @@ export interface EncodedBatch
 /** A function that decompresses the records of one batch. */
 export type Decoder = (compressed: Buffer) => Uint8Array | Promise<Uint8Array>
 
-/** Functions that decompress a topic, in place of the packages that a bundle cannot load. */
+/**
+ * Functions that decompress records. Give them in a bundled program, which cannot load the packages that do this by
+ * default.
+ */
 export interface Decoders {
-  /** Gets one raw block of snappy. */
+  /** Decompresses one raw block of snappy. */
   readonly snappy?: Decoder | undefined
-  /** Gets frames of lz4. */
+  /** Decompresses frames of lz4. */
   readonly lz4?: Decoder | undefined
-  /** Gets frames of zstd. The function must limit the size of its result itself. */
+  /** Decompresses frames of zstd. The function must limit the size of its result itself. */
   readonly zstd?: Decoder | undefined
 }
 

@@ -23,47 +23,64 @@ import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../../topics/top
 
 /** Options of `prepareTopic`. */
 export interface PrepareTopicOptions extends AskOptions {
-  /** Makes and checks the fleet topic too. Default false. */
+  /** If true, the fleet topic is created and checked too. Default false. */
   readonly fleet?: boolean | undefined
-  /** Makes and checks the notes topic too. Default false. */
+  /** If true, the notes topic is created and checked too. Default false. */
   readonly notes?: boolean | undefined
-  /** Makes and checks the state topics of these durable fleets too, and the fleet topic. Default: none. */
+  /**
+   * The names of durable fleets whose state topics are created and checked too, together with the fleet topic. Default:
+   * none.
+   */
   readonly durable?: readonly string[] | undefined
-  /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 32 by partition, and otherwise 16. */
+  /**
+   * The number of partitions with which those state topics are created, like the fleet option `durable.partitions`.
+   * Default 32 with `placement: 'partition'`, and otherwise 16.
+   */
   readonly statePartitions?: number | undefined
   /**
-   * The fleets of `durable` have `placement: 'partition'`, and a state topic that is owned by entity is refused. Default:
-   * a new state topic is owned by entity, and an existing one may be of either way.
+   * Set it if the fleets in `durable` have `placement: 'partition'`. An existing state topic that is owned by entity is
+   * then refused. By default, a new state topic is owned by entity, and an existing one is accepted either way.
    */
   readonly placement?: 'partition' | undefined
-  /** Every later term will be greater than this one. Default: the terms go on as they are. */
+  /**
+   * A term that every later term must exceed, such as the greatest that your database has seen. Default: the terms are
+   * not raised.
+   */
   readonly aboveTerm?: bigint | undefined
-  /** Called as padding records are written. */
+  /** Called with the progress while the padding records for `aboveTerm` are written. */
   readonly onProgress?: ((progress: PaddingProgress) => void) | undefined
 }
 
 /** The coordination topic as `prepareTopic` left it. */
 export interface PreparedTopic {
+  /** The name of the coordination topic. */
   readonly topic: string
+  /** How many partitions the coordination topic has. */
   readonly partitions: number
-  /** The fleet topic, where it was asked for. */
+  /** The name of the fleet topic, if the options asked for it. */
   readonly fleetTopic?: string
-  /** The notes topic, where it was asked for. */
+  /** The name of the notes topic, if the options asked for it. */
   readonly notesTopic?: string
-  /** The state topics that were asked for. `partitions` is the count by which keys are placed, and `ownedBy` the way of owning. */
+  /** The state topics of the fleets in the option `durable`. */
   readonly stateTopics?: readonly {
+    /** The name of the durable fleet. */
     readonly fleet: string
+    /** The name of the topic that holds the fleet's state. */
     readonly topic: string
+    /** The number of partitions over which the fleet's keys are spread. */
     readonly partitions: number
+    /** Whether members own the fleet's entities one by one, or by whole partitions. */
     readonly ownedBy: 'entity' | 'partition'
   }[]
-  /** Records that were written to lengthen partitions. */
+  /** How many padding records were written to reach `aboveTerm`. */
   readonly paddingRecords: number
 }
 
 /** How many padding records `prepareTopic` has written to reach `aboveTerm`. */
 export interface PaddingProgress {
+  /** How many padding records have been written so far. */
   readonly writtenRecords: number
+  /** How many padding records are needed in all. */
   readonly wantedRecords: number
 }
 

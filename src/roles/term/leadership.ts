@@ -29,15 +29,23 @@ export function termOf(leadership: Leadership): Term {
 }
 
 /**
- * The handle with which this process leads a role for one term, until `signal` aborts. Its writes are guarded (fenced):
- * the broker refuses them once another member leads.
+ * The handle with which this process leads a role for one term, until `signal` aborts. Its writes are fenced: the
+ * broker refuses them once another member leads.
  */
 export class Leadership implements AsyncDisposable {
+  /** The name of the role that this process leads. */
   readonly role: Role
+  /** The member id of this process. */
   readonly memberId: MemberId
-  /** The producer id and epoch that the broker checks in every guarded write. It stays the same for the whole term. */
+  /**
+   * The producer id and epoch that the broker checks in every fenced write. It stays the same for the whole term.
+   * Tokens have no order, so give a database `term` instead.
+   */
   readonly token: FencingToken
-  /** The fencing number for systems outside Kafka: it is greater than that of every earlier term. */
+  /**
+   * The number of this term, which is greater than that of every earlier term of the role. This is the rising number
+   * (the "fencing token" of the literature) to give to a database or another system outside Kafka.
+   */
   readonly term: bigint
 
   readonly #term: Term
@@ -54,27 +62,37 @@ export class Leadership implements AsyncDisposable {
     terms.set(this, term)
   }
 
-  /** Aborts when the term has ended or the caller of `lead` aborts. `signal.reason` is the error. */
+  /** Aborts when the term has ended, or when the option `signal` of `lead` aborts. `signal.reason` says why. */
   get signal(): AbortSignal {
     return this.#term.signal
   }
 
   /**
-   * For how long, in ms, this process may still act as the leader; 0 when the term has ended. It reads the clocks at each call, so it is right
-   * even after code that blocked, and it counts the time for which the machine was suspended.
+   * Returns how long this process may still act as the leader, in ms, or 0 if the term has ended. Each call reads the
+   * clocks, so the result is right even after the event loop was blocked or the machine was suspended.
    */
   remainingMs(): number {
     return this.#term.remainingMs()
   }
 
   /**
-   * Writes messages to one topic or, by a list of records, to several, and commits consumer offsets with them: all of it or nothing. Resolves
-   * with the positions of the messages, in their order, once the transaction that holds them is committed under this token. Calls that wait at
-   * the same time share a transaction, in call order.
+   * Writes messages to one topic, or to several topics if you pass a list of records. The messages and the option
+   * `offsets` are committed together, or not at all. Resolves after the commit, with the position of each message in
+   * the order given.
    *
-   * @throws `FENCED`, `LEASE_EXPIRED`, `TERM_ENDED`, `SUPERSEDED`, `RESIGNED`, `CLOSED` when the term has ended; `REFUSED` where the broker
-   * refuses a message or an offset, or the topic does not exist; `UNAUTHORIZED` where it refuses the consumer group; `CONFIG` for a bad field;
-   * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed, as above `maxBacklogBytes`; `COMMIT_UNKNOWN` where nobody can tell.
+   * Concurrent calls share a transaction, in the order of the calls.
+   *
+   * @example
+   * ```ts
+   * await leadership.send([
+   *   { topic: 'commands', messages: [{ key: 'pump-3', value: 'open' }] },
+   *   { topic: 'audit', messages: [{ value: 'pump-3 opened' }] },
+   * ])
+   * ```
+   * @throws `FENCED`, `LEASE_EXPIRED`, `TERM_ENDED`, `SUPERSEDED`, `RESIGNED`, `CLOSED` if the term has ended;
+   * `REFUSED` if the broker refuses a message or an offset, or the topic does not exist; `UNAUTHORIZED` if the broker
+   * refuses the consumer group; `CONFIG` for a bad field; `TRANSACTION_ABORTED` or `TRANSPORT` if nothing was
+   * committed, for example above `maxBacklogBytes`; `COMMIT_UNKNOWN` if the commit may or may not have happened.
    */
   send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
     const commits = this.#reader?.writer.commits
@@ -86,17 +104,29 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` in one transaction, which is committed when `work` returns and aborted when it throws; its error is
-   * rethrown. If `work` writes nothing, the transaction renews the lease, so success always means that the broker
+   * Runs `work` in one transaction. The transaction is committed when `work` returns. If `work` throws, the transaction
+   * is aborted and the error is rethrown.
+   *
+   * If `work` writes nothing, the transaction renews the lease instead. So success always means that the broker has
    * checked the token.
    *
    * The transaction is aborted when the lease has to be renewed, or after `timeoutMs` if that is sooner.
    *
-   * @throws as `send`; `TRANSACTION_ABORTED` when its time was up.
+   * @example
+   * ```ts
+   * await leadership.transact(async (transaction) => {
+   *   const [opened] = await transaction.send({ topic: 'commands', messages: [{ value: 'open' }] })
+   *   await transaction.send({ topic: 'audit', messages: [{ value: `command ${opened?.offset}` }] })
+   * })
+   * ```
+   * @throws the errors of `send`; `TRANSACTION_ABORTED` if the transaction timed out.
    */
   transact<T>(
     work: (transaction: TransactionScope) => Promise<T>,
-    options: { timeoutMs?: number | undefined } = {},
+    options: {
+      /** How long `work` may take, in ms. Default and upper limit: until the lease has to be renewed. */
+      timeoutMs?: number | undefined
+    } = {},
   ): Promise<T> {
     if (this.#reader === undefined || typeof work !== 'function') return this.#term.producer.transact(work, options)
     return this.#reader.writer.commits.during((track) => {
@@ -109,15 +139,24 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * As `client.read`, from the offsets of a consumer group. Pass each batch's `offsets` to `send` with its results, so that
-   * each message takes effect in Kafka exactly once. Reading waits while ordinary consumers are in the group.
+   * Reads like `client.read`, but starts at the offsets of a consumer group. Pass each batch's `offsets` to `send` with
+   * your results, so that each message takes effect in Kafka exactly once. Reading waits while ordinary consumers are
+   * in the group.
    *
-   * The next batch comes when the sends with offsets have settled. If one has failed and no later one has committed its
-   * offsets, the loop throws `TRANSACTION_ABORTED`, because reading on would skip messages. The loop also throws the reason
-   * of `signal`.
+   * The loop yields the next batch only after your sends with offsets have settled. If such a send has failed and no
+   * later send has committed its offsets, the loop throws `TRANSACTION_ABORTED`, because continuing would skip
+   * messages. The loop also throws the reason of `leadership.signal` when that aborts.
+   *
+   * @example
+   * ```ts
+   * for await (const { messages, offsets } of leadership.read('orders', { groupId: 'billing' })) {
+   *   const invoices = messages.map(({ key, value }) => ({ key, value: `Invoice for ${value}` }))
+   *   await leadership.send({ topic: 'invoices', messages: invoices }, { offsets })
+   * }
+   * ```
    */
   read(topics: string | readonly string[], options: GroupReadOptions): AsyncIterableIterator<GroupBatch>
-  /** As `client.read`. The loop also throws the reason of `signal`. */
+  /** Reads like `client.read`. The loop also throws the reason of `leadership.signal` when that aborts. */
   read(topics: string | readonly string[], options?: ReadOptions): AsyncIterableIterator<ReadBatch>
   read(topics: string | readonly string[], options: Partial<GroupReadOptions> = {}): AsyncIterableIterator<ReadBatch> {
     this.#reader ??= termReader(this.#term)
@@ -125,9 +164,16 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * As `client.table`. The map has everything that earlier terms committed, and the sends of this term that have resolved.
+   * Returns the newest value of each key, like `client.table`. The map includes everything that earlier terms
+   * committed, and the sends of this term that have resolved.
    *
-   * @throws as `client.table`; the reason of `signal`.
+   * @example
+   * ```ts
+   * const counters = await leadership.table('counters')
+   * const next = Number(counters.get('invoices')?.toString() ?? 0) + 1
+   * await leadership.send({ topic: 'counters', messages: [{ key: 'invoices', value: String(next) }] })
+   * ```
+   * @throws the errors of `client.table`; the reason of `leadership.signal`.
    */
   async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
     this.#reader ??= termReader(this.#term)
@@ -135,19 +181,32 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * Renews the lease now. Resolves only if the broker accepted the token after this call, so call it before an action outside Kafka.
+   * Renews the lease now. The call resolves only if the broker has accepted the token after the call began. So call it
+   * just before an action outside Kafka, to check that this process still leads.
    *
-   * @throws as `send`.
+   * @example
+   * ```ts
+   * await leadership.renew()
+   * await fetch('http://valves.internal/3/open', { method: 'POST', signal: leadership.signal })
+   * ```
+   * @throws the errors of `send`.
    */
   renew(): Promise<void> {
     return this.#term.renew()
   }
 
   /**
-   * Stores a text of at most 64 KiB for the role, in place of the last one. The broker refuses the note of a deposed leader. Resolves when
-   * readers can see the note. A call that rejects while it waits for that has stored the note all the same.
+   * Stores a text of at most 64 KiB for the role, and replaces the previous note. The write is fenced, so the broker
+   * refuses the note of a deposed leader.
    *
-   * @throws as `send`; `TOPIC`, `UNAUTHORIZED` for the notes topic.
+   * After the commit, the call waits until readers can see the note, and then resolves. If it rejects during that wait,
+   * the note is stored anyway.
+   *
+   * @example
+   * ```ts
+   * await leadership.note(JSON.stringify({ lastInvoice: 1042 }))
+   * ```
+   * @throws the errors of `send`; `TOPIC` or `UNAUTHORIZED` for the notes topic.
    */
   async note(text: string): Promise<void> {
     this.#term.producer.throwIfClosed('note')
@@ -157,9 +216,16 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * The role's newest note, whoever wrote it. It includes all that earlier terms committed.
+   * Returns the role's newest note, whichever leader wrote it, or undefined if the role has none. The call sees every
+   * note that an earlier term committed.
    *
-   * @throws the reason of the term's end; `TOPIC`, `UNAUTHORIZED`, `TRANSPORT`.
+   * @example
+   * ```ts
+   * const note = await leadership.lastNote()
+   * const cursor = Number(note?.text ?? 0)
+   * await leadership.send({ topic: 'ticks', messages: [{ value: 'tick' }] }, { note: String(cursor + 1) })
+   * ```
+   * @throws the error that ended the term; `TOPIC`, `UNAUTHORIZED`, `TRANSPORT`.
    */
   async lastNote(): Promise<RoleNote | undefined> {
     this.#term.throwIfEnded()
@@ -167,8 +233,15 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * Gives the role up: refuses new writes, finishes those that wait, makes the broker refuse the token from then on, and lets the next member
-   * lead at once. Never rejects after the term has ended.
+   * Gives up the role, so that the next member can lead at once. New writes are refused, and the writes that are
+   * already queued are finished. After that, the broker refuses this term's token. If the term has already ended, the
+   * call never rejects.
+   *
+   * @example
+   * ```ts
+   * const outcome = await leadership.resign()
+   * if (outcome === 'already-ended') console.log('The term had ended before.')
+   * ```
    */
   resign(): Promise<ResignOutcome> {
     return this.#term.resign()
@@ -180,7 +253,16 @@ export class Leadership implements AsyncDisposable {
   }
 
   /** Returns `role`, `memberId`, `token` and `term` as text, for `JSON.stringify`. */
-  toJSON(): { role: string; memberId: string; token: string; term: string } {
+  toJSON(): {
+    /** The name of the role that this process leads. */
+    role: string
+    /** The member id of this process. */
+    memberId: string
+    /** The producer id and epoch, such as `4242:7`. Tokens have no order. */
+    token: string
+    /** The rising number of the term, as decimal text. */
+    term: string
+  } {
     return { role: this.role, memberId: this.memberId, token: this.token.toString(), term: this.term.toString() }
   }
 }

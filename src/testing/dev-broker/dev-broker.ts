@@ -17,11 +17,11 @@ import { type ClusterServerOptions, type DevBrokerOptions, settingsOf } from './
 
 /** A running dev broker. Close it, or it keeps the process alive. */
 export interface DevBroker<Cluster extends ServingCluster = MemoryCluster> {
-  /** The brokers' addresses, `127.0.0.1:port` each: what a client takes as its list of brokers. */
+  /** The addresses of the brokers, each as `127.0.0.1:port`. Give them to a client as its list of brokers. */
   readonly bootstrap: readonly string[]
   /**
-   * The cluster behind it: a test can stop brokers, move leaders or disturb requests. The timers of a cluster that the dev broker created
-   * end with `close()`.
+   * The cluster that the dev broker serves. A test can use it to stop brokers, move leaders or inject faults. If the
+   * dev broker created the cluster, `close()` also ends the cluster's timers.
    */
   readonly cluster: Cluster
   /** Ends every connection and stops listening. All data is lost. Calling it again does nothing. */
@@ -33,6 +33,17 @@ export interface DevBroker<Cluster extends ServingCluster = MemoryCluster> {
 /**
  * Starts a dev broker on 127.0.0.1, for development and tests only; resolves when clients can connect.
  *
+ * @example
+ * ```ts
+ * import { CoordinationClient } from 'mandate'
+ * import { startDevBroker } from 'mandate/testing'
+ *
+ * const broker = await startDevBroker({ brokers: 3 })
+ * const client = new CoordinationClient({ kafka: { brokers: broker.bootstrap } })
+ * await client.acquire('controller')
+ * await client.close()
+ * await broker.close()
+ * ```
  * @throws `CONFIG` for a bad option, a port that is in use included.
  */
 export function startDevBroker(options?: DevBrokerOptions): Promise<DevBroker>

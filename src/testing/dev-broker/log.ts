@@ -2,7 +2,7 @@
 
 /** The two methods of a pino logger that the dev broker calls. */
 export interface DevBrokerLogger {
-  /** Takes fields and a message. */
+  /** Gets routine events, as fields and a message. */
   info(fields: object, message: string): void
   /** Gets warnings, such as why a connection was closed. */
   warn(fields: object, message: string): void

@@ -8,7 +8,7 @@ import type { DevBrokerLogger } from './log.js'
 
 /** Options of every dev broker. */
 export interface DevBrokerBaseOptions {
-  /** Port of the first broker; further brokers get the next ones. Default 0 = free ports. */
+  /** The port of the first broker. Further brokers get the following ports. Default 0, which chooses free ports. */
   readonly port?: number
   /** Where to log; default nowhere. */
   readonly logger?: DevBrokerLogger
@@ -16,6 +16,10 @@ export interface DevBrokerBaseOptions {
 
 /** Options of a dev broker with a cluster of its own. */
 export interface DevBrokerOptions extends DevBrokerBaseOptions {
+  /**
+   * Leave this out, so that the dev broker creates its own cluster. To serve an existing one, see
+   * `ClusterServerOptions`.
+   */
   readonly cluster?: undefined
   /** How many brokers; default 1. */
   readonly brokers?: number | undefined

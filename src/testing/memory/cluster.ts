@@ -41,7 +41,9 @@ import type { Pair, TransactionalState } from './transactional-id.js'
 
 /** Options of a `MemoryCluster`. */
 export interface MemoryClusterOptions {
-  /** Clock and random numbers of the brokers; default this machine's. Give clients the same one. */
+  /**
+   * The clock and random numbers of the brokers. Default: this machine's. Give the cluster's clients the same runtime.
+   */
   readonly runtime?: Runtime | undefined
   /** How many brokers; default 1. */
   readonly brokers?: number | undefined
@@ -52,7 +54,7 @@ export interface MemoryClusterOptions {
    * `timeoutScanMs`.
    */
   readonly timings?: GivenTimings | undefined
-  /** Partitions of the topics of transaction states and of group offsets; default 50. */
+  /** How many partitions Kafka's internal topics for transaction states and group offsets have. Default 50. */
   readonly internalPartitions?: number | undefined
 }
 
@@ -83,12 +85,26 @@ const host = 'memory.invalid'
 const firstPort = 9_092
 
 /**
- * A Kafka cluster in memory, whose brokers a test can stop, move and disturb. Give it to a `CoordinationClient` as
- * `kafka`.
+ * A Kafka cluster in memory, in which a test can stop brokers, move leaders and inject faults. Give it to a
+ * `CoordinationClient` as `kafka`.
+ *
+ * @example
+ * ```ts
+ * import { CoordinationClient } from 'mandate'
+ * import { MemoryCluster } from 'mandate/testing'
+ *
+ * const cluster = new MemoryCluster({ brokers: 3 })
+ * cluster.createTopic('commands')
+ * const client = new CoordinationClient({ kafka: cluster })
+ * await client.lead('controller', (leadership) => leadership.send({ topic: 'commands', messages: [{ value: 'open' }] }))
+ * console.log(cluster.committed('commands').length) // 1
+ * await client.close()
+ * ```
  */
 export class MemoryCluster implements ServingCluster {
   /** Every broker, whether it runs or not. Their ids count from 1. */
   readonly nodes: readonly Node[]
+  /** The level of the feature `transaction.version` that the cluster announces: 0, 1 or 2. */
   readonly transactionVersion: number
   readonly #runtime: Runtime
   readonly #topics: MemoryTopics
@@ -155,7 +171,21 @@ export class MemoryCluster implements ServingCluster {
     })
   }
 
-  /** A network for one client, which a test can cut: give the link to the client as `kafka`, in place of the cluster. */
+  /**
+   * Creates a network for one client, which a test can cut. Give the link to the client as `kafka`, in place of the
+   * cluster.
+   *
+   * @example
+   * ```ts
+   * import { CoordinationClient } from 'mandate'
+   * import { MemoryCluster } from 'mandate/testing'
+   *
+   * const link = new MemoryCluster().link()
+   * const client = new CoordinationClient({ kafka: link })
+   * link.cut() // This client cannot reach any broker now.
+   * link.heal()
+   * ```
+   */
   link(): MemoryLink {
     return new MemoryLink(this)
   }
@@ -187,7 +217,7 @@ export class MemoryCluster implements ServingCluster {
     this.#brokers.start(nodeId)
   }
 
-  /** The broker still accepts connections and requests, and answers nothing until it is resumed. */
+  /** Freezes a broker. It still accepts connections and requests, but does not respond until `resumeBroker`. */
   pauseBroker(nodeId: number): void {
     this.#brokers.pause(nodeId)
   }
@@ -208,7 +238,7 @@ export class MemoryCluster implements ServingCluster {
     this.#topics.setBrokerClock(nodeId, aheadMs)
   }
 
-  /** Whether a connection to the broker can be made. */
+  /** Whether a client can connect to the broker. */
   accepts(nodeId: number): boolean {
     return this.#brokers.isUp(nodeId)
   }
@@ -272,7 +302,10 @@ export class MemoryCluster implements ServingCluster {
     return this.#coordinators.stateOf(transactionalId)
   }
 
-  /** Makes an id known to its coordinator, with `pair` as the last one minted. Throws if the id is known already. */
+  /**
+   * Makes a transactional id known to its coordinator, with `pair` as its current producer id and epoch. Throws if the
+   * id is already known.
+   */
   assumeTransactionalId(transactionalId: string, pair: Pair): void {
     this.#coordinators.assume(transactionalId, pair)
   }
@@ -282,7 +315,7 @@ export class MemoryCluster implements ServingCluster {
     this.#coordinators.forget(transactionalId)
   }
 
-  /** Raises the epoch of an id to up to 32766, as many mints would. */
+  /** Raises the epoch of a transactional id, as many epoch bumps would. The limit is 32766. */
   ageTransactionalId(transactionalId: string, producerEpoch: number): void {
     this.#coordinators.ageTo(transactionalId, producerEpoch)
   }
@@ -293,8 +326,11 @@ export class MemoryCluster implements ServingCluster {
   createTopic(
     topic: string,
     options: {
+      /** How many partitions the topic gets. Default 1. */
       readonly partitions?: number
+      /** How many replicas each partition gets. Default 3, or the number of brokers if that is smaller. */
       readonly replicationFactor?: number
+      /** The topic's settings by name, such as `cleanup.policy`. Default: none. */
       readonly configs?: Readonly<Record<string, string>>
     } = {},
   ): void {
@@ -335,15 +371,20 @@ export class MemoryCluster implements ServingCluster {
     return this.#partition(topic, partition).log.batches
   }
 
-  /** The leader of a partition, and its offsets. */
+  /** Returns the leader and the offsets of a partition. */
   position(
     topic: string,
     partition: number,
   ): {
+    /** The id of the broker that leads the partition, or -1 if none does. */
     readonly leaderId: number
+    /** A number that rises whenever the partition gets a new leader. */
     readonly leaderEpoch: number
+    /** The offset that the next appended record will get. */
     readonly endOffset: bigint
+    /** The offset below which all records are replicated, so that consumers can read them. */
     readonly highWatermark: bigint
+    /** The offset below which no transaction is open, so that committed readers can read up to it. */
     readonly lastStableOffset: bigint
   } {
     const found = this.#partition(topic, partition)
@@ -372,7 +413,20 @@ export class MemoryCluster implements ServingCluster {
     return this.#groupOffsets.of(groupId).map(({ leaderEpoch, ...committed }) => committed)
   }
 
-  /** Applies `fault` to the requests that `match`, in the same process and over TCP. */
+  /**
+   * Injects `fault` into the requests that `match` selects. The rule applies to clients in the same process, and to
+   * those that connect over TCP.
+   *
+   * @example
+   * ```ts
+   * import { MemoryCluster } from 'mandate/testing'
+   *
+   * const cluster = new MemoryCluster()
+   * // The broker applies the next commit or abort, but its response is lost.
+   * const rule = cluster.rule({ api: 'EndTxn' }, { do: 'dropAnswer' })
+   * await rule.hit()
+   * ```
+   */
   rule(match: RequestMatch, fault: Fault): Rule {
     return this.#faultRules.rule(match, fault)
   }

@@ -8,16 +8,31 @@ export type CommittedHeader = Buffer | null | readonly (Buffer | null)[]
 
 /** A record as a consumer at `read_committed` sees it. `String(record.value)` gives its text. */
 export interface CommittedRecord {
+  /** The topic that the record was written to. */
   readonly topic: string
+  /** The number of the partition that the record was written to. */
   readonly partition: number
+  /** The position of the record in that partition. */
   readonly offset: bigint
+  /** The bytes of the key, or null if the record has no key. */
   readonly key: Buffer | null
+  /** The bytes of the value, or null for a tombstone. */
   readonly value: Buffer | null
+  /** The headers by name, including those with the writer's role, term and token. */
   readonly headers: Readonly<Record<string, CommittedHeader>>
+  /** The id of the producer that wrote the record, or -1 if it had none. */
   readonly producerId: bigint
+  /** The epoch of that producer id, or -1 if the producer had none. */
   readonly producerEpoch: number
-  /** Only a record of `Fleet.message` has it: the arguments of that call. */
-  readonly message?: { readonly entity: string; readonly body: unknown; readonly afterMs: number }
+  /** For a record that `Fleet.message` created, the arguments of that call. Absent for other records. */
+  readonly message?: {
+    /** The name of the entity that is to receive the message. */
+    readonly entity: string
+    /** The content of the message, decoded from JSON. */
+    readonly body: unknown
+    /** The delay of a timer, in ms. It is 0 for a message without a delay. */
+    readonly afterMs: number
+  }
 }
 
 /** A fleet's name only limits the length of an entity's name, and the shortest one limits it least. */

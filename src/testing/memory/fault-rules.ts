@@ -8,29 +8,52 @@ import { aFunction, msFromZero, numberFrom, oneOf, required, tolerated, unchecke
 import { servedNames } from './refusal.js'
 import type { KafkaRequest } from './served.js'
 
-/**
- * The fault that a rule injects into a matching request, or into its answer.
- *
- * - `answer`: the broker answers with `errorCode` and applies nothing.
- * - `delay`, `drop`: the broker receives the request `ms` later, or never.
- * - `cut`: the connection is closed before the broker receives the request.
- * - `delayAnswer`, `dropAnswer`: the broker applies the request, and the answer arrives `ms` later, or never.
- * - `cutAnswer`: the broker applies the request, and the connection is closed in place of an answer.
- */
+/** The fault that a rule injects into a matching request, or into its response. */
 export type Fault =
-  | { readonly do: 'answer'; readonly errorCode: number }
-  | { readonly do: 'delay'; readonly ms: number }
-  | { readonly do: 'drop' }
-  | { readonly do: 'cut' }
-  | { readonly do: 'dropAnswer' }
-  | { readonly do: 'delayAnswer'; readonly ms: number }
-  | { readonly do: 'cutAnswer' }
+  | {
+    /** The broker responds with `errorCode`, and does not apply the request. */
+    readonly do: 'answer'
+    /** Kafka's numeric error code to respond with, such as 6 for `NOT_LEADER_OR_FOLLOWER`. */
+    readonly errorCode: number
+  }
+  | {
+    /** The broker receives the request `ms` later. */
+    readonly do: 'delay'
+    /** The length of the delay, in milliseconds. */
+    readonly ms: number
+  }
+  | {
+    /** The broker never receives the request. */
+    readonly do: 'drop'
+  }
+  | {
+    /** The connection is closed before the broker receives the request. */
+    readonly do: 'cut'
+  }
+  | {
+    /** The broker applies the request, but its response never arrives. */
+    readonly do: 'dropAnswer'
+  }
+  | {
+    /** The broker applies the request, and its response arrives `ms` later. */
+    readonly do: 'delayAnswer'
+    /** The length of the delay, in milliseconds. */
+    readonly ms: number
+  }
+  | {
+    /** The broker applies the request, and the connection is closed in place of a response. */
+    readonly do: 'cutAnswer'
+  }
 
-/** A request that reached a broker, and how it came. */
+/** A request that reached a broker, and where it came from. */
 export interface ArrivedRequest {
+  /** The id of the broker that got the request. */
   readonly nodeId: number
+  /** The decoded request. Its field `api` says which kind it is. */
   readonly request: KafkaRequest
+  /** The version of the Kafka API that the client used. */
   readonly version: number
+  /** The `client.id` of the sender, or null if it has none. */
   readonly clientId: string | null
 }
 
@@ -38,7 +61,7 @@ export interface ArrivedRequest {
 export interface RequestMatch {
   /** The name of a Kafka API, such as `Produce` or `EndTxn`. Default: every API. */
   readonly api?: KafkaRequest['api']
-  /** A further condition. Default: none. */
+  /** A further condition: the rule applies only to requests for which this function returns true. Default: none. */
   readonly when?: (arrived: ArrivedRequest) => boolean
   /** How many matching requests are left alone first; default 0. */
   readonly skip?: number

@@ -10,9 +10,13 @@ import type { ServedResponse } from './served.js'
 
 /** The offset that a consumer group has committed for one partition. */
 export interface CommittedOffset {
+  /** The name of the topic that was consumed. */
   readonly topic: string
+  /** The number of the partition that was consumed. */
   readonly partition: number
+  /** The offset of the next record that the group reads. */
   readonly offset: bigint
+  /** The text that was committed with the offset, or null. */
   readonly metadata: string | null
 }
 

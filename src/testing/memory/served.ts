@@ -8,13 +8,17 @@ import type { FetchedBatch, FetchedRecord } from '../../kafka/requests/record-ty
 
 /** A record of a log, with its own timestamp (milliseconds since 1970). */
 export interface StoredRecord extends FetchedRecord {
+  /** The time of the record, in ms since 1970. */
   readonly timestamp: bigint
 }
 
 /** A record batch of a log. */
 export interface StoredBatch extends FetchedBatch {
+  /** The sequence number of the first record, by which the broker detects duplicates. It is -1 for a plain batch. */
   readonly baseSequence: number
+  /** The timestamp from which those of the batch's records are counted, in ms since 1970. */
   readonly baseTimestamp: bigint
+  /** The records in offset order, each with its timestamp. */
   readonly records: readonly StoredRecord[]
 }
 
@@ -52,8 +56,11 @@ type Widened =
 
 /** A member of a consumer group; a client outside the group sends generation -1 and an empty member id. */
 export interface GroupMember {
+  /** The id of the consumer group. */
   readonly groupId: string
+  /** The generation of the group that the member has joined, or -1 for a client outside the group. */
   readonly generationId: number
+  /** The id that the group's coordinator gave the member. Empty for a client outside the group. */
   readonly memberId: string
 }
 
@@ -64,7 +71,9 @@ export interface GroupMember {
  * @inline
  */
 export interface GroupProtocol {
+  /** The name of the assignment strategy, such as `range`. */
   readonly name: string
+  /** The member's data for the group's leader, such as the topics that it subscribes to. */
   readonly metadata: Uint8Array
 }
 
@@ -76,9 +85,13 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   /** An empty list of topics asks for the brokers alone, null for all topics. The request never creates a topic. */
   Metadata: {
     request: {
+      /** Asks for the brokers, and for the partitions and leaders of topics. */
       readonly api: 'Metadata'
+      /** The names of the topics to describe. Null asks for all topics, and an empty list for none. */
       readonly topics: readonly string[] | null
+      /** If true, asks for all topics, whatever `topics` names. */
       readonly withAllTopics?: boolean
+      /** If true, also asks which operations the client may do on each topic. */
       readonly withAuthorizedOperations?: boolean
     }
     response: ApiTable['Metadata']['response']
@@ -86,12 +99,16 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   /** Without a transactional id the answer is for an idempotent producer. */
   InitProducerId: {
     request: Omit<ApiTable['InitProducerId']['request'], 'transactionalId'> & {
+      /** The id of the transactional producer, or null for a producer that is only idempotent. */
       readonly transactionalId: string | null
     }
     response: ApiTable['InitProducerId']['response']
   }
   Produce: {
-    request: ApiTable['Produce']['request'] & { readonly acks: -1 | 0 | 1 }
+    request: ApiTable['Produce']['request'] & {
+      /** Which replicas must have the records before the response: all in sync (-1), the leader (1), or none (0). */
+      readonly acks: -1 | 0 | 1
+    }
     response: ApiTable['Produce']['response']
   }
   /** From version 5 on the answer carries the producer id and epoch for the client's next transaction. */
@@ -106,18 +123,34 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   }
   Fetch: {
     request: {
+      /** Reads record batches from partitions. */
       readonly api: 'Fetch'
+      /** 0 sees all replicated records (`read_uncommitted`). 1 stops before open transactions (`read_committed`). */
       readonly isolation: Isolation
+      /** How long the broker may wait for `minBytes`, in ms. */
       readonly maxWaitMs: number
+      /** The broker responds as soon as it has this many bytes. */
       readonly minBytes: number
+      /** The size limit of the whole response, in bytes. */
       readonly maxBytes: number
+      /** What to read, grouped by topic. */
       readonly topics: readonly {
+        /** The name of a topic. */
         readonly topic: string
+        /** Where to read in each partition of the topic. */
         readonly partitions: readonly {
+          /** The number of a partition. */
           readonly partition: number
+          /** The epoch of the partition's leader as the client knows it, or -1. */
           readonly currentLeaderEpoch: number
+          /** The offset at which reading begins. */
           readonly offset: bigint
+          /**
+           * The leader epoch of the last batch that the client has read, or -1. It lets the broker detect a truncated
+           * log.
+           */
           readonly lastFetchedEpoch: number
+          /** The size limit for this partition's part of the response, in bytes. */
           readonly maxBytes: number
         }[]
       }[]
@@ -130,13 +163,21 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   /** `at` as a number is a timestamp: the first offset at or after it. */
   ListOffsets: {
     request: {
+      /** Asks for the first offset of partitions, the last one, or the one at a time. */
       readonly api: 'ListOffsets'
+      /** 0 sees all replicated records (`read_uncommitted`). 1 stops before open transactions (`read_committed`). */
       readonly isolation: Isolation
+      /** The offsets that are wanted, grouped by topic. */
       readonly topics: readonly {
+        /** The name of a topic. */
         readonly topic: string
+        /** Which offset is wanted in each partition of the topic. */
         readonly partitions: readonly {
+          /** The number of a partition. */
           readonly partition: number
+          /** The epoch of the partition's leader as the client knows it, or -1. */
           readonly currentLeaderEpoch: number
+          /** The start of the partition, its end, or the first record at or after a time in ms since 1970. */
           readonly at: 'earliest' | 'latest' | bigint
         }[]
       }[]
@@ -155,20 +196,36 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
     }
   }
   DeleteTopics: {
-    request: { readonly api: 'DeleteTopics'; readonly topic: string }
+    request: {
+      /** Deletes one topic. */
+      readonly api: 'DeleteTopics'
+      /** The name of a topic. */
+      readonly topic: string
+    }
     response: { readonly errorCode: number }
   }
   /** `count` = how many partitions the topic has afterwards. */
   CreatePartitions: {
-    request: { readonly api: 'CreatePartitions'; readonly topic: string; readonly count: number }
+    request: {
+      /** Adds partitions to a topic. */
+      readonly api: 'CreatePartitions'
+      /** The name of a topic. */
+      readonly topic: string
+      /** How many partitions the topic has afterwards. */
+      readonly count: number
+    }
     response: { readonly errorCode: number; readonly errorMessage: string | null }
   }
   /** Removes what lies below `offset`; -1 = below the high watermark. */
   DeleteRecords: {
     request: {
+      /** Deletes the oldest records of a partition. */
       readonly api: 'DeleteRecords'
+      /** The name of a topic. */
       readonly topic: string
+      /** The number of a partition. */
       readonly partition: number
+      /** The records below this offset are deleted. -1 stands for the high watermark. */
       readonly offset: bigint
     }
     response: { readonly errorCode: number; readonly lowWatermark: bigint }
@@ -176,9 +233,13 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   /** Gives a topic these settings in place of its own: what is not named goes back to its default. */
   AlterConfigs: {
     request: {
+      /** Replaces the settings of a topic. */
       readonly api: 'AlterConfigs'
+      /** The name of a topic. */
       readonly topic: string
+      /** The topic's settings by name, such as `cleanup.policy`. */
       readonly configs: ReadonlyMap<string, string>
+      /** If true, the settings are only checked, and not applied. */
       readonly validateOnly: boolean
     }
     response: { readonly errorCode: number; readonly errorMessage: string | null }
@@ -186,15 +247,21 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   /** Answered once all members have joined; only the leader's answer lists them. */
   JoinGroup: {
     request: {
+      /** Joins a consumer group. */
       readonly api: 'JoinGroup'
+      /** The id of the consumer group. */
       readonly groupId: string
-      /** Empty when a client joins for the first time. */
+      /** The id that the group's coordinator gave the member. Empty when a client joins for the first time. */
       readonly memberId: string
+      /** The `client.id` of the consumer that joins. */
       readonly clientId: string
+      /** After this time without a heartbeat, the member is removed from the group, in ms. */
       readonly sessionTimeoutMs: number
+      /** How long a rebalance waits for the member to join again, in ms. */
       readonly rebalanceTimeoutMs: number
+      /** The kind of group, such as `consumer`. */
       readonly protocolType: string
-      /** The preferred one first. */
+      /** The assignment strategies that the member supports, the preferred one first. */
       readonly protocols: readonly GroupProtocol[]
     }
     response: {
@@ -209,29 +276,53 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   /** Answered once the group's leader has sent the assignments; other members send none. */
   SyncGroup: {
     request: GroupMember & {
+      /** Asks for the member's assignment after a rebalance. */
       readonly api: 'SyncGroup'
-      readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[]
+      /** The assignments of all members. Only the group's leader sends them. */
+      readonly assignments: readonly {
+        /** The id of the member that gets this assignment. */
+        readonly memberId: string
+        /** The member's partitions, as the group's leader has encoded them. */
+        readonly assignment: Uint8Array
+      }[]
     }
     response: { readonly errorCode: number; readonly assignment: Uint8Array }
   }
   Heartbeat: {
-    request: GroupMember & { readonly api: 'Heartbeat' }
+    request: GroupMember & {
+      /** Tells a group's coordinator that the member is alive. */
+      readonly api: 'Heartbeat'
+    }
     response: { readonly errorCode: number }
   }
   LeaveGroup: {
-    request: { readonly api: 'LeaveGroup'; readonly groupId: string; readonly memberId: string }
+    request: {
+      /** Removes a member from a consumer group. */
+      readonly api: 'LeaveGroup'
+      /** The id of the consumer group. */
+      readonly groupId: string
+      /** The id of the member that leaves. */
+      readonly memberId: string
+    }
     response: { readonly errorCode: number }
   }
   /** Offsets outside any transaction. */
   OffsetCommit: {
     request: GroupMember & {
+      /** Commits consumer offsets outside any transaction. */
       readonly api: 'OffsetCommit'
+      /** The offsets to commit, grouped by topic. */
       readonly topics: ApiTable['TxnOffsetCommit']['request']['topics']
     }
     response: ApiTable['TxnOffsetCommit']['response']
   }
   DescribeGroups: {
-    request: { readonly api: 'DescribeGroups'; readonly groupId: string }
+    request: {
+      /** Asks for the state and the members of a consumer group. */
+      readonly api: 'DescribeGroups'
+      /** The id of the consumer group. */
+      readonly groupId: string
+    }
     response: {
       readonly errorCode: number
       readonly state: GroupState
@@ -247,7 +338,10 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   }
   /** The groups that the broker coordinates. */
   ListGroups: {
-    request: { readonly api: 'ListGroups' }
+    request: {
+      /** Asks for the consumer groups that the broker coordinates. */
+      readonly api: 'ListGroups'
+    }
     response: {
       readonly errorCode: number
       readonly groups: readonly { readonly groupId: string; readonly protocolType: string }[]
@@ -255,12 +349,22 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
   }
   /** Deletes a group with its offsets, those of open transactions too. */
   DeleteGroups: {
-    request: { readonly api: 'DeleteGroups'; readonly groupId: string }
+    request: {
+      /** Deletes a consumer group with its offsets. */
+      readonly api: 'DeleteGroups'
+      /** The id of the consumer group. */
+      readonly groupId: string
+    }
     response: { readonly errorCode: number }
   }
   /** Offsets that a group committed, transactions that are still open left out. */
   OffsetFetch: {
-    request: { readonly api: 'OffsetFetch'; readonly groupId: string }
+    request: {
+      /** Asks for the offsets that a consumer group has committed. */
+      readonly api: 'OffsetFetch'
+      /** The id of the consumer group. */
+      readonly groupId: string
+    }
     response: {
       readonly errorCode: number
       readonly offsets: readonly {
@@ -299,7 +403,7 @@ export type ServedOutcome<A extends ServedName = ServedName> =
 export interface ServingCluster {
   /** Every broker, whether it runs or not. */
   readonly nodes: readonly Node[]
-  /** Whether a connection to the broker can be made. */
+  /** Whether a client can connect to the broker. */
   accepts(nodeId: number): boolean
   /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. */
   onBrokers(listener: (nodeId: number, isUp: boolean) => void): () => void

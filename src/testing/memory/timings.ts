@@ -2,20 +2,28 @@
 import { optionChecker, toleratesNameless } from '../../base/option-checks.js'
 import { ifOwn, msFromZero, rule } from '../../base/option-rules.js'
 
-/** Delays within the cluster that a client can notice. Each function is called once per delay, so the delay may vary; 0 = no delay. */
+/**
+ * Delays within the cluster that a client can notice, in ms. Each function is called once for each delay, so the delay
+ * may vary. 0 means no delay.
+ */
 export interface ClusterTimings {
   /**
-   * For a coordinator to persist a new state of a transactional id. Until then other requests for the id get 51
-   * (CONCURRENT_TRANSACTIONS).
+   * How long a coordinator takes to persist a new state of a transactional id. Until then, other requests for the id
+   * get error 51 (CONCURRENT_TRANSACTIONS).
    */
   readonly stateWriteMs: () => number
-  /** From the end of a transaction to its marker in a partition. */
+  /** The time from the end of a transaction to its marker in a partition. */
   readonly markerMs: () => number
-  /** From the last marker to the state CompleteCommit or CompleteAbort. */
+  /** The time from a transaction's last marker to its state CompleteCommit or CompleteAbort. */
   readonly completeMs: () => number
-  /** From an append until the high watermark includes it, if the partition has more than one in-sync replica. */
+  /**
+   * The time from an append until the high watermark includes it, if the partition has more than one in-sync replica.
+   */
   readonly replicationMs: () => number
-  /** For a new coordinator to load its state. Until then its requests get 14 (COORDINATOR_LOAD_IN_PROGRESS). */
+  /**
+   * How long a new coordinator takes to load its state. Until then, its requests get error 14
+   * (COORDINATOR_LOAD_IN_PROGRESS).
+   */
   readonly loadMs: () => number
   /** After this time without a heartbeat the controller considers a broker dead and elects new leaders. */
   readonly sessionTimeoutMs: () => number
@@ -23,7 +31,7 @@ export interface ClusterTimings {
   readonly timeoutScanMs: () => number
 }
 
-/** Delays as a test gives them: milliseconds, or a function that answers milliseconds. */
+/** Delays as a test gives them: each is a number of milliseconds, or a function that returns one. */
 export type GivenTimings = { readonly [Name in keyof ClusterTimings]?: number | (() => number) }
 
 const defaultTimings: ClusterTimings = {

@@ -17,35 +17,47 @@ export type TransactionState =
 
 /** A partition that was added to the open transaction. */
 export interface EnlistedPartition {
+  /** The name of the partition's topic. */
   readonly topic: string
+  /** The number of the partition within its topic. */
   readonly partition: number
 }
 
 /** What the coordinator persists of a transactional id in the topic `__transaction_state`. */
 export interface TransactionalState {
+  /** The producer id that is currently assigned to the transactional id. */
   readonly producerId: bigint
-  /** The producer id before the last rotation; exhausted epochs lead to a new producer id. */
+  /**
+   * The producer id that the transactional id had before this one. An id gets a new producer id when its epochs run
+   * out.
+   */
   readonly previousProducerId: bigint
-  /** -1 until the first mint is durable. */
+  /** The current epoch of the producer id. It is -1 until the first epoch bump is persisted. */
   readonly producerEpoch: number
   /**
-   * The epoch before the last mint. A client that repeats that mint expects this epoch, and gets the current one again. -1 = the last mint
-   * expected no pair, so a repetition mints anew.
+   * The epoch before the last epoch bump. A client that retries that bump names this epoch, and gets the current one
+   * again. It is -1 if the last bump named no producer id and epoch, so that a retry bumps the epoch again.
    */
   readonly lastProducerEpoch: number
   /** The producer id after this transaction, if its end uses up the last epoch. */
   readonly nextProducerId: bigint | undefined
+  /** The state of the id's current or last transaction. */
   readonly state: TransactionState
+  /** After this time the coordinator aborts an open transaction of the id, in ms. */
   readonly timeoutMs: number
-  /** Wall time of the transaction's begin; -1 after a mint. */
+  /** When the transaction began, in ms since 1970. It is -1 after an epoch bump. */
   readonly startedAtMs: number
+  /** When this state last changed, in ms since 1970. */
   readonly updatedAtMs: number
+  /** The partitions that were added to the transaction. */
   readonly partitions: ReadonlyMap<string, EnlistedPartition>
 }
 
 /** A producer id with its epoch, as a transaction coordinator hands them out. */
 export interface Pair {
+  /** The id that the transaction coordinator has assigned to the producer. */
   readonly producerId: bigint
+  /** The epoch of that producer id. Each epoch bump raises it. */
   readonly producerEpoch: number
 }
 

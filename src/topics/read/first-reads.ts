@@ -9,12 +9,13 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 
 /** How far a process has read a topic from its start. */
 export interface ReadProgress {
+  /** The name of the topic that is being read. */
   readonly topic: string
-  /** An estimate from 0 to 100, for the partitions that this process needs. */
+  /** An estimate of how much has been read, from 0 to 100. It counts only the partitions that this process needs. */
   readonly percent: number
   /** The bytes that were read so far. */
   readonly bytes: number
-  /** The time since the read began. */
+  /** The time since the read began, in ms. */
   readonly elapsedMs: number
 }
 
