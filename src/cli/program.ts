@@ -56,7 +56,7 @@ function timeoutMs(byDefault: number): FlagWithDefault<number> {
 }
 
 const runFlags: FlagTable<RunFlags> = {
-  memberId: text('<id>', 'this process's id in the election (default: host, process id and random digits)'),
+  memberId: text('<id>', 'the id of this process in the election (default: host, process id and random digits)'),
   leaseMs: wholeNumber('<ms>', 'how long standbys wait after each renewal before a takeover (default: 30000)'),
   graceMs: wholeNumber('<ms>', 'how long the command has between TERM and KILL (default: a sixth of the lease)'),
   waitMs: wholeNumber('<ms>', 'give up after waiting this long for the role; 0 = one attempt (default: wait)'),
@@ -66,7 +66,10 @@ const runFlags: FlagTable<RunFlags> = {
 }
 
 const describeFlags: FlagTable<DescribeFlags> = {
-  waitMs: wholeNumber('<ms>', 'wait this long for a renewal that proves a leader alive; one lease is enough (default: 0)'),
+  waitMs: wholeNumber(
+    '<ms>',
+    'wait this long for a renewal that proves a leader alive; one lease is enough (default: 0)',
+  ),
   ...clusterFlags,
   output,
   timeoutMs: timeoutMs(15_000),
@@ -85,7 +88,10 @@ const readFlags: FlagTable<ReadFlags> = {
 }
 
 const fleetFlags: FlagTable<FleetShowFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
-const waitUntilDone = wholeNumber('<ms>', 'wait this long for the request to take effect, else exit with 4 (default: do not wait)')
+const waitUntilDone = wholeNumber(
+  '<ms>',
+  'wait this long for the request to take effect, else exit with 4 (default: do not wait)',
+)
 
 const initFlags: FlagTable<InitFlags> = {
   partitions: wholeNumber('<count>', 'partitions of a new coordination topic (default: 16)'),
@@ -93,7 +99,10 @@ const initFlags: FlagTable<InitFlags> = {
   fleet: given('create the fleet topic too'),
   notes: given('create the notes topic too'),
   durable: texts('<fleet>', 'create the state topic of this durable fleet too, and the fleet topic; may be repeated'),
-  statePartitions: wholeNumber('<count>', 'partitions of new state topics (default: 16, or 32 with --placement partition)'),
+  statePartitions: wholeNumber(
+    '<count>',
+    'partitions of new state topics (default: 16, or 32 with --placement partition)',
+  ),
   placement: oneOf(
     ['partition'],
     'the fleets of --durable are owned by partition (default: a new state topic is owned by entity)',
@@ -359,7 +368,8 @@ export function programOf(
   const contains = text('<text>', 'only names that contain this text')
   add<LeftoversFlags>(fleet, 'leftovers', {
     summary: 'list what dead members and vacant entities have left',
-    description: 'Lists dead members, their registrations, vacant entities, notes and decommissioned ids. It changes nothing.',
+    description:
+      'Lists dead members, their registrations, vacant entities, notes and decommissioned ids. It changes nothing.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: { contains, ...fleetFlags },
     example: 'mandate fleet leftovers tenants',
@@ -367,7 +377,8 @@ export function programOf(
   })
   add<PruneFlags>(fleet, 'prune', {
     summary: 'remove the leftovers',
-    description: 'Removes what `fleet leftovers` lists. Notes and decommissioned ids stay unless you pass --notes or --bars.',
+    description:
+      'Removes what `fleet leftovers` lists. Notes and decommissioned ids stay unless you pass --notes or --bars.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: {
       contains,

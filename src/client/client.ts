@@ -572,13 +572,15 @@ export class CoordinationClient implements AsyncDisposable {
    * ```
    * @throws `CONFIG` for a bad option. The client is still closed, with the default timeout.
    */
-  close(options: {
-    /**
-     * How long to wait for work and resignations, in ms. Default 10000. A resignation that has begun gets at least 250
-     * ms.
-     */
-    timeoutMs?: number | undefined
-  } = {}): Promise<void> {
+  close(
+    options: {
+      /**
+       * How long to wait for work and resignations, in ms. Default 10000. A resignation that has begun gets at least 250
+       * ms.
+       */
+      timeoutMs?: number | undefined
+    } = {},
+  ): Promise<void> {
     this.#closed ??= this.#checkAndClose(options)
     return this.#closed
   }

@@ -104,10 +104,12 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`,
    * `CLOSED`.
    */
-  async join(options: {
-    /** Cancels the call, which then rejects with the signal's reason. */
-    readonly signal?: AbortSignal | undefined
-  } = {}): Promise<void> {
+  async join(
+    options: {
+      /** Cancels the call, which then rejects with the signal's reason. */
+      readonly signal?: AbortSignal | undefined
+    } = {},
+  ): Promise<void> {
     checkOptionsOf.join(options, this.#client.services.diagnostics)
     this.#forwarder.warnOfDroppedChanges = undefined
     await this.#participation.join(options.signal)
@@ -123,10 +125,12 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    * await client.close()
    * ```
    */
-  async leave(options: {
-    /** How long leaving may take, in ms. Default 15000. */
-    readonly timeoutMs?: number | undefined
-  } = {}): Promise<void> {
+  async leave(
+    options: {
+      /** How long leaving may take, in ms. Default 15000. */
+      readonly timeoutMs?: number | undefined
+    } = {},
+  ): Promise<void> {
     checkOptionsOf.leave(options, this.#client.services.diagnostics)
     await this.#participation.leave(options?.timeoutMs)
   }

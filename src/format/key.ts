@@ -11,19 +11,19 @@ import { formatVersion, readVersion } from './version.js'
 /** The decoded key of a record of the coordination topic. */
 export type CoordinationKey =
   | {
-    /** Marks the key of a registration, by which a member joins the queue for a role. */
-    readonly kind: 'registration'
-    /** The role that the record belongs to. */
-    readonly role: Role
-    /** The id of the member that has registered. */
-    readonly member: MemberId
-  }
+      /** Marks the key of a registration, by which a member joins the queue for a role. */
+      readonly kind: 'registration'
+      /** The role that the record belongs to. */
+      readonly role: Role
+      /** The id of the member that has registered. */
+      readonly member: MemberId
+    }
   | {
-    /** Marks the key of a role's lease. */
-    readonly kind: 'lease'
-    /** The role that the record belongs to. */
-    readonly role: Role
-  }
+      /** Marks the key of a role's lease. */
+      readonly kind: 'lease'
+      /** The role that the record belongs to. */
+      readonly role: Role
+    }
 
 const registrationKind = 0
 const leaseKind = 1

@@ -5,11 +5,12 @@
  */
 
 /** Whether a record's value deletes its key: null, or zero bytes long. */
-export function isTombstone(
-  value: Uint8Array | null | undefined,
-): value is (Uint8Array & {
-  /** An empty value counts as a tombstone too. */
-  readonly byteLength: 0
-}) | null | undefined {
+export function isTombstone(value: Uint8Array | null | undefined): value is
+  | (Uint8Array & {
+      /** An empty value counts as a tombstone too. */
+      readonly byteLength: 0
+    })
+  | null
+  | undefined {
   return value === null || value === undefined || value.byteLength === 0
 }

@@ -34,11 +34,11 @@ export interface SchemaRegistryOptions {
    */
   readonly auth?:
     | {
-      /** The user for basic authentication, such as an API key. */
-      readonly username: string
-      /** The secret of that user. */
-      readonly password: string
-    }
+        /** The user for basic authentication, such as an API key. */
+        readonly username: string
+        /** The secret of that user. */
+        readonly password: string
+      }
     | (() => string | Promise<string>)
     | undefined
   /** Further headers of each request, such as `target-sr-cluster`. */

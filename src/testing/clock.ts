@@ -91,13 +91,16 @@ export class ManualClock implements Runtime {
    * The clock does not wait for real I/O. If `task` reads a file or a socket, all timers fire in the meantime. So await
    * such I/O first, or replace it with a stub.
    */
-  async settle<T>(task: Promise<T>, options: {
-    /**
-     * How far the clock may move, in ms. If `task` has not settled by then, the call rejects. Default 3600000 (one
-     * hour).
-     */
-    readonly withinMs?: number | undefined
-  } = {}): Promise<T> {
+  async settle<T>(
+    task: Promise<T>,
+    options: {
+      /**
+       * How far the clock may move, in ms. If `task` has not settled by then, the call rejects. Default 3600000 (one
+       * hour).
+       */
+      readonly withinMs?: number | undefined
+    } = {},
+  ): Promise<T> {
     checkSettleOptions(options)
     const { withinMs = longestSettleMs } = options
     let isSettled = false

@@ -245,7 +245,6 @@ export interface ApiTable {
     request: TransactionIdentity & {
       /** Commits consumer offsets within a transaction. */
       readonly api: 'TxnOffsetCommit'
-      /** The id of the consumer group. */
       readonly groupId: string
       /** The offsets to commit, grouped by topic. */
       readonly topics: readonly {

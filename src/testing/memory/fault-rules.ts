@@ -11,39 +11,39 @@ import type { KafkaRequest } from './served.js'
 /** The fault that a rule injects into a matching request, or into its response. */
 export type Fault =
   | {
-    /** The broker responds with `errorCode`, and does not apply the request. */
-    readonly do: 'answer'
-    /** Kafka's numeric error code to respond with, such as 6 for `NOT_LEADER_OR_FOLLOWER`. */
-    readonly errorCode: number
-  }
+      /** The broker responds with `errorCode`, and does not apply the request. */
+      readonly do: 'answer'
+      /** Kafka's numeric error code to respond with, such as 6 for `NOT_LEADER_OR_FOLLOWER`. */
+      readonly errorCode: number
+    }
   | {
-    /** The broker receives the request `ms` later. */
-    readonly do: 'delay'
-    /** The length of the delay, in milliseconds. */
-    readonly ms: number
-  }
+      /** The broker receives the request `ms` later. */
+      readonly do: 'delay'
+      /** The length of the delay, in milliseconds. */
+      readonly ms: number
+    }
   | {
-    /** The broker never receives the request. */
-    readonly do: 'drop'
-  }
+      /** The broker never receives the request. */
+      readonly do: 'drop'
+    }
   | {
-    /** The connection is closed before the broker receives the request. */
-    readonly do: 'cut'
-  }
+      /** The connection is closed before the broker receives the request. */
+      readonly do: 'cut'
+    }
   | {
-    /** The broker applies the request, but its response never arrives. */
-    readonly do: 'dropAnswer'
-  }
+      /** The broker applies the request, but its response never arrives. */
+      readonly do: 'dropAnswer'
+    }
   | {
-    /** The broker applies the request, and its response arrives `ms` later. */
-    readonly do: 'delayAnswer'
-    /** The length of the delay, in milliseconds. */
-    readonly ms: number
-  }
+      /** The broker applies the request, and its response arrives `ms` later. */
+      readonly do: 'delayAnswer'
+      /** The length of the delay, in milliseconds. */
+      readonly ms: number
+    }
   | {
-    /** The broker applies the request, and the connection is closed in place of a response. */
-    readonly do: 'cutAnswer'
-  }
+      /** The broker applies the request, and the connection is closed in place of a response. */
+      readonly do: 'cutAnswer'
+    }
 
 /** A request that reached a broker, and where it came from. */
 export interface ArrivedRequest {

@@ -70,7 +70,10 @@ for (const { name, kind } of kindsByTurn()) {
       for (const memberId of ['a', 'absent']) await startServer(task(memberId), 'DECOMMISSIONED')
       const again = await startServer(task('b'))
       await allServed([again], 20)
-      expect(await fleet('drain', 'a', '--cancel')).toMatchObject({ code: 7, stderr: expect.stringMatching('barred') })
+      expect(await fleet('drain', 'a', '--cancel')).toMatchObject({
+        code: 7,
+        stderr: expect.stringMatching('decommissioned'),
+      })
       await again.kill('SIGTERM')
       await checkWrites(cluster().bootstrap, topic, [a, b, again])
     })

@@ -142,7 +142,7 @@ describe('a decommission', () => {
     await carryOut(operator.drain('one', { forGood: true }), 2_000)
     expect(two.starts.map(({ last }) => last?.isClean)).toEqual([true, true, true])
     for (const name of ['t0', 'new']) expect(await failure(one.fleet.open(name))).toMatchObject({ owner: 'two' })
-    expect(one.fleet.health()).toMatchObject({ isReady: false, problem: expect.stringMatching('barred') })
+    expect(one.fleet.health()).toMatchObject({ isReady: false, problem: expect.stringMatching('decommissioned') })
     await carryOut(one.client.close())
     expect(await membersOf(operator)).toMatchObject([{ state: 'gone' }, { owned: 3 }])
     expect(standingRequests()).toEqual([])

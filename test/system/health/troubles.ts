@@ -176,7 +176,7 @@ export const troubles: readonly Trouble[] = [
   setting('servers', 'reset', /broke off/),
   setting('servers', 'hang', /timed out/),
   ofAllMembers('drained', /Nobody serves/, (service, id) => void service.operator.drain(service.ids[id]).catch(ignore)),
-  ofAllMembers('barred', /barred/, (service, id) => {
+  ofAllMembers('barred', /decommissioned/, (service, id) => {
     service.operator.drain(service.ids[id], { forGood: true }).catch(ignore)
   }),
   ofAllMembers('killed', /Dead members|lease of every member/, (service, id) => service.kill(id)),
