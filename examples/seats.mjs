@@ -1,11 +1,11 @@
-// Seats that a customer holds, and may buy until the hold expires. Every request is safe to repeat after a 5xx.
+// Seats that a customer holds, and may buy until the hold expires. Every request is safe to retry after a 5xx.
 //
 //   KAFKA_BROKERS=localhost:9092 PORT=3000 HOLD_MS=10000 node examples/seats.mjs
 //   curl -X POST localhost:3000/seats/14c/hold/ann    # or .../buy/ann; GET /seats/14c gives the status
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import express from 'express'
-import { CoordinationClient, gracefulShutdown, httpErrorOf } from 'mandate'
+import { CoordinationClient, gracefulShutdown, httpErrorOf, isCoordinationError } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 
 const { KAFKA_BROKERS = 'localhost:9092', POD_NAME, POD_IP = '127.0.0.1', PORT = 3000, HOLD_MS = 600_000 } = process.env
@@ -41,8 +41,10 @@ const look = () => true
 const app = express().get('/seats/:name', route(look))
 app.post('/seats/:name/hold/:customer', route(hold)).post('/seats/:name/buy/:customer', route(buy))
 app.use((error, _request, response, next) => {
+  if (!isCoordinationError(error)) return next(error)
   const { status, headers } = httpErrorOf(error)
-  return status === 500 ? next(error) : response.set(headers).sendStatus(status)
+  if (status === 500) console.error(error)
+  return response.set(headers).sendStatus(status)
 })
 
 const server = app.listen(Number(PORT), POD_IP)

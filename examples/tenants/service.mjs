@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fastify } from 'fastify'
 import { Kafka, logLevel } from 'kafkajs'
-import { CoordinationClient, gracefulShutdown, httpErrorOf } from 'mandate'
+import { CoordinationClient, gracefulShutdown, httpErrorOf, isCoordinationError } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 
 const { KAFKA_BROKERS, SERVICE, POD_NAME, POD_IP, PORT, VERSION, LEASE_MS = 30_000 } = process.env
@@ -46,8 +46,10 @@ app.put('/tenants/:id/orders/:number', { onRequest: toOwner }, async ({ params }
 app.get('/ready', (_request, reply) => reply.code(fleet.health().hasJoined ? 200 : 503).send())
 
 app.setErrorHandler((error, _request, reply) => {
+  if (!isCoordinationError(error)) return reply.send(error)
   const { status, headers } = httpErrorOf(error)
-  return status === 500 ? reply.send(error) : reply.code(status).headers(headers).send()
+  if (status === 500) console.error(error)
+  return reply.code(status).headers(headers).send()
 })
 
 gracefulShutdown({ client, server: app.server, cleanup: () => app.close() })
