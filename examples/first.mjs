@@ -10,32 +10,32 @@ import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 
 const brokers = (process.env.KAFKA_BROKERS ?? 'localhost:9092').split(',')
-// kafkajs throws what it logs, and more quietly.
+// The log of kafkajs is off, because kafkajs also throws the errors that matter here.
 const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
 
-// Topics of guarded records are yours to make, here or once by hand; this ends with an error where no broker answers.
+// mandate does not create the topics that you write to, so create this one. This throws if no broker is reachable.
 const admin = kafka.admin()
 await admin.connect()
 await admin.createTopics({ topics: [{ topic: 'greetings', numPartitions: 1 }] })
 await admin.disconnect()
 
 const client = new CoordinationClient({ kafka })
-// Closes the client at Ctrl-C or SIGTERM. That resigns, so that the next process leads at once, and ends `lead`.
+// Closes the client at Ctrl-C or SIGTERM. Closing resigns the role, so the next process leads at once and `lead` resolves.
 gracefulShutdown({ client })
 
 console.log(`${client.memberId} waits for its turn`)
 
-// `lead` calls this each time the process has become the leader, and never twice at a time.
+// `lead` calls this function each time the process becomes the leader. Two calls never overlap.
 async function greet(leadership) {
   console.log(`leading: term ${leadership.term}, token ${leadership.token}`)
   // The signal aborts when the leadership is lost, or when the client is closed.
   for (let n = 1; !leadership.signal.aborted; n += 1) {
     try {
-      // A guarded write: once another process leads, the broker refuses it and `send` throws.
+      // A fenced write: once another process leads, the broker refuses it and `send` throws.
       const [position] = await leadership.send({ topic: 'greetings', messages: [{ value: `hello ${n}` }] })
       console.log(`sent: hello ${n}, at offset ${position.offset}`)
     } catch (error) {
-      // While no broker answers, a write fails and the term goes on. An error thrown out of here would resign the role.
+      // While Kafka is unreachable, a write fails but the term goes on. Rethrowing the error would resign the role.
       console.log(`not sent: ${error.message}`)
     }
     await delay(1000, undefined, { signal: leadership.signal }).catch(() => {})
@@ -43,7 +43,7 @@ async function greet(leadership) {
 }
 
 try {
-  // With `retry` this process leads again after an error in `greet`, and not only the others.
+  // With `retry`, this process competes for the role again if `greet` throws. Without it, `lead` would reject.
   await client.lead('greeter', greet, { onError: 'retry' })
 } finally {
   await client.close()
