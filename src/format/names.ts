@@ -15,10 +15,16 @@ declare const memberBrand: unique symbol
  * The name of one leader election. It is a string that `parseRole` has checked. The role's leader uses it unchanged as
  * its `transactional.id`.
  */
-export type Role = string & { readonly [roleBrand]: true }
+export type Role = string & {
+  /** Exists only for the compiler, to mark a string that `parseRole` has checked. */
+  readonly [roleBrand]: true
+}
 
 /** The name of a member: a process that takes part in elections. It is a string that `parseMemberId` has checked. */
-export type MemberId = string & { readonly [memberBrand]: true }
+export type MemberId = string & {
+  /** Exists only for the compiler, to mark a string that `parseMemberId` has checked. */
+  readonly [memberBrand]: true
+}
 
 /** The greatest length of a name, in bytes of UTF-8. */
 export const maxNameBytes: number = 249

@@ -61,7 +61,7 @@ export type SaslOptions =
   | {
       /** The mechanism that authenticates with an OAuth bearer token. */
       readonly mechanism: 'oauthbearer' | 'OAUTHBEARER'
-      /** Returns the bearer token. */
+      /** Resolves with an object whose `value` is the bearer token. */
       readonly oauthBearerProvider: () => Promise<{
         /** The bearer token to send to the broker. */
         readonly value: string

@@ -4,7 +4,7 @@
  * The plugin's own layout gives every method five headings, and numbers the anchors of equal names, so that a new
  * method changes the links to others. Here a heading holds the full name, and its anchor is the one that GitHub makes.
  */
-import { Converter, makeRecursiveVisitor, ReflectionKind, UnionType } from 'typedoc'
+import { Application, Converter, makeRecursiveVisitor, ReflectionKind, UnionType } from 'typedoc'
 import { MarkdownTheme, MarkdownThemeContext, ModuleRouter } from 'typedoc-plugin-markdown'
 
 const kinds = [
@@ -32,6 +32,17 @@ function titleOf(reflection) {
   if (isExport(reflection)) return `${kinds.find(({ kind }) => reflection.kindOf(kind)).word} ${reflection.name}`
   if (reflection.kindOf(ReflectionKind.Constructor)) return `new ${reflection.parent.name}`
   return `${reflection.parent.name}${reflection.name.startsWith('[') ? '' : '.'}${reflection.name}`
+}
+
+const commentOf = ({ comment, getSignature, signatures, type }) =>
+  comment ?? (getSignature ?? signatures?.[0] ?? type?.declaration?.signatures?.[0])?.comment
+
+/** Whether a property has a comment with more than articles and the words of the property's name. */
+function isDescribed(property) {
+  const wordsOf = (text) => text.toLowerCase().match(/[a-z]+|\d+/g) ?? []
+  const empty = ['a', 'an', 'the', 'its', ...wordsOf(property.name.replace(/[A-Z]/g, ' $&'))]
+  const summary = commentOf(property)?.summary ?? []
+  return summary.flatMap(({ text }) => wordsOf(text)).some((word) => !empty.includes(word))
 }
 
 /** The object types that are written out within `type`, not those within them. */
@@ -142,11 +153,11 @@ class Page {
     return blocks(this.text(comment?.summary), tags)
   }
 
-  /** The row of a property or parameter, then those of its own fields that have a comment. */
+  /** The row of a property or parameter, then those of its own fields. */
   rows(member, prefix = '') {
     const { name, flags, getSignature, signatures } = member
     const type = member.type ?? getSignature?.type
-    const comment = member.comment ?? (getSignature ?? signatures?.[0] ?? type?.declaration?.signatures?.[0])?.comment
+    const comment = commentOf(member)
     if (isJsonOfData(member)) return [['`toJSON()`', '`object`', this.comment(comment)]]
     const label = `\`${flags.isStatic ? 'static ' : ''}${prefix}${name}${flags.isOptional ? '?' : ''}\``
     const typeCell = type ? this.typeCell(type) : `\`${signatureText(signatures[0])}\``
@@ -154,9 +165,9 @@ class Page {
   }
 
   innerRows(type, prefix = '') {
-    return shapesIn(type)
-      .flatMap(({ children }) => children.flatMap((field) => this.rows(field, prefix)))
-      .filter(([, , description]) => description !== '')
+    const rows = shapesIn(type).flatMap(({ children }) => children.flatMap((field) => this.rows(field, prefix)))
+    // The members of a union may share a field.
+    return [...new Map(rows.map((row) => [row.join(), row])).values()]
   }
 
   signature(signature) {
@@ -190,10 +201,7 @@ class Page {
     const isInBase = ({ name, inheritedFrom }) =>
       inheritedFrom && bases.some((base) => base.reflection.getChildByName([name]))
     const members = children.filter((member) => !isInBase(member))
-    const rows = [
-      ...members.filter((one) => !isMethod(one)).flatMap((one) => this.rows(one)),
-      ...(type?.type === 'union' ? [] : this.innerRows(type)),
-    ]
+    const rows = [...members.filter((one) => !isMethod(one)).flatMap((one) => this.rows(one)), ...this.innerRows(type)]
     return [
       heading,
       type
@@ -234,9 +242,12 @@ class Page {
     ])
     return blocks(
       '# API reference',
-      'Every export of the package, on one page for each entry. `npm run api` generates these pages from the doc comments in `src/`.',
+      'This reference lists every export of the package, with one page for each entry point. `npm run api` generates these pages from the doc comments in `src/`.',
       table(['Entry', 'What it is for'], rows),
-      'A `?` marks what may be left out. Names that end in `Ms` are milliseconds. A word in capitals after **Throws** is the `code` of a `CoordinationError`, and a method that returns a promise rejects with it. [The library](../reference/library.md#errors) says what to do about each code.',
+      'A `?` after a name marks an optional property or argument. A property whose name ends in `Ms` is in milliseconds.',
+      'A word in capitals after **Throws** is the `code` of a `CoordinationError`. A method that returns a promise rejects with that error instead of throwing it. [The library reference](../reference/library.md#errors) says what to do about each code.',
+      'The examples use four variables without creating them. `client` is a `CoordinationClient`, and `leadership` is a `Leadership`. `fleet` is a durable `Fleet` whose entities have the state `{ balance: number }`, and `account` is a handle that `fleet.open` returned.',
+      'To fence a database, give it the `term` of a leadership or an entity. The `term` is a number that rises with each new leader or owner. A `token` is a Kafka producer id and epoch, which only the broker checks: tokens have no order.',
     )
   }
 }
@@ -272,6 +283,13 @@ export function load(app) {
   // TypeDoc shortens `[Symbol.asyncDispose]` to `[asyncDispose]`.
   app.converter.on(Converter.EVENT_CREATE_DECLARATION, (_context, reflection) => {
     reflection.name = reflection.name.replace(/^\[(asyncDispose|dispose)\]$/, '[Symbol.$1]')
+  })
+  // TypeDoc's own check of comments passes over the fields of parameters and of some other inline types.
+  app.on(Application.EVENT_VALIDATE_PROJECT, (project) => {
+    for (const property of project.getReflectionsByKind(ReflectionKind.Property)) {
+      if (isDescribed(property)) continue
+      app.logger.warn(`${property.getFriendlyFullName()} needs a description that says more than its name`)
+    }
   })
   // With `@useDeclaredType`, TypeDoc defines a union by its own name.
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, (context) => {

@@ -3,7 +3,7 @@ import ts from 'typescript'
 import { expect, test } from 'vitest'
 import { entries } from '../../support/entries.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
-import { pages, textOf } from './pages.js'
+import { generatedPages, pages, textOf } from './pages.js'
 
 interface Block {
   readonly page: string
@@ -24,6 +24,22 @@ test('every block of JavaScript and TypeScript compiles against the public types
   expect(snippets.length).toBeGreaterThan(5)
   const wrong = { page: 'wrong', language: 'ts', code: "await leadership.send({ topic: 'commands', acks: 1 })\n" }
   expect(compileErrors([...snippets, wrong])).toEqual([expect.stringMatching(/^wrong-ts-\d+\.mts: .*acks/)])
+})
+
+test('every example of the API reference compiles against the public types', () => {
+  // The other blocks of these pages are signatures.
+  const examples = generatedPages.flatMap((page) =>
+    textOf(page)
+      .split('**Example**')
+      .slice(1)
+      .map((text) => {
+        const [, code] = /^\n\n```ts\n([\s\S]*?\n)```/.exec(text) ?? []
+        if (code === undefined) throw new Error(`${page} has an example that is no block of ts: ${text.slice(0, 80)}`)
+        return { page, language: 'ts', code }
+      }),
+  )
+  expect(examples.length).toBeGreaterThan(40)
+  expect(compileErrors(examples)).toEqual([])
 })
 
 /** What the text around the snippets introduces. A snippet that declares one of these names itself hides it. */
