@@ -672,7 +672,7 @@ function addUntilUndone<T>(set: Set<T>, item: T): () => void {
 }
 
 function closedError(): CoordinationError {
-  return coordinationError('CLOSED', 'The client is closed; make a new one', {})
+  return coordinationError('CLOSED', 'The client is closed; create a new one', {})
 }
 
 function tokenOf(token: FencingToken | string): FencingToken {

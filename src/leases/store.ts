@@ -277,7 +277,7 @@ export class LeaseStore implements AsyncDisposable {
   }
 
   async #close(timeoutMs: number): Promise<void> {
-    this.#closing.abort(coordinationError('CLOSED', 'The lease store is closed; make a new one', {}))
+    this.#closing.abort(coordinationError('CLOSED', 'The lease store is closed; create a new one', {}))
     this.#held.endAll(this.#closing.signal.reason)
     try {
       // Clamp the timeout: the client's `close` accepts 0 and Infinity, but `ask` accepts neither.

@@ -11,6 +11,6 @@ export function ownTopics(coordinationTopic: string): readonly string[] {
 export function checkNotOwn(topic: string, own: readonly string[]): void {
   if (!own.includes(topic)) return
   const which = topic === own[0] ? 'the' : 'a'
-  const message = `topic '${topic}' is ${which} coordination topic; guarded records go elsewhere`
+  const message = `topic '${topic}' is ${which} coordination topic; send your records to another topic`
   throw coordinationError('CONFIG', message, { option: 'topic' })
 }

@@ -11,7 +11,7 @@ import type { TransactionLookup } from '../kafka/requests/mint.js'
 const fencedWords: { readonly [Reason in FencedReason]: string } = {
   takeover: 'another member took over and has given the role up since, or an operator deposed this one',
   'transaction-timeout': 'a transaction outlived its timeout and the coordinator aborted it',
-  'external-mint': 'somebody minted the transactional id',
+  'external-mint': 'somebody bumped the epoch of the transactional id',
   unknown: 'nobody answered why in time, or the coordinator has forgotten the transactional id',
 }
 

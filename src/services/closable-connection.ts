@@ -21,7 +21,7 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
   let isClosed = false
   return {
     request(given, givenChannel, request, options) {
-      if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; make a new one', {}))
+      if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; create a new one', {}))
       const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
       const channel = node === given ? givenChannel : 'probe'
       observer.sent(node, channel)

@@ -148,7 +148,7 @@ function otherPlacementError(topic: string, stored: StateLayout, isUnused: boole
   const found = wayOf(stored)
   const [wanted, change, flag] = stored.isByPartition ? ['entity', 'set', 'without'] : ['partition', 'remove', 'with']
   const wayOut = isUnused
-    ? `as it holds no state yet, stop its members, delete it, and let a member make it again, or \`mandate init\` ${flag} --placement partition`
+    ? `as it holds no state yet, stop its members, delete it, and let a member create it again, or \`mandate init\` ${flag} --placement partition`
     : 'copy the state to a new fleet as in docs/guides/durable.md#change-the-way-of-owning'
   const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${change} placement: 'partition', or ${wayOut}`
   return coordinationError('TOPIC', message, { topic, setting: 'placement', found, wanted })

@@ -43,7 +43,7 @@ export function stateTopicSpec(
     ...(partitions === defaultStatePartitions(isByPartition) ? [] : [`--state-partitions ${partitions}`]),
     ...(settings.topic === defaultTopic ? [] : [`--topic ${settings.topic}`]),
   ].join(' ')
-  const remedies = { missing: `make it by \`${command}\``, misfit: stateRunbook }
+  const remedies = { missing: `create it by \`${command}\``, misfit: stateRunbook }
   return { ...spec, partitionsAreFixed: false, needsSettings: true, growth: stateGrowthSettings, remedies }
 }
 

@@ -107,7 +107,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'api-unsupported': 'roles cannot be led without it, or not be checked wholly',
   'transaction-version': 'a late write can leave a transaction open, which stops committed readers',
   'transaction-log': 'it holds the epochs by which a deposed leader is refused',
-  'transaction-timeout': 'the broker refuses every take-over',
+  'transaction-timeout': 'the broker refuses every takeover',
   'topic-missing': 'no role can be led without it',
   'topic-setting': 'leases and registrations get lost, cannot be read, or take long to read',
   'topic-replication': 'its roles depend on too few brokers',

@@ -242,7 +242,7 @@ function shortLease(found: string, where: { readonly role?: string }): Judgement
     found,
     wanted: `at least ${shortLeaseMs} ms, if a term must outlast the crash of a broker`,
     remedy:
-      'none is needed for a fast fail-over: a broker crash, which takes Kafka 12 to 14 s, ends such a term, and its holder then goes first for the next',
+      'none is needed if you want a fast failover. A broker crash stops commits for about 12 s and so ends such a term, but the same process usually leads again',
     ...where,
   }
 }

@@ -71,7 +71,7 @@ export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): r
       severity: 'error',
       found: `${partitions.length} partitions`,
       wanted: `${count}, as every topic of ${of} has`,
-      remedy: `stop ${users}, delete the topic, and make it anew by \`mandate init ${flag}\``,
+      remedy: `stop ${users}, delete the topic, and create it anew by \`mandate init ${flag}\``,
       topic: name,
     })
   }
@@ -123,7 +123,7 @@ function missing(topic: string, { create, partitions }: TopicWanted): Judgement 
     wanted: `a topic of ${partitions} partitions with cleanup.policy=compact`,
     remedy: create
       ? 'nothing: the first call that needs it makes it'
-      : 'make it by `mandate init` or `prepareTopic`, or leave it to the first member that may (`createTopic`, and `mandate run`)',
+      : 'create it by `mandate init` or `prepareTopic`, or leave it to the first member that may (`createTopic`, and `mandate run`)',
     topic,
   }
 }
@@ -238,7 +238,7 @@ export function judgeTransactionLog(check: TopicCheck, replicasToMake: number | 
       {
         code: 'transaction-log',
         severity: 'error',
-        found: `${name} cannot be made: transaction.state.log.replication.factor = ${replicasToMake}, brokers = ${brokerCount}`,
+        found: `${name} cannot be created: transaction.state.log.replication.factor = ${replicasToMake}, brokers = ${brokerCount}`,
         wanted: 'as many brokers as replicas, or more',
         remedy: `start the missing brokers; for a cluster of ${brokerCount}, set transaction.state.log.replication.factor=${brokerCount} and transaction.state.log.min.isr=1, and restart it`,
         topic: name,

@@ -54,7 +54,7 @@ export async function askPartitionCount(
 }
 
 export function missingTopicError(topic: string): CoordinationError {
-  return refusedTopic(topic, `Topic '${topic}' does not exist; make it, or fix its name`, 3)
+  return refusedTopic(topic, `Topic '${topic}' does not exist; create it, or fix its name`, 3)
 }
 
 function refusedTopic(topic: string, message: string, kafkaCode: number, cause?: Error): CoordinationError {

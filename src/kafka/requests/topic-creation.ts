@@ -103,7 +103,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
     if (asked) throw new OperatingFailure('the topic was made and is not known everywhere yet')
     if (!spec.create) {
       if (lookup.kind !== 'absent' || !lookup.isCertain) throw new OperatingFailure('the topic does not exist')
-      const remedy = spec.remedies?.missing ?? `make it with ${spec.partitions} partitions and cleanup.policy=compact`
+      const remedy = spec.remedies?.missing ?? `create it with ${spec.partitions} partitions and cleanup.policy=compact`
       throw coordinationError('TOPIC', `Topic '${spec.topic}' does not exist and createTopic is false; ${remedy}`, {
         topic: spec.topic,
         setting: 'existence',
@@ -153,7 +153,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       if (refusal.code === 'UNAUTHORIZED') throw refusal
       throw coordinationError(
         'TOPIC',
-        `Topic '${spec.topic}' could not be made with ${spec.partitions} partitions and replication ${replicationFactor}: ${created.errorMessage ?? refusal.message}${namingHint(spec.topic)}`,
+        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication ${replicationFactor}: ${created.errorMessage ?? refusal.message}${namingHint(spec.topic)}`,
         { topic: spec.topic },
         { cause: refusal },
       )

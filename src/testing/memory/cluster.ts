@@ -341,7 +341,7 @@ export class MemoryCluster implements ServingCluster {
       replicationFactor: options.replicationFactor ?? -1,
       configs: new Map(Object.entries(options.configs ?? {})),
     })
-    if (errorCode !== code.none) throw new Error(`Topic '${topic}' cannot be made: ${errorMessage} (${errorCode})`)
+    if (errorCode !== code.none) throw new Error(`Topic '${topic}' cannot be created: ${errorMessage} (${errorCode})`)
     this.#brokers.place(topic)
   }
 

@@ -172,4 +172,4 @@ export const away: Error = coordinationError('TRANSPORT', 'roles() was not answe
 })
 
 /** The error of a closed client. */
-export const closed: Error = coordinationError('CLOSED', 'The client is closed; make a new one', {})
+export const closed: Error = coordinationError('CLOSED', 'The client is closed; create a new one', {})
