@@ -196,7 +196,9 @@ test('what a cluster cannot be is refused with the value and the way out', () =>
     'numPartitions of the options of cluster.createTopic is not known',
   )
   cluster.createTopic(topic)
-  expect(() => cluster.createTopic(topic)).toThrow("Topic 'topic' cannot be created: Topic 'topic' already exists. (36)")
+  expect(() => cluster.createTopic(topic)).toThrow(
+    "Topic 'topic' cannot be created: Topic 'topic' already exists. (36)",
+  )
   expect(() => cluster.deleteTopic('nothing')).toThrow("There is no topic 'nothing' to delete")
   expect(() => cluster.committed('nothing')).toThrow("There is no topic 'nothing' to read")
 })
