@@ -21,7 +21,7 @@ export class Backlog {
   /** Rejects with a retriable `TRANSPORT` in the next turn, so that a caller that repeats at once lets the backlog drain. */
   async refuse(): Promise<never> {
     this.#refusedAt = this.#runtime.monotonicNow()
-    const message = `The backlog of send() holds ${this.bytes} bytes, and maxBacklogBytes is ${this.#maxBytes}. Nothing of this call was written; repeat it when earlier calls have settled, or raise that option`
+    const message = `The backlog of send() holds ${this.bytes} bytes, and maxBacklogBytes is ${this.#maxBytes}. Nothing of this call was written; retry it when earlier calls have settled, or raise that option`
     await nextTurn()
     throw retriableError(message)
   }

@@ -331,8 +331,8 @@ export class EntityUpdates {
     const { maxIds, idMs } = this.#context.settings
     const { count, characters } = this.#writes.idsSize(update.calledAt)
     if (count < maxIds && characters < maxIdCharacters) return false
-    const remedy = count < maxIds ? 'return smaller answers' : 'raise durable.maxIds'
-    const message = `An update of ${named(this.#storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their answers, each for ${idMs} ms; repeat it later, shorten durable.idMs, or ${remedy}`
+    const remedy = count < maxIds ? 'return smaller results' : 'raise durable.maxIds'
+    const message = `An update of ${named(this.#storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten durable.idMs, or ${remedy}`
     const error = retriableError(message)
     update.endTurn()
     update.resolve(this.#refuse(error))
@@ -399,7 +399,7 @@ export class EntityUpdates {
     if (this.#context.hasWarnedOfNewState === true || !looksLikeNewState(state, answer, given)) return
     this.#context.hasWarnedOfNewState = true
     const { names } = this.#storage
-    const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its answer, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as an answer, put another field first`
+    const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
     this.#context.warn(names, message)
   }
 
@@ -450,7 +450,7 @@ export class EntityUpdates {
   }
 
   #tooManyError(): Error {
-    const message = `An update of ${named(this.#storage.names)} was refused: ${maxWaiting} updates of that entity wait already; repeat it when they have settled`
+    const message = `An update of ${named(this.#storage.names)} was refused: ${maxWaiting} updates of that entity wait already; retry it when they have settled`
     return retriableError(message)
   }
 

@@ -215,7 +215,7 @@ export class EntityWrites {
   #fail(write: Write, error: unknown): void {
     const { names } = this.#options.storage
     const why = thrownMessage(error)
-    const message = `An update of ${named(names)} had no effect, because a write that it waited for failed; repeat it. ${why}`
+    const message = `An update of ${named(names)} had no effect, because a write that it waited for failed; retry it. ${why}`
     const role = `${names.fleet}/${names.entity}`
     const behind = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: error })
     if (isCoordinationError(error, 'COMMIT_UNKNOWN')) this.committed = undefined

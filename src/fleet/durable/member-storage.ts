@@ -93,7 +93,7 @@ export class MemberStorage implements EntityStorage {
     const record = await this.#reading(async (found) => found)
     // The lease may have expired during the read, and the member may have joined anew.
     if (membership.termOf(this.#term.shard ?? this.#term.name) !== this.#term.term) {
-      const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; repeat the call`
+      const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; retry the call`
       throw retriableError(message)
     }
     const tombstones: StateRecord[] = record === undefined ? [] : [{ value: null }]
@@ -145,7 +145,7 @@ export class MemberStorage implements EntityStorage {
     const failure = (why: string, cause?: unknown): Error => {
       const message = `The state of ${named(this.names)} was not loaded from ${topic}-${partition}: ${why}`
       if (isCoordinationError(cause, 'TOPIC')) return coordinationError('TOPIC', message, { ...cause }, { cause })
-      return retriableError(`${message}; repeat the call`, cause)
+      return retriableError(`${message}; retry the call`, cause)
     }
     const explained = (error: unknown): unknown => {
       const cause = store.ended ?? error

@@ -183,7 +183,7 @@ function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly S
     try {
       return { id, ageMs, answer: JSON.stringify(answer), digest: digests[index] ?? undefined }
     } catch {
-      throw refusal('ids', 'an answer is nested too deeply')
+      throw refusal('ids', 'a result is nested too deeply')
     }
   })
 }

@@ -242,7 +242,7 @@ export class Follower {
     const orElse = isGone ? ', or the brokers are another cluster now, as a dev broker that was started again' : ''
     const error = coordinationError(
       'TOPIC',
-      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, fix the topic or name a new one, and make new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
+      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, fix the topic or name a new one, and create new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
       { topic, setting, found, wanted },
     )
     this.#stopWith(error)
