@@ -263,7 +263,7 @@ describe('topics', () => {
       expect(told(judgeTransactionLog(absent, replicas))).toEqual(['info transaction-log: t does not exist yet'])
     }
     expect(told(judgeTransactionLog({ ...absent, brokerCount: 1 }, 3))).toEqual([
-      'error transaction-log: t cannot be made: transaction.state.log.replication.factor = 3, brokers = 1',
+      'error transaction-log: t cannot be created: transaction.state.log.replication.factor = 3, brokers = 1',
     ])
     const unclean = judgeTransactionLog(checkOf(three, { 'unclean.leader.election.enable': 'true' }), 3)
     expect(told(unclean)).toEqual(['error transaction-log: unclean.leader.election.enable = true'])
