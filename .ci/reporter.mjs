@@ -1,9 +1,12 @@
 /**
- * A vitest reporter that writes the outcome of each file to `--outputFile`, for `suites.mjs`. Vitest's JSON reporter
- * leaves out unhandled errors and crashed workers, so a flaky file in the same run would hide them.
+ * A vitest reporter that writes the outcome and duration of each file to `--outputFile`, for `suites.mjs`. Vitest's JSON
+ * reporter leaves out unhandled errors and crashed workers, so a flaky file in the same run would hide them.
  */
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
+
+const secondsOf = ({ prepareDuration, setupDuration, collectDuration, duration }) =>
+  (prepareDuration + setupDuration + collectDuration + duration) / 1000
 
 // biome-ignore lint/style/noDefaultExport: vitest loads a reporter by its default export
 export default class Reporter {
@@ -16,7 +19,9 @@ export default class Reporter {
   onTestRunEnd(modules, unhandledErrors) {
     const files = modules.map((module) => ({
       path: relative(this.#config.root, module.moduleId),
+      project: module.project.name,
       state: module.state(),
+      seconds: secondsOf(module.diagnostic()),
       tests: [...module.children.allTests()].map((test) => ({ name: test.fullName, state: test.result().state })),
     }))
     const errors = unhandledErrors.map(({ message, VITEST_TEST_PATH: path }) =>

@@ -2,15 +2,18 @@
  * Runs the test command, then the other projects of vitest, and prints "N passed, N failed" as its last line.
  *
  *   node suites.mjs --seconds N --config FILE --project NAME... [--shard 2/5] [--no-repeat]
- *     [--newest-node PATH --on-newest FILTER...] -- TEST COMMAND
+ *     [--stage NAME=SECONDS...] [--durations FILE] [--newest-node PATH --on-newest FILTER...] -- TEST COMMAND
  *
  * The files of the first project that match a filter then run once more, on the Node.js at PATH.
+ *
+ * It prints how long each stage and the slowest files took. `--stage` adds a stage that ran before this program.
+ * `--durations` names a JSON file, to which it writes the seconds of each test file.
  *
  * A file of the other projects that fails runs again alone, twice. If it passes both times, it is named as flaky and
  * counts as passed. Nothing else is repeated: no failure of the test command, no unhandled error, no crashed worker.
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -19,6 +22,7 @@ import { parseArgs } from 'node:util'
 const repeats = 2
 /** More failing files than this have a common cause. */
 const maxRepeatedFiles = 5
+const slowestShown = 20
 
 const { values: options, positionals: testCommand } = parseArgs({
   allowPositionals: true,
@@ -28,6 +32,8 @@ const { values: options, positionals: testCommand } = parseArgs({
     project: { type: 'string', multiple: true },
     'newest-node': { type: 'string' },
     'on-newest': { type: 'string', multiple: true },
+    stage: { type: 'string', multiple: true, default: [] },
+    durations: { type: 'string' },
     shard: { type: 'string' },
     'no-repeat': { type: 'boolean' },
   },
@@ -91,11 +97,38 @@ function failuresOf(file) {
   )
 }
 
-const first = run([...testCommand, ...shard])
-const others = run([...vitest, ...shard])
+const stages = options.stage
+  .map((text) => text.split('='))
+  .map(([name, seconds]) => ({ name, seconds: Number(seconds) }))
+
+function timed(name, work) {
+  const startedAt = performance.now()
+  const result = work()
+  stages.push({ name, seconds: (performance.now() - startedAt) / 1000 })
+  return result
+}
+
+function printDurations(files, ofTestCommand) {
+  const print = (seconds, name) => console.log(`${seconds.toFixed(0).padStart(6)} s  ${name}`)
+  const slowest = files.toSorted((one, other) => other.seconds - one.seconds)
+  console.log('\nThe slowest files:')
+  for (const { seconds, path, project } of slowest.slice(0, slowestShown)) print(seconds, `${path} (${project})`)
+  console.log('\nThe stages:')
+  for (const { seconds, name } of stages) print(seconds, name)
+  const total = stages.filter(({ name }) => name !== 'install').reduce((sum, { seconds }) => sum + seconds, 0)
+  print(total, `all but the install: ${(total / ofTestCommand).toFixed(1)} x the test command\n`)
+  if (options.durations === undefined) return
+  // Of a file that ran twice, the slower run comes last and counts.
+  const seconds = Object.fromEntries(slowest.toReversed().map(({ path, seconds }) => [path, Math.round(seconds)]))
+  writeFileSync(options.durations, `${JSON.stringify(seconds, null, 2)}\n`)
+}
+
+const first = timed('the test command', () => run([...testCommand, ...shard]))
+const ofTestCommand = stages.at(-1).seconds
+const others = timed(options.project.join(', '), () => run([...vitest, ...shard]))
 // These files are too few to split, so the first shard runs them all.
 if (newestVitest && (options.shard ?? '1/').startsWith('1/')) {
-  const { files, errors } = run([...newestVitest, ...options['on-newest']])
+  const { files, errors } = timed('the newest Node.js', () => run([...newestVitest, ...options['on-newest']]))
   others.files.push(...files.map((file) => ({ ...file, isOnNewest: true })))
   others.errors.push(...errors.map((error) => `on the newest Node.js: ${error}`))
 }
@@ -104,7 +137,7 @@ const failing = options['no-repeat'] ? [] : others.files.filter(hasFailed)
 const isTooMany = failing.length > maxRepeatedFiles
 const flaky = new Map()
 for (const file of isTooMany ? [] : failing) {
-  const result = passesAlone(file)
+  const result = timed(`repeats of ${file.path}`, () => passesAlone(file))
   if (result !== undefined) flaky.set(file, result)
 }
 
@@ -116,6 +149,7 @@ const failures = [
 ]
 const passed = files.flatMap((file) => file.tests).filter((test) => test.state === 'passed').length
 
+printDurations([...first.files, ...others.files], ofTestCommand)
 for (const failure of failures) console.log(`Failed: ${failure}`)
 if (isTooMany) console.log(`No file was repeated: ${failing.length} failed, and the limit is ${maxRepeatedFiles}`)
 for (const line of [...flaky.keys()].flatMap(failuresOf)) console.log(`Flaky: ${line}`)

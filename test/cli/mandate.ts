@@ -4,10 +4,10 @@
  * The environment of the command line has no `KAFKA_` variables, except those that a test gives.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { afterEach } from 'vitest'
-import { Child, inheritedEnvironment } from '../support/child.js'
+import { Child, compiledProgram, inheritedEnvironment } from '../support/child.js'
 import { projectPath } from '../support/project-root.js'
 
 /** How a command line ended, and all it said. */
@@ -24,8 +24,9 @@ export interface MandateOptions {
   readonly input?: string
 }
 
-/** The compiled program. */
-export const program: string = projectPath('build', 'src', 'cli', 'main.js')
+const main = 'src/cli/main.js'
+/** The compiled program, never its bundle. */
+export const program: string = projectPath('build', main)
 /** The compiled command of `run`, see there. */
 export const worker: string = projectPath('build', 'test', 'cli', 'programs', 'worker.js')
 
@@ -58,8 +59,7 @@ const running = new Set<ChildProcess>()
 
 /** Starts it. */
 export function startMandate(words: readonly string[], { environment, input }: MandateOptions = {}): Running {
-  if (!existsSync(program)) throw new Error(`${program} is not there; run: npm run build:all`)
-  const child = spawn(process.execPath, ['--unhandled-rejections=strict', program, ...words], {
+  const child = spawn(process.execPath, ['--unhandled-rejections=strict', compiledProgram(main), ...words], {
     stdio: ['pipe', 'pipe', 'pipe'],
     env: bareEnvironment(environment),
   })
@@ -108,7 +108,15 @@ export function startMandate(words: readonly string[], { environment, input }: M
 export function startRun(brokers: readonly string[], role: string, words: readonly string[]): Child {
   const end = words.indexOf('--')
   const [flags, told] = end < 0 ? [words, []] : [words.slice(0, end), words.slice(end + 1)]
-  const own = ['--unhandled-rejections=strict', program, 'run', role, '--brokers', brokers.join(','), ...flags]
+  const own = [
+    '--unhandled-rejections=strict',
+    compiledProgram(main),
+    'run',
+    role,
+    '--brokers',
+    brokers.join(','),
+    ...flags,
+  ]
   return Child.run('mandate run', process.execPath, [...own, '--', process.execPath, worker, ...told], {
     // Empty ones count as not set.
     KAFKA_BROKERS: '',

@@ -2,11 +2,12 @@
  * The sizes of the tests. The name of a file says what it needs, and so which project runs it.
  *
  * `npm run test:quick` runs `quick`, `npm test` also `promises`, `npm run test:all` everything but `measures`.
- * `oldest` runs the promises again, on the oldest Kafka.
+ * `oldest` runs the promises again, on the oldest Kafka. CI runs `deferred` only with `--all`.
  */
 import { availableParallelism } from 'node:os'
 import { defineConfig, type ViteUserConfig } from 'vitest/config'
 import { entries } from '../support/entries.js'
+import { byTurn } from '../support/turn.js'
 import { oldestKafkaVersion } from '../tools/brokers/versions.js'
 import { LongestFirst } from './longest-first.js'
 
@@ -20,15 +21,32 @@ const promises = [
   'test/fleet/shards/exactly-once.live.test.ts',
   'test/project/surface/surface.process.test.ts',
 ]
+/** These test our tools, and not the product. */
+const ofTools = [
+  'test/project/lint/*.process.test.ts',
+  'test/support/frame-proxy.live.test.ts',
+  'test/system/model/mutations.process.test.ts',
+  'test/tools/{bench,brokers}/**/*.{live,process}.test.ts',
+]
+/** The files of a group take turns, because they try the same promise in different ways. */
+const takingTurns = [
+  ['test/system/other-servers/redpanda.live.test.ts', 'test/system/other-servers/msk-serverless.live.test.ts'],
+]
+const deferred = [...ofTools, ...takingTurns.flatMap((group) => group.filter((file) => !byTurn(group).includes(file)))]
 const withProcesses = 'test/**/*.process.test.ts'
 const withKafka = 'test/**/*.live.test.ts'
 const measures = 'test/**/*.long.test.ts'
+
+const bundling = 'test/config/bundle-programs.ts'
 
 /** Only what hangs takes so long: brokers and processes of a slow machine must not be taken for a fault. */
 const patient = { testTimeout: 600_000, hookTimeout: 600_000 }
 
 /** More workers than a small machine has cores: most of these tests wait for leases to run out. */
-const onKafka = { ...patient, globalSetup: ['test/tools/brokers/global-setup.ts'], maxWorkers: 4 }
+const onKafka = { ...patient, globalSetup: [bundling, 'test/tools/brokers/global-setup.ts'], maxWorkers: 4 }
+
+/** These projects share their workers, so that files that compute use the cores while other files wait. */
+const pooled = { ...onKafka, maxWorkers: 8, sequence: { groupOrder: 3 } }
 
 const config: ViteUserConfig = defineConfig({
   // Examples name the package as its users do.
@@ -61,15 +79,12 @@ const config: ViteUserConfig = defineConfig({
           name: 'processes',
           include: [withProcesses],
           setupFiles: ['test/config/property-seed.ts'],
-          exclude: promises,
-          ...patient,
-          sequence: { groupOrder: 3 },
+          exclude: [...promises, ...deferred],
+          ...pooled,
+          globalSetup: [bundling],
         },
       },
-      {
-        extends: true,
-        test: { name: 'kafka', include: [withKafka], exclude: promises, ...onKafka, sequence: { groupOrder: 4 } },
-      },
+      { extends: true, test: { name: 'kafka', include: [withKafka], exclude: [...promises, ...deferred], ...pooled } },
       {
         extends: true,
         test: {
@@ -79,13 +94,13 @@ const config: ViteUserConfig = defineConfig({
             'test/system/terms/late-writes.live.test.ts',
           ],
           env: { MANDATE_KAFKA_VERSION: oldestKafkaVersion },
-          ...onKafka,
-          sequence: { groupOrder: 4 },
+          ...pooled,
         },
       },
+      { extends: true, test: { name: 'deferred', include: deferred, ...pooled } },
       {
         extends: true,
-        test: { name: 'measures', include: [measures], ...onKafka, maxWorkers: 1, sequence: { groupOrder: 5 } },
+        test: { name: 'measures', include: [measures], ...onKafka, maxWorkers: 1, sequence: { groupOrder: 4 } },
       },
     ],
   },

@@ -7,6 +7,8 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { projectPath } from './project-root.js'
 
@@ -20,6 +22,19 @@ export const strictNode: readonly string[] = ['--unhandled-rejections=strict', '
 export function inheritedEnvironment(): NodeJS.ProcessEnv {
   const { NODE_EXTRA_CA_CERTS: _, ...environment } = process.env
   return environment
+}
+
+/** The path of `build/<program>`, or of its bundle if `test/config/bundle-programs.ts` has made one. */
+export function compiledProgram(program: string): string {
+  const folders = [process.env.MANDATE_TEST_BUNDLES ?? [], projectPath('build')].flat()
+  const path = folders.map((folder) => join(folder, program)).find((one) => existsSync(one))
+  if (path === undefined) throw new Error(`${projectPath('build', program)} is not there; run: npm run build:all`)
+  return path
+}
+
+/** Lets a process that only computes take no time from tests that wait for a lease. */
+export function runInSpareTime({ pid }: ChildProcess): void {
+  if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_LOW)
 }
 
 /** One line of the program's standard output. */
@@ -85,9 +100,7 @@ export class Child {
 
   /** Starts `build/<program>`, such as `test/support/programs/member.js`; `npm run build:all` must have compiled it. */
   static start(program: string, options: ChildOptions = {}): Child {
-    const path = projectPath('build', program)
-    if (!existsSync(path)) throw new Error(`${path} is not there; run: npm run build:all`)
-    const nodeArguments = [...strictNode, ...(options.nodeArguments ?? []), path]
+    const nodeArguments = [...strictNode, ...(options.nodeArguments ?? []), compiledProgram(program)]
     return Child.run(program, process.execPath, [...nodeArguments, ...(options.arguments ?? [])], options.environment)
   }
 

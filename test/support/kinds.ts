@@ -2,7 +2,8 @@
 import { defaultKafkaVersion } from '../tools/brokers/artifacts.js'
 import type { KafkaKind } from '../tools/brokers/cluster.js'
 import { chosenKafkaVersion, isKafkaBefore } from '../tools/brokers/versions.js'
-import { isLongForm, tell } from './form.js'
+import { tell } from './form.js'
+import { versionByTurn } from './turn.js'
 
 /** Whether the brokers know transaction version 2, and so serve EndTxn 5 to whoever sends it, whatever version is finalized. */
 export const knowsTransactionVersion2: boolean = !isKafkaBefore('4.0')
@@ -37,13 +38,9 @@ export function kinds(options: { readonly nodes?: 1 | 3 } = {}): readonly NamedK
   }))
 }
 
-/** Which transaction version `kindsByTurn` takes. CI sets it by the commit. */
-const turn = Number(process.env.MANDATE_TEST_TURN ?? 0)
-
-/** One transaction version in the short form, so that CI tests the other one at another commit. The long form has both. */
+/** One transaction version, so that CI tests the other one at another commit. */
 export function kindsByTurn(options: { readonly nodes?: 1 | 3 } = {}): readonly NamedKind[] {
-  const all = kinds(options)
-  return isLongForm ? all : all.filter((_, index) => index === turn % all.length)
+  return versionByTurn(kinds(options))
 }
 
 /** As `kindsByTurn`, for suites with the releases 0.1.0 and 0.2.0. Those need Kafka 3.9, and get the default in place of an older one. */

@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { strictNode } from './child.js'
+import { inheritedEnvironment, strictNode } from './child.js'
 import { projectPath, projectRoot } from './project-root.js'
 
 /** Half of a test's timeout, so that the program's output is shown before the test is cut off. */
@@ -26,7 +26,7 @@ export class Program {
     args: readonly string[] = [],
     variables: Readonly<Record<string, string>> = {},
   ) {
-    const { KAFKA_BROKERS: _named, KAFKA_BOOTSTRAP_SERVERS: _alsoNamed, ...environment } = process.env
+    const { KAFKA_BROKERS: _named, KAFKA_BOOTSTRAP_SERVERS: _alsoNamed, ...environment } = inheritedEnvironment()
     this.#process = spawn(process.execPath, [...strictNode, projectPath(path), ...args], {
       cwd: projectRoot,
       stdio: ['ignore', 'pipe', 'pipe'],

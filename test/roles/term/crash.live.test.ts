@@ -16,7 +16,7 @@ import {
 } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
+import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
 
 /** Long enough for everything that is to happen between a crash and the take-over; the transaction outlives it by far. */
 const lease = { leaseMs: 15_000, renewIntervalMs: 1_000, staggerMs: 500, transactionTimeoutMs: 60_000 }
@@ -32,7 +32,7 @@ const deaths = [
 
 type Death = (typeof deaths)[number]
 
-describeWithKafka('a leader killed in mid-transaction', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+describeOnBothVersions('a leader killed in mid-transaction', (cluster) => {
   discardMembersAfterEach()
 
   /** Brings a leader to the point in its transaction, a renewal in it, and kills it there. */
@@ -161,7 +161,7 @@ describeWithKafka('a leader killed in mid-transaction', { nodes: 1, transactionV
   })
 })
 
-describeWithKafka('a leader killed before it knows of its commit', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+describeOnBothVersions('a leader killed before it knows of its commit', (cluster) => {
   discardMembersAfterEach()
 
   test('has written, and holds the role for the lease it committed', async () => {

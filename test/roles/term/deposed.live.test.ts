@@ -14,7 +14,7 @@ import {
 } from '../../support/live-member.js'
 import { describeRoles, mintByHand } from '../../support/lookup.js'
 import type { Command } from '../../support/programs/member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
+import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
 
 /** A lease that outlives every test here, so that its holder is alive and well when it is deposed. */
 const lease = { leaseMs: 20_000, renewIntervalMs: 10_000, staggerMs: 1_000 }
@@ -33,7 +33,7 @@ function blindfold(proxy: FrameProxy): Rule {
   return proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
 }
 
-describeWithKafka('a deposed leader', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+describeOnBothVersions('a deposed leader', (cluster) => {
   discardMembersAfterEach()
 
   function expectFenced(error: unknown, deposed: TermText, successor: TermText): void {

@@ -10,14 +10,14 @@ import { percentile, rounds, tell } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { Member } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
+import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
 
 /** Far longer than any hand-over may take: nobody here leads because a lease expired. */
 const leaseMs = 30_000
 /** A member that held back for the seal, as for a stranger's mint, would take more than 1 s each time, on any machine. */
 const heldBackMs = 1_000
 
-describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+describeOnBothVersions('hand-over by resign', (cluster) => {
   const topic = freshName('coordination')
   const roles = { pair: freshName('pair'), queue: freshName('queue') }
   const members: Member[] = []

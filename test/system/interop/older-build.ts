@@ -41,6 +41,13 @@ export const durableRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
+/** The first release of state by partition, messages and timers. */
+export const messagesRelease: Release = {
+  version: '0.4.0',
+  commit: 'fa4b72a01eb5d12c480399d85acfa9fe58815115',
+  memberProgram: 'test/support/programs/member',
+}
+
 /** A compiled file of the release, as the path below `build/` that `Child.start` takes. */
 export function olderPath({ commit }: Release, path: string): string {
   return `older/${commit}/compiled/${path}`

@@ -2,14 +2,16 @@
  * Each release with fleets and the current build, each as processes: they work in one fleet, and the current build
  * opens what the release stored.
  */
+
 import { Partitioners } from 'kafkajs'
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsOfReleases } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
+import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { durableRelease, fleetRelease } from './older-build.js'
+import { durableRelease, fleetRelease, messagesRelease } from './older-build.js'
 import { prepareServices, Service } from './service.js'
 
 type Version = 'released' | 'current'
@@ -28,7 +30,7 @@ function expectRising(terms: readonly unknown[]): void {
 }
 
 const cases = kindsOfReleases().flatMap((named) =>
-  [fleetRelease, durableRelease].map((release) => ({ ...named, release })),
+  [...byTurn([fleetRelease, durableRelease]), messagesRelease].map((release) => ({ ...named, release })),
 )
 
 describe.each(cases)('$name', ({ kind, release }) => {
@@ -177,7 +179,7 @@ describe.each(cases)('$name', ({ kind, release }) => {
     }
 
     // Not `runIf`, because CI counts a skipped test as failed.
-    if (release === durableRelease)
+    if (release !== fleetRelease)
       test.concurrent('each version reads the state and the ids of the other', async (context) => {
         const { start } = await freshFleet(context)
         const [old, young, oldAgain, youngAgain] = await Promise.all([
@@ -213,9 +215,11 @@ describe.each(cases)('$name', ({ kind, release }) => {
         ]).toEqual([97, 96, 95])
         await oldAgain.end()
 
-        // The release has written the header again, without its fingerprints.
         await expect(debit(youngAgain, 'new long', 'capture')).rejects.toMatchObject(refused)
-        expect([await debit(youngAgain, 'new', 'capture'), await debit(youngAgain, 'last', 'any')]).toEqual([96, 95])
+        // Release 0.3.0 has written the header again, without its fingerprints.
+        if (release === durableRelease) expect(await debit(youngAgain, 'new', 'capture')).toBe(96)
+        else await expect(debit(youngAgain, 'new', 'capture')).rejects.toMatchObject(refused)
+        expect(await debit(youngAgain, 'last', 'any')).toBe(95)
         await youngAgain.end()
       })
 

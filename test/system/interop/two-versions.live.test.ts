@@ -2,6 +2,7 @@
  * Two versions of this library on one role: a release and the current build, each a process, take over from each other
  * and describe each other. The broker refuses what the deposed leader of either version writes.
  */
+
 import { beforeAll, describe, expect, test } from 'vitest'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
@@ -15,8 +16,9 @@ import {
   type TermText,
 } from '../../support/live-member.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
+import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { buildOlder, durableRelease, firstRelease, fleetRelease, olderPath } from './older-build.js'
+import { buildOlder, durableRelease, firstRelease, fleetRelease, messagesRelease, olderPath } from './older-build.js'
 
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
@@ -32,7 +34,9 @@ const orders: readonly (readonly [Version, Version])[] = [
 ]
 const endings: readonly Ending[] = ['resigns', 'is killed', 'is stopped and wakes']
 
-describe.each([firstRelease, fleetRelease, durableRelease])('release $version and this version', (release) => {
+const releases = [...byTurn([firstRelease, fleetRelease, durableRelease]), messagesRelease]
+
+describe.each(releases)('release $version and this version', (release) => {
   const programs: Readonly<Record<Version, string>> = {
     old: olderPath(release, `${release.memberProgram}.js`),
     new: memberProgram,

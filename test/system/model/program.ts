@@ -10,6 +10,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ModuleKind, ScriptTarget, transpileModule } from 'typescript'
+import { runInSpareTime } from '../../support/child.js'
 import { applyPatch } from '../../support/patches.js'
 import { projectPath } from '../../support/project-root.js'
 import type { Form } from './scenarios.js'
@@ -73,6 +74,7 @@ function run(args: readonly string[]): Promise<ProgramRun> {
     const child = execFile(process.execPath, args, { timeout: longestRunMs }, (_error, stdout, stderr) => {
       resolve({ exitCode: child.exitCode ?? undefined, output: stdout + stderr })
     })
+    runInSpareTime(child)
   })
 }
 

@@ -2,10 +2,11 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
+import { byTurn } from '../../support/turn.js'
 import { bundleSimulation, mutants, patchOf, runSimulation, worldOf } from './bundle.js'
 
 const seedsToFind = 2_000
-/** Found within some fifty seeds; the rest is for the long form. */
+/** Found within some fifty seeds. Those of one world take turns. The rest is for the long form. */
 const foundSoon: readonly string[] = [
   'aborted-records-read',
   'busy-leader-called-superseded',
@@ -53,7 +54,10 @@ describe('a known fault is found by the simulation', () => {
     expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
   })
 
-  test.each(isLongForm ? mutants : foundSoon)(
+  const inTurn = [...new Set(foundSoon.map(worldOf))].flatMap((world) =>
+    byTurn(foundSoon.filter((name) => worldOf(name) === world)),
+  )
+  test.each(isLongForm ? mutants : inTurn)(
     '%s',
     async (name) => {
       const program = await bundleSimulation(name, patchOf(name))

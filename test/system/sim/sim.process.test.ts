@@ -37,8 +37,8 @@ describe('the simulation', () => {
   test.each([
     [usualRuns, 'fleet'],
     [usualRuns, 'durable'],
-    [isLongForm ? 1_500 : 8, 'partition'],
-    [isLongForm ? 1_000 : 6, 'messages'],
+    [isLongForm ? 1_500 : 50, 'partition'],
+    [isLongForm ? 1_000 : 50, 'messages'],
     [usualRuns, 'outage'],
   ] as const)(
     'finds nothing in %i seeds of the world %s',

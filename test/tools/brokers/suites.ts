@@ -4,11 +4,13 @@
  *
  * A shared cluster belongs to everybody: name topics, groups and roles freshly, and harm only brokers of your own.
  */
+
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, inject } from 'vitest'
 import { describeUnless } from '../../support/describe-unless.js'
 import { type ServerName, serverProfiles } from '../../support/frame-profiles.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kinds } from '../../support/kinds.js'
 import { oncePer } from '../../support/once-per.js'
 import { type KafkaCluster, type KafkaClusterOptions, type KafkaKind, startCluster } from './cluster.js'
 import type { NamedCluster, SharedCluster } from './global-setup.js'
@@ -36,6 +38,11 @@ export function describeWithKafka(name: string, kind: KafkaKind, suite: (cluster
   const server = process.env.MANDATE_TEST_SERVER
   const cluster = () => (server === undefined ? throughout(() => sharedCluster(kind)) : behindProxy(server, kind))
   describeWhere(availability, name, () => suite(cluster()))
+}
+
+/** `describeWithKafka` once for each transaction version of one broker. */
+export function describeOnBothVersions(name: string, suite: (cluster: () => SharedCluster) => void): void {
+  for (const named of kinds()) describeWithKafka(`${name} (${named.name})`, named.kind, suite)
 }
 
 /** The shared cluster with the request versions and error codes of another server. */

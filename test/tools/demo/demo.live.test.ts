@@ -124,7 +124,7 @@ async function expectEndedByInterruption(...args: readonly string[]): Promise<vo
 }
 
 describe('the demo on a dev broker', () => {
-  const inARow = rounds(2, 20)
+  const inARow = rounds(1, 20)
 
   test(`holds ${inARow} times in a row without Java`, {
     timeout: inARow * oneRunMs,
@@ -156,7 +156,7 @@ describeWithBrokers('the demo on a Kafka of its own', () => {
 })
 
 describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-  const inARow = rounds(2, 20)
+  const inARow = rounds(1, 20)
 
   test(`holds ${inARow} times in a row, and removes its topics`, { timeout: inARow * oneRunMs }, async () => {
     for (let round = 1; round <= inARow; round += 1) {

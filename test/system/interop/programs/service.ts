@@ -4,7 +4,7 @@
  */
 import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'
-import { Fleet, type UpdateOptions } from '../../../../src/fleet/index.js'
+import { Fleet, type MessageOptions, type NamedTurn, type UpdateOptions } from '../../../../src/fleet/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../../src/index.js'
 import { LeaseStore } from '../../../../src/leases/index.js'
 
@@ -17,12 +17,23 @@ export interface ServiceSetup {
   readonly output: string
 }
 
+export interface Credit {
+  readonly to: string
+  readonly amount: number
+  /** The account writes it to the output when it receives the credit. */
+  readonly label: string
+}
+
 /** The service's own calls. */
 export interface Work {
   /** Opens the entity, and writes one record under its term. */
   write(entity: string): Promise<void>
   /** Takes 1 from the account of a durable fleet, which it joins for that. Resolves with the balance as padded text. */
   debit(options: UpdateOptions, answerLength: number): Promise<string>
+  /** Joins the bank, a fleet by partition. Without `receives`, its messages stay pending. */
+  joinBank(receives: boolean): Promise<void>
+  /** Takes the amount from an account of the bank, and sends it to another. Resolves with the payer's balance. */
+  pay(from: string, credit: Credit, options: UpdateOptions & MessageOptions): Promise<number>
   /** Copies each message of `input` to the output. Resolves when the process has left the fleet. */
   copy(input: string, shards: number): Promise<void>
   /** Acquires the role and leaves a note. Resolves with the leadership and the note that it found. */
@@ -31,10 +42,13 @@ export interface Work {
   runJob(role: string, hangs: boolean): Promise<void>
 }
 
+type Bank = Fleet<undefined, { balance: number }, Credit>
+
 /** What a test can call. */
 export interface Targets {
   readonly client: CoordinationClient
   readonly fleet: Fleet
+  readonly bank: Bank
   readonly store: LeaseStore
   readonly work: Work
 }
@@ -53,6 +67,17 @@ const fleet = new Fleet({
 })
 
 let accounts: Fleet<undefined, { balance: number }> | undefined
+let bank: Bank | undefined
+
+function joinedBank(): Bank {
+  if (bank === undefined) throw new Error('Call joinBank first')
+  return bank
+}
+
+function book(state: { balance: number }, { amount, label }: Credit, turn: NamedTurn): void {
+  state.balance += amount
+  turn.send({ topic: output, messages: [{ key: turn.name, value: `${label} by ${memberId}` }] })
+}
 
 function say(event: string, fields: object): void {
   const line = { event, ...fields }
@@ -67,6 +92,23 @@ const work: Work = {
     const account = await accounts.open('acme')
     try {
       return await account.update((state) => String(--state.balance).padEnd(answerLength), options)
+    } finally {
+      await account.close()
+    }
+  },
+  async joinBank(receives) {
+    const durable = { initial: () => ({ balance: 100 }), partitions: 2, ...(receives && { receive: book }) }
+    bank = new Fleet({ client, name: `${name}-bank`, placement: 'partition', durable })
+    await bank.join()
+  },
+  async pay(from, credit, { afterMs, ...options }) {
+    const account = await joinedBank().open(from)
+    try {
+      return await account.update((state, turn) => {
+        turn.send(joinedBank().message(credit.to, credit, { afterMs }))
+        state.balance -= credit.amount
+        return state.balance
+      }, options)
     } finally {
       await account.close()
     }
@@ -105,7 +147,15 @@ const work: Work = {
   },
 }
 
-const targets: Targets = { client, fleet, store: new LeaseStore({ client }), work }
+const targets: Targets = {
+  client,
+  fleet,
+  get bank() {
+    return joinedBank()
+  },
+  store: new LeaseStore({ client }),
+  work,
+}
 
 say('ready', { library: import.meta.resolve('../../../../src/index.js') })
 for await (const line of createInterface({ input: process.stdin })) {
