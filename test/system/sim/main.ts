@@ -62,7 +62,7 @@ for (let seed = first; seed < first + runs; seed += 1) {
   }
   unhandled = undefined
 }
-const rare = runs >= fewestToCount && failed === 0 ? shortfalls(counts, runs, minimums) : []
+const rare = runs >= fewestToCount && failed === 0 ? shortfalls(counts, runs, minimums, first) : []
 for (const shortfall of rare) console.log(`too rare: ${shortfall}`)
 console.log(`${runs} seed(s), ${failed} failed, ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`)
 if (runs > 1) for (const [what, times] of counts.entries) console.log(`${String(times).padStart(8)}  ${what}`)

@@ -189,10 +189,17 @@ export const minimumsOfOutages: Minimums = {
   'a part stalled, and the former leader led next': 100,
 }
 
-/** What was too rare over `runs` seeds, in words. */
-export function shortfalls(counts: Counts, runs: number, minimums: Minimums): readonly string[] {
+/** A Poisson count falls so many standard deviations below its mean in fewer than one run of 30,000. */
+const deviationsByChance = 4
+
+/**
+ * What was too rare over `runs` seeds from `first` on, in words. The seeds from 1 on always give the same counts, so they
+ * must reach each minimum. Other seeds are a random sample, and may fall short by as much as chance explains.
+ */
+export function shortfalls(counts: Counts, runs: number, minimums: Minimums, first = 1): readonly string[] {
   return Object.entries(minimums).flatMap(([what, perThousand]) => {
-    const least = Math.floor((perThousand * runs) / 1_000)
+    const expected = (perThousand * runs) / 1_000
+    const least = Math.floor(first === 1 ? expected : expected - deviationsByChance * Math.sqrt(expected))
     const found = counts.of(what)
     return found >= least ? [] : [`'${what}' happened ${found} times in ${runs} seeds, ${least} are the least`]
   })

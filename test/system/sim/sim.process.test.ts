@@ -65,4 +65,13 @@ describe('the simulation', () => {
     )
     expect(shortfalls(new Counts(), 1_000, minimumsOfRoles).length).toBeGreaterThan(40)
   })
+
+  test('lets other seeds miss a rare event by chance, but not a common one', () => {
+    const minimums = { rare: 2, common: 200 }
+    expect(shortfalls(Counts.of([['common', 60]]), 500, minimums, 147268652)).toEqual([])
+    expect(shortfalls(Counts.of([['common', 59]]), 500, minimums, 147268652)).toEqual([
+      "'common' happened 59 times in 500 seeds, 60 are the least",
+    ])
+    expect(shortfalls(Counts.of([['common', 99]]), 500, minimums)).toHaveLength(2)
+  })
 })
