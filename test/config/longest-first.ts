@@ -1,21 +1,20 @@
 /** Starts the longest test files first, so that no worker is idle while the last file of a project runs. */
-import { basename } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { relative } from 'node:path'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** Without a cache, as in CI, vitest starts the largest files first. These are small, and take minutes. */
-const long: ReadonlySet<string> = new Set([
-  ...['mutants', 'sim', 'election-model', 'mutations', 'growth', 'leaks', 'dev-broker'].map(
-    (name) => `${name}.process.test.ts`,
-  ),
-  ...['bench', 'two-versions', 'memory', 'kafka', 'demo', 'killed-leader', 'security'].map(
-    (name) => `${name}.live.test.ts`,
-  ),
-])
+/** Copied from `build/durations.json`, which `.ci/run` writes. Without it vitest would start the largest files first. */
+const seconds: Readonly<Record<string, number>> = JSON.parse(
+  readFileSync(new URL('durations.json', import.meta.url), 'utf8'),
+)
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification): number => Number(long.has(basename(moduleId)))
+    const secondsOf = ({ moduleId }: TestSpecification): number =>
+      seconds[relative(this.ctx.config.root, moduleId)] ?? 0
     const groupOf = ({ project }: TestSpecification): number => project.config.sequence.groupOrder
-    return (await super.sort(files)).sort((one, other) => groupOf(one) - groupOf(other) || isLong(other) - isLong(one))
+    return (await super.sort(files)).sort(
+      (one, other) => groupOf(one) - groupOf(other) || secondsOf(other) - secondsOf(one),
+    )
   }
 }

@@ -1,5 +1,4 @@
 /** The contract on the dev broker, through kafkajs's sockets. */
-
 import { afterAll, beforeAll, describe } from 'vitest'
 import { byTurn } from '../../support/turn.js'
 import { testContract } from './contract.js'

@@ -1,5 +1,4 @@
 /** The contract on real brokers, through kafkajs's sockets: what the model is held to. Leaders are moved, and a role is wedged for good. */
-
 import { afterAll, beforeAll } from 'vitest'
 import { byTurn } from '../../support/turn.js'
 import { describeWithOwnKafka } from '../../tools/brokers/suites.js'

@@ -2,7 +2,6 @@
  * Each release with fleets and the current build, each as processes: they work in one fleet, and the current build
  * opens what the release stored.
  */
-
 import { Partitioners } from 'kafkajs'
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { kafkaAt } from '../../support/kafkajs.js'

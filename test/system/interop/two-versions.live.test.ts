@@ -2,7 +2,6 @@
  * Two versions of this library on one role: a release and the current build, each a process, take over from each other
  * and describe each other. The broker refuses what the deposed leader of either version writes.
  */
-
 import { beforeAll, describe, expect, test } from 'vitest'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'

@@ -4,7 +4,6 @@
  *
  * A shared cluster belongs to everybody: name topics, groups and roles freshly, and harm only brokers of your own.
  */
-
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, inject } from 'vitest'
 import { describeUnless } from '../../support/describe-unless.js'
