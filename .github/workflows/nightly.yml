@@ -11,15 +11,9 @@ permissions:
 jobs:
   # A flaky file passes CI, and fails here.
   test:
-    name: transaction.version ${{ matrix.version }}
+    name: All tests and variants
     runs-on: ubuntu-latest
-    timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { version: 2, turn: 0 }
-          - { version: 0, turn: 1 }
+    timeout-minutes: 180
     container:
       image: node:24-trixie
       # Tests kill processes and wait until they are gone, so process 1 must reap orphans.
@@ -31,9 +25,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run --no-repeat
-        env:
-          MANDATE_TEST_TURN: ${{ matrix.turn }}
+      - run: .ci/run --all --no-repeat
 
   faults:
     name: Known faults and long suites
