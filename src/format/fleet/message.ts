@@ -35,6 +35,11 @@ export function encodeDiscardKey({ afterMs, id, entity }: MessageKey): string {
 /** The value of a request to discard. Readers only ask whether its key has a value. */
 export const discardValue: string = `{"version":${formatVersion}}`
 
+/** A header of the tombstone of a request to discard. Its value is a `DiscardOutcome`. Release 0.4.0 writes none. */
+export const discardOutcomeHeader = 'mandate-outcome'
+/** `too-late`: the message was no longer pending, so nothing was discarded. */
+export type DiscardOutcome = 'discarded' | 'too-late'
+
 /** A quick test for keys that `parseMessageKey` may accept. */
 export function mayBeMessageKey(key: Uint8Array): boolean {
   return key[0] === slash && (key[1] === 0x6d || key[1] === 0x64)
@@ -45,12 +50,17 @@ export function parseMessageKey(
   fleet: FleetName,
   key: Uint8Array,
 ): (MessageKey & { readonly isDiscard: boolean }) | undefined {
-  const [, kind, after, id = '', name] =
-    /^\/([md])\/(0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
+  const named = mayBeMessageKey(key) ? messageNamedBy(fleet, key) : undefined
+  return named && { afterMs: named.afterMs, id: named.id, entity: named.entity, isDiscard: key[1] === 0x64 }
+}
+
+/** The message to which a key of any kind belongs: the message's own, or that of a record about it. */
+export function messageNamedBy(fleet: FleetName, key: Uint8Array): MessageKey | undefined {
+  const [, after, id = '', name] = /^\/[a-z]\/(0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
   const afterMs = Number(after)
   if (name === undefined || afterMs > longestAfterMs) return undefined
   try {
-    return { afterMs, id, entity: parseEntityName(fleet, name), isDiscard: kind === 'd' }
+    return { afterMs, id, entity: parseEntityName(fleet, name) }
   } catch {
     return undefined
   }

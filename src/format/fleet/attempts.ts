@@ -1,0 +1,91 @@
+/**
+ * The record of the attempts to receive a message. `golden-vectors/messages.md` describes it.
+ *
+ * It has a key of its own, because writing the message again would change its order and its due time.
+ */
+import { formatVersion } from '../version.js'
+import { documentIn, integerIn } from './document.js'
+import { type MessageKey, messageNamedBy } from './message.js'
+import type { FleetName } from './names.js'
+
+export interface Attempts {
+  /** The attempts that have failed, for any reason. */
+  readonly failures: number
+  /** The failures that the message has caused. `turn.attempt` is one more. */
+  readonly caused: number
+  /** The caused failures in which the process ended while the message ran alone. */
+  readonly deaths: number
+  /** The attempts in a row that were announced, and whose end was not recorded. */
+  readonly unfinished: number
+  /** Set while an announced attempt runs alone. It is the random name of the member's process. */
+  readonly aloneIn?: string | undefined
+  /** After a death, no attempt begins before this time, in ms since 1970 on the brokers' clock. */
+  readonly retryAt?: number | undefined
+  /** The start of the message of the last failure's error. It may hold users' data. */
+  readonly error?: string | undefined
+}
+
+export const noAttempts: Attempts = { failures: 0, caused: 0, deaths: 0, unfinished: 0 }
+
+const maxErrorCharacters = 300
+/** One or two failures are usually caused by Kafka, and pass. */
+const failuresUntilStuck = 3
+
+/** Whether health, `doctor` and the console report the message. */
+export function isStuck({ failures, deaths }: Attempts): boolean {
+  return failures >= failuresUntilStuck || deaths > 0
+}
+
+/** Cuts a text to the length that a record holds, between two characters. */
+export function errorTextOf(message: string): string {
+  return [...message.slice(0, 2 * maxErrorCharacters)].slice(0, maxErrorCharacters).join('')
+}
+
+export function encodeAttemptsKey({ afterMs, id, entity }: MessageKey): string {
+  return `/a/${afterMs}/${id}/${entity}`
+}
+
+/** A quick test for keys that `parseAttemptsKey` may accept. */
+export function mayBeAttemptsKey(key: Uint8Array): boolean {
+  return key[0] === 0x2f && key[1] === 0x61
+}
+
+/** Undefined for any key that `encodeAttemptsKey` does not make. */
+export function parseAttemptsKey(fleet: FleetName, key: Uint8Array): MessageKey | undefined {
+  return mayBeAttemptsKey(key) ? messageNamedBy(fleet, key) : undefined
+}
+
+export function encodeAttempts({ failures, caused, deaths, unfinished, aloneIn, retryAt, error }: Attempts): string {
+  return JSON.stringify({ version: formatVersion, failures, caused, deaths, unfinished, aloneIn, retryAt, error })
+}
+
+/** @throws `FORMAT` */
+export function decodeAttempts(bytes: Uint8Array): Attempts {
+  const document = documentIn('attempts', bytes)
+  const { fields, refusal } = document
+  const count = (field: string): number => integerIn(document, field, 0, Number.MAX_SAFE_INTEGER)
+  const text = (field: string): string | undefined => {
+    const value = fields[field]
+    if (value === undefined || typeof value === 'string') return value
+    throw refusal(field, 'it is no text')
+  }
+  const error = text('error')
+  return {
+    failures: count('failures'),
+    caused: count('caused'),
+    deaths: count('deaths'),
+    unfinished: count('unfinished'),
+    aloneIn: text('aloneIn'),
+    retryAt: fields.retryAt === undefined ? undefined : count('retryAt'),
+    error: error && errorTextOf(error),
+  }
+}
+
+/** A record that cannot be decoded counts as none, because the counts are lower bounds. */
+export function attemptsIn(value: Uint8Array | null | undefined): Attempts {
+  try {
+    return value ? decodeAttempts(value) : noAttempts
+  } catch {
+    return noAttempts
+  }
+}
