@@ -71,8 +71,14 @@ export function concurrentTransactionsDelayMs(attempt: number): number {
   return concurrentTransactionsDelaysMs[attempt] ?? 20
 }
 
-/** A back-off that doubles from 20 ms to 1 s, with jitter of a half, for repetition `attempt` (from 0). */
-export function backoffMs(runtime: Runtime, attempt: number): number {
-  const ceiling = Math.min(20 * 2 ** Math.min(attempt, 10), 1_000)
+const pausesOfRequests = { firstMs: 20, longestMs: 1_000 }
+
+/** A back-off that doubles, with jitter of a half, for repetition `attempt` (from 0). By default from 20 ms to 1 s. */
+export function backoffMs(
+  runtime: Runtime,
+  attempt: number,
+  { firstMs, longestMs }: { readonly firstMs: number; readonly longestMs: number } = pausesOfRequests,
+): number {
+  const ceiling = Math.min(firstMs * 2 ** attempt, longestMs)
   return ceiling / 2 + runtime.random() * (ceiling / 2)
 }

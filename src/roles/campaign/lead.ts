@@ -8,6 +8,7 @@ import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
+import { backoffMs } from '../../kafka/requests/retry.js'
 import { longestPauseMs } from '../../services/health.js'
 import { type Leadership, termOf } from '../term/leadership.js'
 
@@ -29,7 +30,7 @@ export interface LeadRules {
   readonly retriesWork: boolean
 }
 
-const shortestPauseMs = 100
+const pauses = { firstMs: 100, longestMs: longestPauseMs }
 
 /** Resolves with the value of the work, or with undefined when `signal` has aborted and the role is given up. */
 export async function leadForEver<T>(
@@ -65,9 +66,7 @@ export async function leadForEver<T>(
       if (settled.kind === 'threw' && !isCoordinationError(settled.error)) tools.workThrewLate(settled.error)
       if (ended.code === 'TERM_ENDED') continue
     }
-    const ceiling = Math.min(shortestPauseMs * 2 ** Math.min(earlyEnds, 10), longestPauseMs)
-    earlyEnds += 1
-    await sleep(tools.runtime, ceiling / 2 + (tools.runtime.random() * ceiling) / 2, signal).catch(() => undefined)
+    await sleep(tools.runtime, backoffMs(tools.runtime, earlyEnds++, pauses), signal).catch(() => undefined)
   }
   return undefined
 }
