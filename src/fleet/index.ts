@@ -16,6 +16,7 @@ export type {
   DurableOptions,
   NamedChange,
   NamedTurn,
+  ReceiveTurn,
   StateCodec,
   Turn,
   UpdateOptions,

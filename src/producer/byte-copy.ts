@@ -33,7 +33,7 @@ export function copyOf(value: string | Uint8Array): Uint8Array {
 /** The sends with copies of the caller's bytes. */
 export function copiesOf(sends: readonly PreparedSend[]): readonly PreparedSend[] {
   const copyOfHeader = ([name, value]: FieldHeader): FieldHeader => [name, value === null ? null : copyOf(value)]
-  return sends.map(({ topic, partitionsNamed, isUnplaced, messages }) => ({
+  return sends.map(({ topic, partitionsNamed, isUnplaced, isFromMailbox, messages }) => ({
     topic,
     messages: messages.map(({ partition, key, value, headers, timestamp }) => ({
       partition,
@@ -44,5 +44,6 @@ export function copiesOf(sends: readonly PreparedSend[]): readonly PreparedSend[
     })),
     partitionsNamed,
     isUnplaced,
+    isFromMailbox,
   }))
 }

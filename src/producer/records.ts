@@ -51,9 +51,11 @@ export interface GuardedRecord {
   readonly messages: readonly GuardedMessage[]
 }
 
-/** A record of `Fleet.message`, or the tombstones of such messages. Only these may go to the sender's own state topic. */
+/** A record of `Fleet.message`, or an owner's record about such messages. Only these may go to the sender's own state topic. */
 export interface MessageRecord extends GuardedRecord {
   readonly isMessage: true
+  /** Set for the records of an owner, which name their partitions. */
+  readonly isFromMailbox?: true
 }
 
 /**
@@ -105,6 +107,8 @@ export interface PreparedSend {
   readonly partitionsNamed: number
   /** Set for messages to entities until `message-places.ts` has given them their partitions. */
   readonly isUnplaced?: boolean | undefined
+  /** Set for an owner's tombstones of messages, and its records of their attempts. */
+  readonly isFromMailbox?: boolean | undefined
 }
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
@@ -121,7 +125,7 @@ const consumedFields: ReadonlySet<string> = new Set([
   'leaderEpoch',
 ])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
-const markFields: ReadonlySet<string> = new Set(['isMessage'])
+const markFields: ReadonlySet<string> = new Set(['isMessage', 'isFromMailbox'])
 const offsetsFields: ReadonlySet<string> = new Set(['consumerGroupId', 'topics'])
 const topicFields: ReadonlySet<string> = new Set(['topic', 'partitions'])
 const partitionFields: ReadonlySet<string> = new Set(['partition', 'offset', 'metadata'])
@@ -169,8 +173,7 @@ export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime:
       throw changedMessageError()
     return { topic, messages: prepared, partitionsNamed }
   }
-  if (partitionsNamed > 0 && prepared.every(({ value }) => value === null))
-    return { topic, messages: prepared, partitionsNamed }
+  if (record.isFromMailbox === true) return { topic, messages: prepared, partitionsNamed, isFromMailbox: true }
   // Each call draws its own ids, so a record that is sent twice makes two messages.
   const withId = (one: PreparedMessage): PreparedMessage => {
     if (!isUnsentMessageKey(one.key) || one.value === null || one.partition !== undefined) throw changedMessageError()

@@ -10,6 +10,7 @@ import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
 import { EntityUpdates } from '../fleet/durable/entity-updates.js'
+import { Pace } from '../fleet/durable/pace.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
 import {
   Handle,
@@ -90,9 +91,8 @@ export function fakeEntity<State = undefined, Stored = never>(
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const failures = new FailingCalls(systemRuntime, leadership.remainingMs())
   const { alert: warn } = diagnosticsTo(undefined)
-  const updates =
-    settings &&
-    new EntityUpdates({ settings, runtime: systemRuntime, failures, warn }, new FakeStorage(fleet, name, leadership))
+  const context = { runtime: systemRuntime, pace: new Pace(systemRuntime), failures, warn }
+  const updates = settings && new EntityUpdates({ ...context, settings }, new FakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }

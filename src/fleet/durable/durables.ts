@@ -7,6 +7,7 @@ import { EntityUpdates, isAsyncFunction, type UpdatesContext } from './entity-up
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext } from './member-storage.js'
 import type { DurableSettings } from './options.js'
+import { Pace } from './pace.js'
 import type { StateStore } from './state-store.js'
 
 export class Durables {
@@ -21,7 +22,7 @@ export class Durables {
   ) {
     const failures = new FailingCalls(runtime, membership.leaseMs)
     const hasSeenPromise = isAsyncFunction(settings.receive)
-    this.#context = { membership, store, runtime, settings, failures, warn, hasSeenPromise }
+    this.#context = { membership, store, runtime, settings, failures, warn, hasSeenPromise, pace: new Pace(runtime) }
   }
 
   get store(): StateStore {
@@ -30,6 +31,11 @@ export class Durables {
 
   get settings(): DurableSettings {
     return this.#context.settings
+  }
+
+  /** Whether the functions of updates use up the event loop. */
+  get isBusy(): boolean {
+    return this.#context.pace.isBusy
   }
 
   get problem(): string | undefined {

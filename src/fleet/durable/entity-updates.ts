@@ -3,7 +3,7 @@ import { coordinationError, retriableError, thrownMessage } from '../../base/err
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import { nextTurn, nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
+import { nextTurn, type Runtime, type Timer } from '../../base/runtime.js'
 import {
   decodeState,
   type Encoded,
@@ -16,6 +16,7 @@ import {
 } from './encoding.js'
 import { EntityWrites, type UpdateOutcome } from './entity-writes.js'
 import { type Change, checkUpdate, type DurableSettings, type UpdateOptions } from './options.js'
+import type { Pace } from './pace.js'
 import { type NewId, noIds, RememberedIds } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
 import type { EntityStorage } from './storage.js'
@@ -26,11 +27,11 @@ export interface UpdatesContext {
   readonly settings: DurableSettings
   readonly runtime: Runtime
   readonly failures: FailingCalls
+  readonly pace: Pace
   warn(fields: { readonly fleet: string }, message: string): void
   hasWarnedOfNewState?: boolean
   /** Set once a function has returned a promise, and from the start if `receive` is async. */
   hasSeenPromise?: boolean
-  gathering?: Promise<void> | undefined
 }
 
 /** The state that a function got. */
@@ -40,15 +41,33 @@ interface GivenState {
   encode(): Encoded
 }
 
+/** A call of a user's function. It owns the async context of that function, also after the function was given up. */
+class FunctionCall {
+  readonly entity: EntityUpdates
+  readonly outer: Update
+
+  constructor(entity: EntityUpdates, outer: Update) {
+    this.entity = entity
+    this.outer = outer
+  }
+}
+
+/** The promise of a function that has not settled. Its timer runs only while somebody waits, so the process can exit. */
+interface PendingFunction {
+  readonly since: number
+  timer: Timer | undefined
+  giveUp(): void
+}
+
 const maxWaiting = 10_000
 const maxIdCharacters = 128 * 1024 * 1024
 /** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
 const charactersInTurn = 1_000_000
 
-/** The innermost entity whose function is on the stack. It covers functions whose async context is not followed. */
-let onStack: EntityUpdates | undefined
+/** The innermost function that is on the stack. It covers functions whose async context is not followed. */
+let onStack: FunctionCall | undefined
 /** For an update that was called inside the function of another one, until it begins. A chain of them may be endless. */
-const outers = new WeakMap<Update, { readonly entity: EntityUpdates; readonly outer: Update }>()
+const outers = new WeakMap<Update, FunctionCall>()
 
 export class EntityUpdates {
   readonly #context: UpdatesContext
@@ -56,14 +75,16 @@ export class EntityUpdates {
   readonly #writes: EntityWrites
   readonly #waiting = new Set<Update>()
   #isRunning = false
-  /** The update whose function has not returned. It may have been rejected already. */
+  /** The update whose function has neither returned nor been given up. It may have been rejected already. */
   #current: Update | undefined
+  #currentCall: FunctionCall | undefined
   /** A function is on the stack. */
   #isCalling = false
   /** The update whose function returned the fleet's first promise, so that its async context is not followed. */
   #unfollowed: Update | undefined
-  /** Set while the promise of a function is pending. Its timer runs only while somebody waits, so the process can exit. */
-  #pending: { readonly since: number; timer: Timer | undefined; overdue?: Error } | undefined
+  #pending: PendingFunction | undefined
+  /** When a function was last given up, in monotonic ms. */
+  #gaveUpAt = Number.NEGATIVE_INFINITY
 
   constructor(context: UpdatesContext, storage: EntityStorage) {
     this.#context = context
@@ -72,7 +93,7 @@ export class EntityUpdates {
       storage,
       now: () => context.runtime.monotonicNow(),
       oldestCall: () => this.#waiting.values().next().value?.calledAt ?? context.runtime.monotonicNow(),
-      gathered: () => gathered(context),
+      gathered: () => context.pace.nextTurn(),
       settled: (failure) => {
         if (failure === undefined) return context.failures.succeeded(() => this.#subject)
         this.#noteFailure(failure.error)
@@ -81,9 +102,9 @@ export class EntityUpdates {
     })
   }
 
-  /** Whether a function runs on past its time, so that all updates are refused. */
-  get isOverdue(): boolean {
-    return this.#pending?.overdue !== undefined
+  /** Whether the running code was called from the function that this entity waits for. */
+  get isCalledWithin(): boolean {
+    return this.#isCalling || (this.#currentCall !== undefined && isCalledWithin(this.#currentCall))
   }
 
   /** Whether no load, function or write is running. */
@@ -104,11 +125,10 @@ export class EntityUpdates {
     } catch (error) {
       return Promise.reject(error)
     }
-    if (this.#pending?.overdue !== undefined) return this.#refuse(this.#pending.overdue)
     if (this.#waiting.size + this.#writes.count >= maxWaiting) return this.#refuse(this.#tooManyError())
     const calledAt = this.#context.runtime.monotonicNow()
-    const given = change as Update['change']
-    const update = new Update(given, this.#bound(given), options, caller, calledAt)
+    const update = new Update(change as Update['change'], options, caller, calledAt)
+    update.change = this.#bound(update)
     const { signal, onReplay } = options
     if (signal !== undefined) {
       update.unlink = whenAborted(signal, () => {
@@ -185,17 +205,17 @@ export class EntityUpdates {
 
   #checkAdmission(signal: AbortSignal | undefined): void {
     signal?.throwIfAborted()
-    if (!this.#isCalling && !isCalledWithin(this)) return
+    if (!this.isCalledWithin) return
     const message = `update() of ${named(this.#storage.names)} was called inside an update of the same entity, and would wait for itself; change the state that the function was given`
     throw coordinationError('CONFIG', message, { option: 'update' })
   }
 
   /** The caller of an update that is given up hears that it has no effect. So what it has asked for must not begin. */
   #cancelWithOuter(update: Update): void {
-    const entity = onStack ?? innermostOwner(EntityUpdates)
-    const outer = entity === undefined ? undefined : entity.#current
-    if (entity === undefined || outer === undefined) return
-    outers.set(update, { entity, outer })
+    const call = onStack ?? innermostOwner(FunctionCall)
+    if (call === undefined) return
+    const { entity, outer } = call
+    outers.set(update, call)
     update.dependOn(outer, () => this.#cancel(update, entity, outer))
   }
 
@@ -220,7 +240,7 @@ export class EntityUpdates {
     for (const update of this.#waiting) {
       const { entity, outer } = outers.get(update) ?? {
         entity: overdue,
-        outer: this === overdue ? undefined : overdue.#possibleOuterOf(update),
+        outer: overdue.#possibleOuterOf(update),
       }
       if (outer === undefined || entity.#current !== outer) continue
       if (entity !== overdue && (seen.has(entity) || !entity.#cancelRing(overdue, seen))) continue
@@ -242,20 +262,23 @@ export class EntityUpdates {
 
   // A function must run in the async context of its own call, whoever runs it. Following that context past an `await`
   // slows down every promise of the process, so it is done only for functions that may need it.
-  #bound(change: Update['change']): Update['change'] {
-    if (this.#context.hasSeenPromise === true || isAsyncFunction(change)) return this.#followed(change)
+  #bound(update: Update): Update['change'] {
+    const change = update.given
+    if (this.#context.hasSeenPromise === true || isAsyncFunction(change)) return this.#followed(update)
     return inCallersContext((state, turn) => {
-      if (this.#context.hasSeenPromise === true) return this.#followed(change)(state, turn)
+      if (this.#context.hasSeenPromise === true) return this.#followed(update)(state, turn)
       const answer = change(state, turn)
-      if (isThenable(answer)) this.#unfollowed = this.#current
+      if (isThenable(answer)) this.#unfollowed = update
       return answer
     })
   }
 
-  #followed(change: Update['change']): Update['change'] {
-    const { run, end } = trackCallback(this, change)
+  #followed(update: Update): Update['change'] {
+    const call = new FunctionCall(this, update)
+    const { run, end } = trackCallback(call, update.given)
     return (state, turn) => {
       let isPending = false
+      this.#currentCall = call
       try {
         const answer = run(state, turn)
         if (!isThenable(answer)) return answer
@@ -271,20 +294,27 @@ export class EntityUpdates {
     this.#isRunning = true
     let characters = 0
     for (const update of this.#waiting) {
+      const { pace } = this.#context
+      const { delivery } = update.caller
       if (characters > charactersInTurn) {
-        await gathered(this.#context)
+        await pace.nextTurn()
         characters = 0
       }
-      while (this.#writes.isFull) await this.#writes.progress()
+      const commitsAlone = delivery?.commitsAlone === true
+      while (commitsAlone ? this.#writes.isWriting : this.#writes.isFull) await this.#writes.progress()
       if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load(update)
-      for (let pause = update.caller.pause?.(); pause !== undefined; pause = update.caller.pause?.()) await pause
+      // The function that has called an inner update may hold the place that this one would wait for.
+      const admitted = outers.has(update) ? undefined : pace.admit(delivery !== undefined)
+      if (admitted !== undefined) await admitted
       const { state } = this.#writes
       if (!this.#waiting.delete(update) || state === undefined) continue
       characters += state.length + 500
+      update.stateBytes = state.length
       this.#current = update
       const running = this.#run(update, state)
       if (running !== undefined) await this.#withinTime(running)
-      this.#current = undefined
+      this.#current = this.#currentCall = undefined
+      while (commitsAlone && update.isApplied && this.#writes.isWriting) await this.#writes.progress()
     }
     this.#isRunning = false
   }
@@ -313,7 +343,7 @@ export class EntityUpdates {
       if (!(state instanceof Promise)) return this.#call(update, before, state)
       return state.then(
         (decoded) => (update.isSettled ? undefined : this.#call(update, before, decoded)),
-        (error: unknown) => this.#failToDecode(error),
+        (error: unknown) => (this.#current === update ? this.#failToDecode(error) : undefined),
       )
     } catch (error) {
       return void this.#failToDecode(error)
@@ -362,7 +392,7 @@ export class EntityUpdates {
     let answer: unknown
     const outer = onStack
     outers.delete(update)
-    onStack = this
+    onStack = new FunctionCall(this, update)
     this.#isCalling = true
     try {
       const isLoaded = this.#writes.isAsLoaded
@@ -405,7 +435,8 @@ export class EntityUpdates {
 
   #end(update: Update, outcome: UpdateOutcome): void {
     update.endTurn()
-    this.#current = undefined
+    if (this.#current === update) this.#current = undefined
+    if (outcome.kind === 'threw') update.fault ??= { error: outcome.result }
     const { endError } = update.caller
     // A member keeps its token when it gives an entity away, so the broker would accept a write after the term.
     if (endError !== undefined) update.reject(endError)
@@ -413,11 +444,16 @@ export class EntityUpdates {
     update.isApplied = !update.isSettled && outcome.kind === 'wrote'
   }
 
-  /** Waits for the function even after its time, because the next one must not overlap it. */
+  /** Resolves when the function has settled, or is given up. It works on a copy of the state, so it can harm no later one. */
   async #withinTime(running: Promise<void>): Promise<void> {
-    this.#pending = { since: this.#context.runtime.monotonicNow(), timer: undefined }
-    this.#startTimer()
-    await running
+    const { runtime, pace } = this.#context
+    const leave = pace.occupy()
+    await new Promise<void>((resolve) => {
+      this.#pending = { since: runtime.monotonicNow(), timer: undefined, giveUp: resolve }
+      this.#startTimer()
+      void running.then(resolve)
+    })
+    leave()
     this.#stopTimer()
     this.#pending = undefined
   }
@@ -426,14 +462,34 @@ export class EntityUpdates {
     const pending = this.#pending
     if (pending === undefined) return
     const { runtime, settings } = this.#context
-    pending.timer ??= runtime.setTimer(Math.max(0, pending.since + settings.timeoutMs - runtime.monotonicNow()), () => {
-      const { names } = this.#storage
-      const message = `The function of an update of ${named(names)} has run for more than ${settings.timeoutMs} ms, and has no effect. The entity refuses updates until that function ends or the entity moves; give turn.signal to what it awaits, or raise durable.timeoutMs`
-      pending.overdue = coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
-      this.#noteFailure(pending.overdue, pending.since)
-      this.#cancelRing(this, new Set())
-      this.#failUnreturned(pending.overdue)
-    })
+    const restMs = Math.max(0, pending.since + settings.timeoutMs - runtime.monotonicNow())
+    pending.timer ??= runtime.setTimer(restMs, () => this.#giveUp(pending))
+  }
+
+  #giveUp({ since, giveUp }: PendingFunction): void {
+    const { runtime, settings } = this.#context
+    const { names } = this.#storage
+    const aborted = (message: string): Error =>
+      coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
+    const error = aborted(
+      `The function of an update of ${named(names)} has run for more than ${settings.timeoutMs} ms, so it was given up and has no effect; give turn.signal to what it awaits, or raise durable.timeoutMs`,
+    )
+    this.#noteFailure(error, since)
+    this.#cancelRing(this, new Set())
+    if (this.#current !== undefined) this.#current.fault = { error }
+    this.#current?.fail(error)
+    // Otherwise the last of a queue of such functions would wait for the time of all the others.
+    for (const update of this.#waiting) {
+      if (update.calledAt >= this.#gaveUpAt) break
+      this.#waiting.delete(update)
+      update.fail(
+        aborted(
+          `An update of ${named(names)} had no effect, because two functions before it ran for more than ${settings.timeoutMs} ms each; retry it`,
+        ),
+      )
+    }
+    this.#gaveUpAt = runtime.monotonicNow()
+    giveUp()
   }
 
   #stopTimer(): void {
@@ -467,11 +523,4 @@ export function isAsyncFunction(given: object | undefined): boolean {
 async function rejectedInNextTurn(error: Error): Promise<never> {
   await nextTurn()
   throw error
-}
-
-function gathered(context: UpdatesContext): Promise<void> {
-  context.gathering ??= nextTurnOf(context.runtime).then(() => {
-    context.gathering = undefined
-  })
-  return context.gathering
 }

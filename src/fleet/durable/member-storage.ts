@@ -72,13 +72,13 @@ export class MemberStorage implements EntityStorage {
     if (store.ended !== undefined) return Promise.reject(store.ended)
     const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime)), ...sends]
     const sent = uncharged(() => membership.sendPrepared(all, this.#term))
-    const deletesMessages = sends.some((send) => this.#isDeletion(send))
-    const writer = state.length > 0 || deletesMessages ? store.soleWriterOf(this.#place.partition) : undefined
+    const isOfMailbox = sends.some(({ isFromMailbox }) => isFromMailbox)
+    const writer = state.length > 0 || isOfMailbox ? store.soleWriterOf(this.#place.partition) : undefined
     if (writer === undefined) return sent
     return sent.then(
       (positions) => {
         if (state.length > 0) writer.committed(keyText(this.#place.key), Number(positions[state.length - 1]?.offset))
-        if (deletesMessages) this.#markDeleted(writer, sends, positions.slice(state.length))
+        if (isOfMailbox) this.#markMailboxKeys(writer, sends, positions.slice(state.length))
       },
       (error: unknown) => {
         writer.doubt()
@@ -107,16 +107,11 @@ export class MemberStorage implements EntityStorage {
     await this.commit(tombstones, [])
   }
 
-  /** Whether the send deletes messages. Only those name partitions of the own state topic. */
-  #isDeletion({ topic, isUnplaced }: PreparedSend): boolean {
-    return topic === this.#place.topic && isUnplaced !== true
-  }
-
   /** A deleted message must not be received again while the index lacks its tombstone. */
-  #markDeleted(writer: SoleWriter, sends: readonly PreparedSend[], positions: readonly RecordPosition[]): void {
+  #markMailboxKeys(writer: SoleWriter, sends: readonly PreparedSend[], positions: readonly RecordPosition[]): void {
     let first = 0
     for (const send of sends) {
-      for (const [index, { key }] of this.#isDeletion(send) ? send.messages.entries() : []) {
+      for (const [index, { key }] of send.isFromMailbox === true ? send.messages.entries() : []) {
         if (key !== null) writer.committed(keyText(key), Number(positions[first + index]?.offset))
       }
       first += send.messages.length

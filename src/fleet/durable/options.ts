@@ -29,7 +29,7 @@ export interface DurableOptions<Stored, Body = unknown> {
    * `receive` may be called more than once for a message, but only one call takes effect. If it throws, it is called
    * again after a pause, and the entity's later messages wait.
    */
-  readonly receive?: ((state: Stored, body: Body, turn: NamedTurn) => void | PromiseLike<void>) | undefined
+  readonly receive?: ((state: Stored, body: Body, turn: ReceiveTurn) => void | PromiseLike<void>) | undefined
   /**
    * How the state is turned into bytes. Default: JSON. The default refuses values that JSON would not restore
    * unchanged.
@@ -43,8 +43,9 @@ export interface DurableOptions<Stored, Body = unknown> {
    */
   readonly maxIds?: number | undefined
   /**
-   * How long the function of an update may take, in ms. The same limit applies to loading an entity's state, but a load
-   * waits longer while the index of the state topic is still making progress. Default 30000.
+   * How long `receive` or the function of an update may take, in ms. After that the function is given up, and the entity
+   * goes on. The same limit applies to loading an entity's state, but a load waits longer while the index of the state
+   * topic is still making progress. Default 30000.
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -78,6 +79,16 @@ export interface NamedTurn extends Turn {
   readonly name: string
 }
 
+/** The `turn` that `receive` gets. */
+export interface ReceiveTurn extends NamedTurn {
+  /**
+   * The number of this attempt to receive the message, from 1. It rises when the message has caused a failure, or when
+   * the process has died while the message ran alone. An outage of Kafka does not raise it. It is stored in Kafka, and is
+   * a lower bound: `receive` may have run more often.
+   */
+  readonly attempt: number
+}
+
 /** The function of an update. It changes `state` in place, and returns the update's result. */
 export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | PromiseLike<Answer>
 
@@ -108,7 +119,7 @@ export interface UpdateOptions {
 
 export interface DurableSettings {
   readonly initial: (name: string) => unknown
-  readonly receive: ((state: never, body: never, turn: NamedTurn) => unknown) | undefined
+  readonly receive: ((state: never, body: never, turn: ReceiveTurn) => unknown) | undefined
   readonly codec: StateCodec<unknown> | undefined
   readonly idMs: number
   readonly maxIds: number

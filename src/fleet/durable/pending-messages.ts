@@ -2,7 +2,9 @@
  * The pending messages of one partition of a state topic, and the requests to discard some. It is a part of the
  * partition's index, which has their keys. Their bodies stay in Kafka.
  */
-import { type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import { utf8 } from '../../format/bytes.js'
+import { parseAttemptsKey } from '../../format/fleet/attempts.js'
+import { encodeMessageKey, type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../topics/read/markers.js'
@@ -49,6 +51,10 @@ export class PendingMessages {
   onChange: (() => void) | undefined
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
+  /** The ids of the messages that have a record of attempts. */
+  readonly #attempted = new Set<string>()
+  /** By id, those of them that may be gone. Release 0.4.0 deletes a message without its record of attempts. */
+  readonly #mayBeGone = new Map<string, MessageKey>()
   readonly #options: PendingOptions
   #queue = new MessageQueue()
   /** The messages that are held back, by `laneOf`. */
@@ -86,6 +92,8 @@ export class PendingMessages {
     this.#queue = new MessageQueue()
     this.#held.clear()
     this.#discards.clear()
+    this.#attempted.clear()
+    this.#mayBeGone.clear()
   }
 
   /** Call it when the index has taken a record whose key `mayBeMessageKey`. */
@@ -95,11 +103,40 @@ export class PendingMessages {
     const isDeleted = record.value === null
     if (!message.isDiscard) {
       this.count += Number(!isDeleted) - Number(wasIndexed)
+      if (isDeleted && this.hasAttempts(message.id)) this.#mayBeGone.set(message.id, message)
       if (isDeleted) this.#dropSpareRefs()
       else this.#queue.add({ ...timingOf(message, record), hash: this.#options.offsets().hashOf(key) })
     } else if (isDeleted) this.#discards.delete(message.id)
     else this.#discards.set(message.id, message)
     if (!isDeleted) this.onChange?.()
+  }
+
+  /** Call it when the index has taken a record whose key `mayBeAttemptsKey`. */
+  takeAttempts(key: Uint8Array, { value }: SettledRecord): void {
+    const message = parseAttemptsKey(this.#options.fleet, key)
+    if (message === undefined || !this.#belongsHere(message)) return
+    if (value === null) {
+      this.#attempted.delete(message.id)
+      this.#mayBeGone.delete(message.id)
+      return
+    }
+    this.#attempted.add(message.id)
+    if (this.#isIndexed(message)) return
+    this.#mayBeGone.set(message.id, message)
+    this.onChange?.()
+  }
+
+  hasAttempts(id: string): boolean {
+    return this.#attempted.size > 0 && this.#attempted.has(id)
+  }
+
+  /** Takes out a message that is gone, but whose record of attempts is left. */
+  takeGone(): MessageKey | undefined {
+    for (const [id, message] of this.#mayBeGone) {
+      this.#mayBeGone.delete(id)
+      if (!this.#isIndexed(message)) return message
+    }
+    return undefined
   }
 
   /** Undefined if the index shows that the message is deleted. */
@@ -186,11 +223,19 @@ export class PendingMessages {
 
   /** Undefined for a record that another producer has put into the wrong partition, too. */
   #parse(key: Uint8Array, { offset, value }: SettledRecord): ReturnType<typeof parseMessageKey> {
-    const { fleet, partition, partitionCount, misplaced } = this.#options
+    const { fleet, misplaced } = this.#options
     const message = parseMessageKey(fleet, key)
-    if (message === undefined || keyPartition(Buffer.from(message.entity), partitionCount) === partition) return message
+    if (message === undefined || this.#belongsHere(message)) return message
     if (value !== null && !message.isDiscard) misplaced(offset)
     return undefined
+  }
+
+  #belongsHere({ entity }: MessageKey): boolean {
+    return keyPartition(Buffer.from(entity), this.#options.partitionCount) === this.#options.partition
+  }
+
+  #isIndexed(message: MessageKey): boolean {
+    return this.#options.offsets().get(utf8(encodeMessageKey(message))) !== undefined
   }
 
   #isPending({ hash, offset }: MessageRef): boolean {

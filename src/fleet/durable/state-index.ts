@@ -1,6 +1,7 @@
 /** Maps each key of one partition of a state topic to the offset of its newest committed record. */
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
+import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
 import { mayBeMessageKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { mayBeIdsKey, mayBeLayoutKey } from '../../format/fleet/state.js'
@@ -202,6 +203,7 @@ export class StateIndex {
       if (replaced !== undefined) values?.release(replaced)
       if (mayBeMessageKey(key)) this.messages.take(key, record, replaced !== undefined)
       else values?.add(offset, record)
+      if (mayBeAttemptsKey(key)) this.messages.takeAttempts(key, record)
     }
     this.soleWriter?.indexedBelow(settledBelow)
     // A crashed sender of messages may leave its transaction open while very many tombstones are written.

@@ -6,22 +6,28 @@ import { isMessageRecord, type PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { GuardedRecord, Sendable } from '../../index.js'
 import { named } from './encoding.js'
-import type { Change, NamedTurn, Turn, UpdateOptions } from './options.js'
+import type { Change, ReceiveTurn, Turn, UpdateOptions } from './options.js'
 import type { EntityStorage } from './storage.js'
 
 /** The handle through which an update was called. */
 export interface UpdateCaller {
   /** Set once the library has ended the handle. An update whose function has not returned by then writes nothing. */
   readonly endError: Error | undefined
-  /** Asked before each function is called. The update waits for the promise, if there is one. */
-  pause?(): Promise<void> | undefined
+  /** Set if its updates receive messages. */
+  readonly delivery?: DeliveryTerms | undefined
+}
+
+export interface DeliveryTerms {
+  readonly attempt: number
+  /** No other update of the entity shares the write, so none is aborted with it. */
+  readonly commitsAlone: boolean
 }
 
 export class Update {
   /** The function as the caller gave it. */
   readonly given: Change<unknown, unknown>
   /** The same, bound to the async context of the call. */
-  readonly change: Change<unknown, unknown>
+  change: Change<unknown, unknown>
   readonly id: string | undefined
   readonly digest: string | undefined
   readonly caller: UpdateCaller
@@ -32,6 +38,10 @@ export class Update {
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false
+  /** What its function threw, or the error with which that was given up for its time. */
+  fault: { readonly error: unknown } | undefined
+  /** The size of the encoded state that its function got. */
+  stateBytes = 0
   /** Set if its id was known, so that it resolves with the stored response. */
   isReplay = false
   /** Stops listening to the caller's signal. */
@@ -44,13 +54,12 @@ export class Update {
 
   constructor(
     given: Update['change'],
-    change: Update['change'],
     { id, fingerprint }: UpdateOptions,
     caller: UpdateCaller,
     calledAt: number,
   ) {
     this.given = given
-    this.change = change
+    this.change = given
     this.id = id
     this.digest = fingerprint === undefined ? undefined : fingerprintDigest(fingerprint)
     this.caller = caller
@@ -132,7 +141,7 @@ function checkNoMessageBeside(records: Sendable, second: unknown): void {
 }
 
 /** A class, so that the signal is made only if the function asks for it. */
-class UpdateTurn implements NamedTurn {
+class UpdateTurn implements ReceiveTurn {
   readonly name: string
   readonly send: Turn['send']
   readonly #update: Update
@@ -147,12 +156,16 @@ class UpdateTurn implements NamedTurn {
     return this.#update.signal
   }
 
-  static isApplied(turn: Turn): boolean {
-    return #update in turn && turn.#update.isApplied
+  get attempt(): number {
+    return this.#update.caller.delivery?.attempt ?? 1
+  }
+
+  static updateOf(turn: Turn): Update {
+    return (turn as UpdateTurn).#update
   }
 }
 
-/** Whether later updates of the entity see the change of this turn. If its commit fails, they fail too. */
-export function isApplied(turn: Turn): boolean {
-  return UpdateTurn.isApplied(turn)
+/** How far the update of a turn has come. If it `isApplied`, later updates see its change, and fail if its commit does. */
+export function progressOf(turn: Turn): Readonly<Pick<Update, 'isApplied' | 'fault' | 'stateBytes'>> {
+  return UpdateTurn.updateOf(turn)
 }

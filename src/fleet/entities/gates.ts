@@ -13,17 +13,17 @@ export const costPerSlice = 5_000
 /** Relative costs of a step: looking at an entity, dropping or creating its term, and calling `start` or `finish`. */
 export const costs = { look: 1, term: 5, call: 20 } as const
 
+const sliceMs = 10
+
 /** Divides work into slices, between which the event loop runs its timers and reads its sockets. */
 export class Slices implements Gate {
   readonly #runtime: Runtime
-  readonly #sliceMs: number
   #next: Promise<void> | undefined
   #endsAt = 0
   #cost = 0
 
-  constructor(runtime: Runtime, sliceMs = 10) {
+  constructor(runtime: Runtime) {
     this.#runtime = runtime
-    this.#sliceMs = sliceMs
   }
 
   pause(cost: number = costs.call): Promise<void> | undefined {
@@ -36,7 +36,7 @@ export class Slices implements Gate {
   // The timer is set when the slice begins, so that it is already due when the slice is used up.
   #begin(now: number): void {
     this.#cost = 0
-    this.#endsAt = now + this.#sliceMs
+    this.#endsAt = now + sliceMs
     this.#next = new Promise((resolve) => {
       this.#runtime.setTimer(0, () => {
         this.#next = undefined

@@ -6,8 +6,7 @@ import { coordinationError } from '../../base/errors.js'
 import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Change, NamedChange, UpdateOptions } from '../durable/options.js'
-import type { UpdateCaller } from '../durable/update.js'
-import type { Gate } from './gates.js'
+import type { DeliveryTerms, UpdateCaller } from '../durable/update.js'
 
 /**
  * This process's ownership of one entity for one term. It has the `term`, `signal`, `send`, `renew` and `remainingMs`
@@ -111,7 +110,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   /** Set once no update of the handle may write. After `close` that is when they have settled. */
   #ended: Reason | undefined
   #updates = 0
-  #gate: Gate | undefined
+  #delivery: DeliveryTerms | undefined
 
   constructor(tools: HandleTools, state: State) {
     this.name = tools.name
@@ -142,13 +141,13 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     }
   }
 
-  /** Lets the functions of this handle's updates run only as fast as the gate allows. */
-  paceBy(gate: Gate): void {
-    this.#gate = gate
+  /** Says that the updates of this handle receive messages. */
+  deliver(terms: DeliveryTerms): void {
+    this.#delivery = terms
   }
 
-  pause(): Promise<void> | undefined {
-    return this.#gate?.pause()
+  get delivery(): DeliveryTerms | undefined {
+    return this.#delivery
   }
 
   get endError(): Error | undefined {

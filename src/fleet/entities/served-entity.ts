@@ -531,8 +531,6 @@ export class ServedEntity<State> implements HandleTools {
         return await (throttle === undefined ? call() : this.#unlessForced(throttle.run(call)))
       } catch (error) {
         if (this.isLost || this.#isForced) return
-        // Only the end of the term frees an entity whose update hangs.
-        if (this.#updates?.isOverdue === true) return this.#warn(error, '`finish` failed while an update hangs')
         this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
         await this.#unlessForced(sleep(runtime, backoffMs(runtime, attempt))).catch(() => undefined)
       }

@@ -1,21 +1,27 @@
-/**
- * The due messages of one entity. It receives them in order, and tries a failed one again before any later one.
- *
- * Each message is an update, which also deletes it. The updates of a batch are called together, so that they share a
- * commit. Each runs only if the one before it has succeeded, so a failure leaves no gap.
- */
+/** The due messages of one entity. It receives them in order, and tries a failed one again before any later one. */
 import type { Runtime, Timer } from '../../base/runtime.js'
-import { decodeMessageValue, encodeDiscardKey, encodeMessageKey, type MessageKey } from '../../format/fleet/message.js'
+import { utf8 } from '../../format/bytes.js'
+import { type Attempts, encodeAttemptsKey, isStuck, noAttempts } from '../../format/fleet/attempts.js'
+import {
+  type DiscardOutcome,
+  discardOutcomeHeader,
+  encodeDiscardKey,
+  encodeMessageKey,
+  type MessageKey,
+} from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { Sendable } from '../../index.js'
+import type { GuardedMessage, Sendable } from '../../index.js'
+import { backoffMs } from '../../kafka/requests/retry.js'
 import { MessageQueue, type MessageRef } from '../durable/message-queue.js'
-import type { DurableSettings, NamedTurn, Turn } from '../durable/options.js'
+import type { DurableSettings } from '../durable/options.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import type { StateStore } from '../durable/state-store.js'
-import { isApplied } from '../durable/update.js'
-import type { Gate } from '../entities/gates.js'
 import type { Handle } from '../entities/handle.js'
-import { deletionOf } from './message-record.js'
+import type { AttemptLog } from './attempt-log.js'
+import { afterFailure, aloneMsOf, mustRunAlone } from './attempt-rules.js'
+import { type BatchFailure, type BatchResult, receiveBatch } from './batch.js'
+import { mailboxRecords } from './message-record.js'
+import type { SlotHolder, SlotQueue, Slots } from './slots.js'
 
 /** How a mailbox reaches its entity. */
 export interface Recipients {
@@ -30,58 +36,49 @@ export interface MailboxContext extends Recipients {
   readonly store: StateStore
   readonly partition: number
   readonly pending: PendingMessages
+  readonly attempts: AttemptLog
+  readonly slots: Slots
   readonly receive: DurableSettings['receive']
-  readonly gate: Gate
-  /** How many messages one batch may have now. */
-  batchLimit(): number
-  /** Called when `failure` has changed. */
-  failureChanged(mailbox: Mailbox): void
+  brokerNow(): number
+  /** Called when `failure` has changed. `error` is set if an attempt has just failed in this process. */
+  failureChanged(mailbox: Mailbox, error?: unknown): void
   emptied(mailbox: Mailbox): void
-  discarded(message: MessageKey): void
+  discardEnded(message: MessageKey, outcome: DiscardOutcome): void
 }
 
+/** It holds no error, because thousands of entities may fail. */
 export interface MailboxFailure {
   readonly id: string
-  readonly attempts: number
-  readonly error: unknown
+  readonly attempts: Attempts
 }
 
-interface LoadedMessage {
-  readonly message: PendingMessage
+interface LoadedMessage extends PendingMessage {
   readonly value: Uint8Array
 }
 
-/** The progress of one batch, which its updates share. */
-interface Chain {
-  /** The turns of the updates that have called `receive`. */
-  readonly turns: Turn[]
-  endsAt: number | undefined
-}
-
-/** The messages of a batch that may still be pending, in order. */
-interface Leftovers {
-  readonly left: readonly PendingMessage[]
-  /** `isOfFirst` is set if the first of them has caused the failure. */
-  readonly failure?: { readonly error: unknown; readonly isOfFirst: boolean }
+/** The mailbox goes on when it has got a slot from this queue, which it joins after the pause. */
+interface Wait {
+  readonly queue: SlotQueue
+  readonly pauseMs?: number
 }
 
 const firstBatchSize = 16
-/** A batch receives no further message after this long, because the entity's other updates wait for it. */
-const batchMs = 100
-const firstPauseMs = 100
-const longestPauseMs = 30_000
+const pauses = { firstMs: 100, longestMs: 30_000 }
+/** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
+const longestTimerMs = 600_000
 
-export class Mailbox {
+export class Mailbox implements SlotHolder {
   readonly entity: EntityName
   /** Set from a failure until the next success. */
   failure: MailboxFailure | undefined
+  bytes = 0
   readonly #context: MailboxContext
   readonly #queue = new MessageQueue()
   /** The messages that are being received. */
   #batch: readonly PendingMessage[] = []
   #batchSize = firstBatchSize
   #discards: readonly MessageKey[] = []
-  #pause: Timer | undefined
+  #wait: Timer | undefined
   #isRunning = false
   #isStopped = false
 
@@ -97,70 +94,107 @@ export class Mailbox {
 
   add(ref: MessageRef): void {
     this.#queue.add(ref)
-    if (this.#pause === undefined) void this.#run()
+    if (this.#wait === undefined) this.resume()
   }
 
-  /** Deletes the message as soon as no update receives it. */
+  /** Carries out the request to discard the message as soon as no update receives it. */
   discard(message: MessageKey): void {
     this.#discards = [...this.#discards, message]
-    void this.#run()
+    this.resume()
+  }
+
+  resume(): void {
+    if (!this.#isRunning) void this.#run()
   }
 
   /** Gives all that is left back to the partition's index. A running update ends with its handle. */
   stop(): void {
     this.#isStopped = true
-    this.#pause?.cancel()
+    this.#wait?.cancel()
     this.#requeue(this.#batch)
     this.#context.pending.giveBack(this.#queue.drain(), this.#discards)
   }
 
   async #run(): Promise<void> {
-    if (this.#isRunning) return
+    const { slots, emptied } = this.#context
     this.#isRunning = true
-    this.#pause?.cancel()
-    this.#pause = undefined
+    this.#wait?.cancel()
+    this.#wait = undefined
+    slots.take(this)
     // The messages that fall due in this tick then share a batch.
     await Promise.resolve()
-    while (!this.#isStopped && this.#pause === undefined && this.#queue.size + this.#discards.length > 0) {
-      await (this.#discards.length > 0 ? this.#deleteDiscarded() : this.#receiveBatch())
+    let wait: Wait | undefined
+    while (!this.#isStopped && wait === undefined && this.#queue.size + this.#discards.length > 0) {
+      if (this.#discards.length > 0) wait = await this.#deleteDiscarded()
+      else {
+        wait = await this.#receiveNext()
+        // A request that has come meanwhile must not wait for a pause, which may take hours.
+        if (this.#discards.length > 0) wait = undefined
+      }
     }
     this.#isRunning = false
-    if (!this.#isStopped && this.#pause === undefined) this.#context.emptied(this)
+    if (this.#isStopped) return
+    slots.release(this)
+    if (wait === undefined) emptied(this)
+    else this.#beginWait(wait)
   }
 
-  async #deleteDiscarded(): Promise<void> {
-    const { store, partition, commit } = this.#context
-    const discards = this.#discards
-    const keys = discards.flatMap((message) => [encodeMessageKey(message), encodeDiscardKey(message)])
+  #beginWait({ queue, pauseMs }: Wait): void {
+    const { runtime, slots } = this.#context
+    this.#wait =
+      pauseMs === undefined ? slots.enqueue(this, queue) : runtime.setTimer(pauseMs, () => this.#beginWait({ queue }))
+  }
+
+  async #deleteDiscarded(): Promise<Wait | undefined> {
+    const [message] = this.#discards
+    if (message === undefined) return undefined
+    const { store, partition, attempts, commit, discardEnded } = this.#context
+    const keys = [encodeMessageKey(message), encodeDiscardKey(message), encodeAttemptsKey(message)] as const
     try {
-      await commit(this.entity, deletionOf(store.topic, partition, keys))
-      this.#discards = this.#discards.slice(discards.length)
-      for (const message of discards) this.#context.discarded(message)
-      if (discards.some(({ id }) => id === this.failure?.id)) this.#setFailure(undefined)
+      const deadline = store.loadDeadline()
+      const [isPending, isRequested] = await Promise.all(
+        keys.slice(0, 2).map((key) => store.newest(partition, utf8(key), deadline)),
+      )
+      if (this.#isStopped) return undefined
+      const outcome: DiscardOutcome = isPending ? 'discarded' : 'too-late'
+      const tombstones: GuardedMessage[] = keys.map((key) => ({ key, value: null }))
+      tombstones[1] = { key: keys[1], value: null, headers: { [discardOutcomeHeader]: outcome } }
+      // Without a request, only a record of attempts is left over.
+      const records = isRequested ? tombstones : isPending ? [] : tombstones.slice(2)
+      if (records.length > 0) await commit(this.entity, mailboxRecords(store.topic, partition, records))
+      this.#discards = this.#discards.slice(1)
+      if (isRequested) discardEnded(message, outcome)
+      if (records.length > 0) attempts.forget(message.id)
+      if (records.length > 0 && message.id === this.failure?.id) this.#setFailure(undefined)
+      return undefined
     } catch (error) {
-      this.#pauseAfter(discards[0]?.id ?? '', error)
+      const before = this.failure?.id === message.id ? this.failure.attempts : noAttempts
+      return this.#pauseAfter({ id: message.id, attempts: afterFailure(before, error, false) }, error)
     }
   }
 
-  async #receiveBatch(): Promise<void> {
-    const batch = this.#takeBatch()
-    const [first] = batch
-    if (first === undefined) return this.#setFailure(undefined)
-    this.#batch = batch
-    const { left, failure } = await this.#receive(batch).catch(
-      (error: unknown): Leftovers => ({ left: batch, failure: { error, isOfFirst: false } }),
-    )
-    this.#requeue(left)
-    if (left.length < batch.length) this.#setFailure(undefined)
-    if (failure === undefined) this.#batchSize = Math.max(1, 2 * (batch.length - left.length))
-    else if (failure.isOfFirst || batch.length === 1) this.#pauseAfter((left[0] ?? first).id, failure.error)
-    // Any message of a failed write may be at fault. Those before it must not wait for it.
-    else this.#batchSize = 1
+  async #receiveNext(): Promise<Wait | undefined> {
+    const { slots } = this.#context
+    if (!slots.mayBegin(this)) return { queue: 'turn' }
+    slots.take(this)
+    const taken = this.#takeBatch()
+    this.#batch = taken
+    try {
+      const loaded = await this.#load(taken)
+      if (this.#isStopped) return undefined
+      this.#batch = loaded
+      return await this.#receiveLoaded(loaded)
+    } catch (error) {
+      return await this.#afterFailure({ error, isOfFirst: false, isCaused: false })
+    } finally {
+      this.#requeue(this.#batch)
+      slots.endAlone(this)
+    }
   }
 
   #takeBatch(): readonly PendingMessage[] {
-    const { pending, batchLimit } = this.#context
-    const size = this.failure === undefined ? Math.min(this.#batchSize, batchLimit()) : 1
+    const { pending, slots } = this.#context
+    const size = this.failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
     const batch: PendingMessage[] = []
     while (batch.length < size) {
       const ref = this.#queue.earliest.take()
@@ -176,60 +210,132 @@ export class Mailbox {
     for (const { ref } of messages) this.#queue.add(ref)
   }
 
-  async #receive(batch: readonly PendingMessage[]): Promise<Leftovers> {
-    const { store, partition, open, gate } = this.#context
+  /** Returns the messages that are still pending, with their values. It loads their attempts too. */
+  async #load(batch: readonly PendingMessage[]): Promise<readonly LoadedMessage[]> {
+    const { store, partition, attempts } = this.#context
+    const deadline = store.loadDeadline()
+    // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
+    const records = await Promise.all(batch.map(({ key }) => store.newest(partition, key, deadline)))
+    const loaded: LoadedMessage[] = []
+    for (const [index, { afterMs, id, entity, ref, key }] of batch.entries()) {
+      const value = records[index]?.value
+      if (value) loaded.push({ afterMs, id, entity, ref, key, value })
+      else attempts.forget(id)
+    }
+    const loading = this.#isStopped ? undefined : attempts.load(loaded)
+    if (loading !== undefined) await loading
+    return loaded
+  }
+
+  /** Leaves the messages that may still be pending in `#batch`. */
+  async #receiveLoaded(loaded: readonly LoadedMessage[]): Promise<Wait | undefined> {
+    const { attempts: log, slots, brokerNow } = this.#context
+    const [first] = loaded
+    if (first === undefined) return void this.#setFailure(undefined)
+    const attempts = log.of(first)
+    if (attempts.failures > 0 && this.failure?.id !== first.id) this.#setFailure({ id: first.id, attempts })
+    const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - brokerNow()
+    if (heldMs > 0) return { queue: 'alone', pauseMs: Math.min(heldMs, longestTimerMs) }
+    if (mustRunAlone(attempts) && !slots.isAlone(this)) return { queue: 'alone' }
+    // A message with a past has a batch of its own, so that a further failure is certain to be its own.
+    const firstWithPast = loaded.findIndex((one) => log.of(one).failures > 0 || mustRunAlone(log.of(one)))
+    const batch = firstWithPast < 0 ? loaded : loaded.slice(0, Math.max(1, firstWithPast))
+    const { received, failure } = await this.#attempt(batch, first)
+    if (this.#isStopped) return undefined
+    for (const { id } of batch.slice(0, received)) log.forget(id)
+    this.#batch = loaded.slice(received)
+    if (received > 0 && this.failure !== undefined) slots.retrySucceeded()
+    if (received > 0) this.#setFailure(undefined)
+    if (failure !== undefined) return await this.#afterFailure(failure, batch.length)
+    this.#batchSize = Math.max(1, 2 * received)
+    return undefined
+  }
+
+  /** Announces the attempt, if it may end the process. */
+  async #attempt(batch: readonly LoadedMessage[], first: LoadedMessage): Promise<BatchResult> {
+    const { runtime, attempts: log, slots } = this.#context
+    const attempts = log.of(first)
+    if (!mustRunAlone(attempts)) {
+      const suspects = batch.filter((message) => log.mayHaveKilled(message))
+      if (suspects.length > 0) await log.announce(suspects, false)
+      return await this.#receive(batch, attempts)
+    }
+    await log.announce(batch, true)
+    let shared: Promise<void> | undefined
+    const timer = runtime.setTimer(aloneMsOf(attempts), () => {
+      if (this.#isStopped) return
+      // Other messages go on only once a death would no longer count against this one.
+      shared = log.announce(batch, false).then(
+        () => slots.endAlone(this),
+        () => undefined,
+      )
+    })
+    try {
+      return await this.#receive(batch, attempts)
+    } finally {
+      timer.cancel()
+      await shared
+    }
+  }
+
+  async #receive(batch: readonly LoadedMessage[], { failures, caused }: Attempts): Promise<BatchResult> {
+    const { runtime, store, partition, receive, open, attempts, slots } = this.#context
+    if (this.#isStopped) return { received: 0 }
     const handle = await open(this.entity)
-    handle.paceBy(gate)
+    handle.deliver({ attempt: caused + 1, commitsAlone: failures > 0 })
+    const deliveries = batch.map((message) => {
+      const tombstones = [{ key: message.key, value: null }]
+      if (attempts.mayHaveRecord(message)) tombstones.push({ key: utf8(encodeAttemptsKey(message)), value: null })
+      return { value: message.value, deletion: mailboxRecords(store.topic, partition, tombstones) }
+    })
     try {
       // The handle may belong to a later term of the partition, which has a mailbox of its own.
-      if (this.#isStopped) return { left: [] }
-      const deadline = store.loadDeadline()
-      // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
-      const records = await Promise.all(batch.map(({ key }) => store.newest(partition, key, deadline)))
-      const chain: Chain = { turns: [], endsAt: undefined }
-      const messages = batch.flatMap((message, index) => {
-        const value = records[index]?.value
-        return value ? [{ message, value }] : []
+      if (this.#isStopped) return { received: 0 }
+      return await receiveBatch(handle, deliveries, {
+        runtime,
+        receive,
+        stateTopic: store.topic,
+        isStopped: () => this.#isStopped,
+        began: (bytes) => {
+          this.bytes = bytes
+          slots.noteBytes(bytes)
+        },
       })
-      const results = await Promise.allSettled(
-        messages.map((one, index) => handle.update((state, turn) => this.#receiveOne(state, turn, one, chain, index))),
-      )
-      const index = results.findIndex(({ status }, at) => status === 'rejected' || at >= chain.turns.length)
-      if (index < 0) return { left: [] }
-      const [result, turn] = [results[index], chain.turns[index]]
-      const left = messages.slice(index).map(({ message }) => message)
-      if (result?.status !== 'rejected') return { left }
-      return { left, failure: { error: result.reason, isOfFirst: turn !== undefined && !isApplied(turn) } }
     } finally {
       await handle.close()
     }
   }
 
-  /** The function of a message's update. It passes on the result of `receive`, because `update` warns of a returned state. */
-  #receiveOne(state: never, turn: NamedTurn, loaded: LoadedMessage, chain: Chain, index: number): unknown {
-    const { runtime, store, partition, receive } = this.#context
-    const before = chain.turns[index - 1]
-    const isInOrder = index === 0 || (before !== undefined && isApplied(before))
-    const isLate = chain.endsAt !== undefined && runtime.monotonicNow() >= chain.endsAt
-    if (!isInOrder || isLate || this.#isStopped) return undefined
-    chain.turns.push(turn)
-    chain.endsAt ??= runtime.monotonicNow() + batchMs
-    turn.send(deletionOf(store.topic, partition, [loaded.message.key]))
-    return receive?.(state, decodeMessageValue(loaded.value) as never, turn)
+  async #afterFailure(failure: BatchFailure, size = this.#batch.length): Promise<Wait | undefined> {
+    const { attempts: log } = this.#context
+    const [message] = this.#batch
+    if (message === undefined || this.#isStopped) return undefined
+    if (!failure.isOfFirst && size > 1) {
+      // Any message of a failed write may be at fault. Those before it must not wait for it.
+      this.#batchSize = 1
+      return undefined
+    }
+    const { error, isCaused } = failure
+    // Counts that could not be loaded must not be replaced by lower ones.
+    const isLoaded = log.isLoaded(message)
+    const before = !isLoaded && this.failure?.id === message.id ? this.failure.attempts : log.of(message)
+    const attempts = afterFailure(before, error, isCaused)
+    const wait = this.#pauseAfter({ id: message.id, attempts }, error)
+    if (isLoaded && (isCaused || isStuck(attempts) || mustRunAlone(attempts))) await log.store(message, attempts)
+    else if (isLoaded) log.note(message, attempts)
+    return wait
   }
 
-  #pauseAfter(id: string, error: unknown): void {
-    if (this.#isStopped) return
-    const { runtime } = this.#context
-    const attempts = this.failure?.id === id ? this.failure.attempts + 1 : 1
-    const ceiling = Math.min(firstPauseMs * 2 ** (attempts - 1), longestPauseMs)
-    this.#pause = runtime.setTimer((ceiling * (1 + runtime.random())) / 2, () => void this.#run())
-    this.#setFailure({ id, attempts, error })
+  #pauseAfter(failure: MailboxFailure, error: unknown): Wait {
+    const { attempts } = failure
+    this.#setFailure(failure, error)
+    const pauseMs = backoffMs(this.#context.runtime, attempts.failures - 1, pauses)
+    return { queue: isStuck(attempts) ? 'stuck' : 'retry', pauseMs }
   }
 
-  #setFailure(failure: MailboxFailure | undefined): void {
+  #setFailure(failure: MailboxFailure | undefined, error?: unknown): void {
     if (failure === this.failure || this.#isStopped) return
     this.failure = failure
-    this.#context.failureChanged(this)
+    this.#context.failureChanged(this, error)
   }
 }

@@ -1,9 +1,10 @@
-/** Makes the records that send a message to an entity, and those that delete one. */
+/** Makes the records that send a message to an entity, and those with which its owner keeps track of it. */
 import { coordinationError } from '../../base/errors.js'
 import type { MessageRecord } from '../../client/internals.js'
 import { encodeMessageKey, encodeMessageValue } from '../../format/fleet/message.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
+import type { GuardedMessage } from '../../index.js'
 import { encodeBody } from '../durable/encoding.js'
 import type { DurableSettings } from '../durable/options.js'
 
@@ -34,6 +35,8 @@ export function messageRecord(
   return { topic: stateTopic(coordinationTopic, fleet), messages: [{ key, value }], isMessage: true }
 }
 
-export function deletionOf(topic: string, partition: number, keys: readonly (string | Uint8Array)[]): MessageRecord {
-  return { topic, messages: keys.map((key) => ({ key, value: null, partition })), isMessage: true }
+/** The owner's records about the messages of its partition: their tombstones, and their attempts. */
+export function mailboxRecords(topic: string, partition: number, records: readonly GuardedMessage[]): MessageRecord {
+  const messages = records.map(({ key = null, value, headers }) => ({ key, value, headers, partition }))
+  return { topic, messages, isMessage: true, isFromMailbox: true }
 }

@@ -1,15 +1,17 @@
 /** Hands the due messages of a member's partitions to the mailboxes of their entities, a bounded number at a time. */
-import { thrownMessage } from '../../base/errors.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
+import { isStuck } from '../../format/fleet/attempts.js'
+import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { StateStore } from '../durable/state-store.js'
-import { Slices } from '../entities/gates.js'
 import type { Membership } from '../member/membership.js'
+import { AttemptLog } from './attempt-log.js'
 import { Mailbox, type MailboxContext, type MailboxFailure, type Recipients } from './mailbox.js'
+import { Slots } from './slots.js'
 
 export interface ReceiverOptions extends Recipients {
   readonly membership: Pick<Membership, 'fleet' | 'brokerNow'>
@@ -17,25 +19,19 @@ export interface ReceiverOptions extends Recipients {
   readonly store: StateStore
   readonly receive: DurableSettings['receive']
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
+  /** Whether functions use up the event loop. */
+  isBusy(): boolean
 }
 
 interface OwnedPartition extends MailboxContext {
   readonly mailboxes: Map<EntityName, Mailbox>
 }
 
-/** The most entities that receive at a time. Their batches have about as many messages in all, which limits the wait of an `update`. */
-const maxReceiving = 512
-/** Further entities with a failing message count as receiving, so that memory stays bounded if all fail. */
-const maxFailing = 10_000
 /** Messages that lie together in a partition share their Fetch and their transaction marker. */
 const stepsPerPartition = 128
 const stepsPerTurn = 4_096
-/** One Fetch brings the messages of hundreds of entities. After this long the rest wait, so that the lease is renewed. */
-const sliceMs = 200
 /** The member looks at its timers at least this often, because the broker's clock may be set meanwhile. */
 const longestSleepMs = 10_000
-/** Health names a message after so many failures. One or two are usually caused by Kafka, and pass. */
-const attemptsUntilReport = 3
 /** Kafka ends the transaction of a crashed sender sooner, unless its lease is as long. */
 const longestHoldMs = 60_000
 const maxNamed = 10
@@ -46,23 +42,23 @@ export class Receiver {
   readonly #partitions = new Map<number, OwnedPartition>()
   /** The mailboxes whose next message has failed, in the order of their first failures. */
   readonly #failing = new Set<Mailbox>()
-  readonly #slices: Slices
-  #mailboxes = 0
+  readonly #slots: Slots
+  /** Tells this member's own announcements from those of a process that has died. */
+  readonly #process: string
   #timer: Timer | undefined
   #isRoundQueued = false
 
   constructor(options: ReceiverOptions) {
     this.#options = options
-    this.#slices = new Slices(options.runtime, sliceMs)
+    const { runtime, isBusy } = options
+    this.#slots = new Slots({ runtime, isBusy, freed: () => this.wake() })
+    this.#process = Buffer.from(runtime.randomBytes(8)).toString('hex')
   }
 
   get problem(): string | undefined {
     const [stuck] = this.#stuck
-    if (stuck?.failure !== undefined) {
-      const isFull = this.#failing.size >= maxFailing + maxReceiving
-      const ofAll = isFull ? `${this.#failing.size} entities have a failing message, so no other entity receives. ` : ''
-      return ofAll + this.#explain(stuck.entity, stuck.failure)
-    }
+    const problem = this.#slots.problem ?? (stuck?.failure && this.#explain(stuck.entity, stuck.failure))
+    if (problem !== undefined) return problem
     const pending = this.#options.receive === undefined ? this.#pending : 0
     return pending === 0
       ? this.#longHold
@@ -85,24 +81,21 @@ export class Receiver {
   }
 
   /** Call it when the entities of the partition can be opened. */
-  start(partition: number): void {
-    const { runtime, store, receive, open, commit, diagnostics, membership } = this.#options
+  start(partition: number, isAfterCrash: boolean): void {
+    const { runtime, store, receive, open, commit, membership } = this.#options
     const pending = store.messagesOf(partition)
     if (pending === undefined) return
     const mailboxes = new Map<EntityName, Mailbox>()
+    const shared = { store, partition, pending, commit, brokerNow: () => membership.brokerNow() }
+    const uncleanAt = isAfterCrash ? membership.brokerNow() : undefined
     this.#partitions.set(partition, {
-      ...{ runtime, store, receive, open, commit, partition, pending, mailboxes },
-      gate: { pause: () => this.#slices.pause(0) },
-      batchLimit: () => Math.ceil(maxReceiving / Math.max(1, this.#receiving)),
-      failureChanged: (mailbox) => this.#noteFailure(mailbox),
-      discarded: ({ entity, id }) =>
-        diagnostics.warn(
-          { fleet: membership.fleet, entity },
-          `The message ${id} to '${entity}' is discarded, as an operator has asked`,
-        ),
+      ...{ ...shared, runtime, receive, open, mailboxes, slots: this.#slots },
+      attempts: new AttemptLog({ ...shared, process: this.#process, uncleanAt }),
+      failureChanged: (mailbox, error) => this.#noteFailure(mailbox, error),
+      discardEnded: (message, outcome) => this.#reportDiscard(message, outcome),
       emptied: (mailbox) => {
         mailboxes.delete(mailbox.entity)
-        this.#forget(mailbox)
+        this.#failing.delete(mailbox)
       },
     })
     pending.onChange = () => this.wake()
@@ -114,11 +107,15 @@ export class Receiver {
     if (owned === undefined) return
     this.#partitions.delete(partition)
     owned.pending.onChange = undefined
+    // All stop first, because a slot that is freed may go to one of them.
+    for (const mailbox of owned.mailboxes.values()) mailbox.stop()
     for (const mailbox of owned.mailboxes.values()) {
-      mailbox.stop()
-      this.#forget(mailbox)
+      this.#failing.delete(mailbox)
+      this.#slots.release(mailbox)
     }
-    if (this.#partitions.size === 0) this.#timer?.cancel()
+    if (this.#partitions.size > 0) return
+    this.#timer?.cancel()
+    this.#slots.rest()
   }
 
   close(): void {
@@ -136,10 +133,6 @@ export class Receiver {
     })
   }
 
-  get #receiving(): number {
-    return this.#mailboxes - Math.min(this.#failing.size, maxFailing)
-  }
-
   /** While a partition is read from its start, a message's tombstone may be yet to come. */
   get #indexed(): readonly OwnedPartition[] {
     return [...this.#partitions.values()].filter(({ store, partition }) => store.isIndexed(partition))
@@ -150,7 +143,7 @@ export class Receiver {
   }
 
   get #stuck(): readonly Mailbox[] {
-    return [...this.#failing].filter(({ failure }) => (failure?.attempts ?? 0) >= attemptsUntilReport)
+    return [...this.#failing].filter(({ failure }) => failure !== undefined && isStuck(failure.attempts))
   }
 
   get #longHold(): string | undefined {
@@ -168,13 +161,18 @@ export class Receiver {
     this.#timer?.cancel()
     for (const owned of this.#indexed) {
       for (const message of owned.pending.takeDiscards()) this.#mailboxOf(owned, message.entity).discard(message)
+      while (this.#slots.hasRoom) {
+        const gone = owned.pending.takeGone()
+        if (gone === undefined) break
+        this.#mailboxOf(owned, gone.entity).discard(gone)
+      }
     }
     if (receive === undefined) return
     const now = membership.brokerNow()
     let steps = 0
     for (const owned of this.#indexed) {
-      // The next mailbox that empties or fails begins another round.
-      if (this.#receiving >= maxReceiving) return
+      // The next slot that is freed begins another round.
+      if (!this.#slots.hasRoom) return
       const taken = this.#handOut(owned, now)
       steps += taken
       if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
@@ -195,7 +193,7 @@ export class Receiver {
     this.#partitions.set(owned.partition, owned)
     for (const message of owned.pending.due(now)) {
       if (message !== undefined) this.#mailboxOf(owned, message.entity).add(message.ref)
-      if (++steps === stepsPerPartition || this.#receiving >= maxReceiving) break
+      if (++steps === stepsPerPartition || !this.#slots.hasRoom) break
     }
     return steps
   }
@@ -205,30 +203,34 @@ export class Receiver {
     if (known !== undefined) return known
     const mailbox = new Mailbox(owned, entity)
     owned.mailboxes.set(entity, mailbox)
-    this.#mailboxes += 1
     return mailbox
   }
 
-  #forget(mailbox: Mailbox): void {
-    this.#mailboxes -= 1
-    this.#failing.delete(mailbox)
-    this.wake()
-  }
-
-  #noteFailure(mailbox: Mailbox): void {
+  #noteFailure(mailbox: Mailbox, error: unknown): void {
     const { entity, failure } = mailbox
     if (failure === undefined) return void this.#failing.delete(mailbox)
     this.#failing.add(mailbox)
-    this.wake()
-    const isNews = Number.isInteger(Math.log2(failure.attempts)) && this.#failing.size <= maxNamed
+    const { failures, deaths } = failure.attempts
+    const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failing.size <= maxNamed)
     if (!isNews) return
     const { diagnostics, membership } = this.#options
-    const fields = { fleet: membership.fleet, entity, err: failure.error }
-    diagnostics[failure.attempts === 1 ? 'warn' : 'alert'](fields, this.#explain(entity, failure))
+    const fields = { fleet: membership.fleet, entity, err: error }
+    diagnostics[failures === 1 && deaths === 0 ? 'warn' : 'alert'](fields, this.#explain(entity, failure))
   }
 
-  #explain(entity: EntityName, { id, attempts, error }: MailboxFailure): string {
-    const times = attempts === 1 ? 'once' : `${attempts} times`
-    return `The message ${id} to '${entity}' has failed ${times}: ${thrownMessage(error)}. It is tried again, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
+  #explain(entity: EntityName, { id, attempts: { failures, retryAt, error } }: MailboxFailure): string {
+    const times = failures === 1 ? 'once' : `${failures} times`
+    const restMs = retryAt === undefined ? 0 : retryAt - this.#options.membership.brokerNow()
+    const when = restMs > 0 ? ` in ${Math.ceil(restMs / 1_000)} s` : ''
+    return `The message ${id} to '${entity}' has failed ${times}: ${error}. It is tried again${when}, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
+  }
+
+  #reportDiscard({ entity, id }: MessageKey, outcome: DiscardOutcome): void {
+    const { diagnostics, membership } = this.#options
+    const what =
+      outcome === 'discarded'
+        ? 'is discarded, as an operator has asked'
+        : "was not discarded, because the operator's request came too late: it had been received or discarded already"
+    diagnostics.warn({ fleet: membership.fleet, entity }, `The message ${id} to '${entity}' ${what}`)
   }
 }

@@ -1,4 +1,5 @@
 /** The entities of a fleet with `placement: 'partition'`. Each belongs to the owner of its partition, and has no row. */
+import { waitAtMost } from '../../base/runtime.js'
 import { type EntityName, isShard, parseEntityName, partitionShard } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
@@ -20,6 +21,8 @@ export interface PartitionedOptions<State> extends EntitiesOptions<State> {
   readonly isBare: boolean
 }
 
+const endingMs = 2_000
+
 export class PartitionedEntities<State> extends Entities<State> {
   readonly partitions: Partitions<State>
   /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
@@ -34,6 +37,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const { store, settings } = durables
     const receiver = new Receiver({
       ...{ membership, runtime, store, diagnostics, receive: settings.receive },
+      isBusy: () => durables.isBusy,
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })
@@ -142,6 +146,9 @@ export class PartitionedEntities<State> extends Entities<State> {
   }
 
   async #commit(entity: EntityName, records: Sendable): Promise<void> {
+    const ending = this.served.get(entity)
+    // A `start` that has failed ends the term just before the failure is recorded.
+    if (ending?.isEnding === true) await waitAtMost(this.options.runtime, endingMs, ending.over)
     const served = this.served.get(entity) ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
     // The end of a term awaits only the writes that have begun before it.
     if (served === undefined || served.isEnding) throw this.notOwner(entity, 'moving')

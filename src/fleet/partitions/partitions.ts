@@ -61,7 +61,7 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     return this.#wanted.has(partition)
   }
 
-  start(ownership: Ownership, { number, replan }: ShardStart): ServedPartition<State> {
+  start(ownership: Ownership, { number, isAfterCrash, replan }: ShardStart): ServedPartition<State> {
     const { runtime, terms, isBare, warn, store, receiver } = this.#options
     const closed = (): void => {
       receiver.stop(number)
@@ -70,7 +70,7 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     const served = new ServedPartition({ runtime, terms, ownership, isBare, warn, closed, idleFinished: replan })
     store.own(number)
     this.#served.set(number, served)
-    if (served.isOpen) receiver.start(number)
+    if (served.isOpen) receiver.start(number, isAfterCrash)
     this.#unwantedSince.delete(number)
     void served.settled.then(() => {
       this.#served.delete(number)

@@ -20,6 +20,8 @@ export interface SetDefinition {
 }
 
 export interface ShardStart extends Pick<ShardTerm, 'number' | 'reading' | 'traffic' | 'misused'> {
+  /** Whether the shard's last term had no clean end. */
+  readonly isAfterCrash: boolean
   /** Makes the member compare its shards with the plan again. */
   replan(): void
 }

@@ -63,7 +63,7 @@ export class Shards {
       idleMs: Number.POSITIVE_INFINITY,
       includes: isShard,
       hooks: {
-        start: (ownership) => this.#start(ownership),
+        start: (ownership, last) => this.#start(ownership, last?.isClean === false),
         finish: ({ name }) => this.#workers.get(name)?.settled,
         halt: (name) => this.#workers.get(name)?.halt?.(),
       },
@@ -227,7 +227,7 @@ export class Shards {
     if (moves.length > 0) void this.#terms.handOff(moves, { reason, graceMs: 0 })
   }
 
-  async #start(ownership: Ownership): Promise<void> {
+  async #start(ownership: Ownership, isAfterCrash: boolean): Promise<void> {
     const name = ownership.name as EntityName
     await this.#workers.get(name)?.settled
     const { set, number } = this.#find(name)
@@ -237,6 +237,7 @@ export class Shards {
     if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
     const worker = set.definition.start(ownership, {
       number,
+      isAfterCrash,
       reading: this.#reading,
       traffic: this.#member.traffic,
       misused: set.fail,

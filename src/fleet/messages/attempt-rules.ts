@@ -1,0 +1,56 @@
+/**
+ * How the record of a message's attempts changes. Pure.
+ *
+ * A process that dies cannot record why. So after an unclean end, the next owner *announces* each attempt before it
+ * begins. A message whose announced attempt has not ended is a suspect, and its next attempt runs alone. Only a death
+ * during that attempt counts against the message.
+ */
+import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { type Attempts, errorTextOf } from '../../format/fleet/attempts.js'
+
+const firstHoldMs = 15_000
+const longestHoldMs = 4 * 3_600_000
+const firstAloneMs = 500
+const longestAloneMs = 30_000
+const deathText = 'the process ended or lost its lease while `receive` ran for this message alone'
+/** MESSAGE_TOO_LARGE and RECORD_LIST_TOO_LARGE. */
+const tooLarge: ReadonlySet<unknown> = new Set([10, 18])
+
+export function mustRunAlone({ unfinished, deaths }: Attempts): boolean {
+  return unfinished > 0 || deaths > 0
+}
+
+/** After this long the other messages go on. It grows, so that a `receive` which kills its process late is found too. */
+export function aloneMsOf({ unfinished, deaths }: Attempts): number {
+  return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, deaths), longestAloneMs)
+}
+
+export function announced(attempts: Attempts, aloneIn: string | undefined): Attempts {
+  return { ...attempts, unfinished: attempts.unfinished + 1, aloneIn }
+}
+
+/** `now` is the brokers' time. */
+export function afterDeath({ failures, caused, deaths, unfinished }: Attempts, now: number): Attempts {
+  const retryAt = Math.ceil(now + Math.min(firstHoldMs * 4 ** deaths, longestHoldMs))
+  return { failures: failures + 1, caused: caused + 1, deaths: deaths + 1, unfinished, retryAt, error: deathText }
+}
+
+/** A failure that the message has not caused does not clear a suspect, because `receive` may not have run. */
+export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean): Attempts {
+  const { failures, caused, deaths, unfinished } = attempts
+  const counts = isCaused ? { caused: caused + 1, unfinished: 0 } : { caused, unfinished }
+  return { failures: failures + 1, deaths, ...counts, error: errorTextOf(thrownMessage(error)) }
+}
+
+/** Whether `receive` has passed on an error of the library that tells of an outage. */
+export function isOfOutage(error: unknown): boolean {
+  if (isCoordinationError(error, 'COMMIT_UNKNOWN')) return true
+  return (isCoordinationError(error, 'TRANSPORT') || isCoordinationError(error, 'REGISTRY')) && error.retriable
+}
+
+/** Whether a write that held one message's records alone has failed because of them. */
+export function isOfRecords(error: unknown, stateTopic: string): boolean {
+  if (isCoordinationError(error, 'REFUSED')) return error.topic !== stateTopic || tooLarge.has(error.kafkaCode)
+  if (isCoordinationError(error, 'TOPIC')) return error.topic !== stateTopic
+  return isCoordinationError(error, 'TRANSACTION_ABORTED') && !error.retriable
+}

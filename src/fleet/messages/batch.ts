@@ -1,0 +1,79 @@
+/**
+ * Receives several messages of one entity. Each is an update, which also deletes it.
+ *
+ * The updates are called together, so that they share a commit. Each runs only if the one before it has succeeded, so a
+ * failure leaves no gap.
+ */
+import type { Runtime } from '../../base/runtime.js'
+import { decodeMessageValue } from '../../format/fleet/message.js'
+import type { Sendable } from '../../index.js'
+import type { DurableSettings, ReceiveTurn, Turn } from '../durable/options.js'
+import { progressOf } from '../durable/update.js'
+import type { Handle } from '../entities/handle.js'
+import { isOfOutage, isOfRecords } from './attempt-rules.js'
+
+export interface BatchOptions {
+  readonly runtime: Runtime
+  readonly receive: DurableSettings['receive']
+  readonly stateTopic: string
+  isStopped(): boolean
+  /** Called before each `receive`, with the size of its state and its body. */
+  began(bytes: number): void
+}
+
+export interface Delivery {
+  readonly value: Uint8Array
+  readonly deletion: Sendable
+}
+
+export interface BatchResult {
+  /** So many messages from the first on are committed. The others may still be pending. */
+  readonly received: number
+  readonly failure?: BatchFailure
+}
+
+export interface BatchFailure {
+  readonly error: unknown
+  /** The first message that is left has failed before its write. After a failed write, any of them may be at fault. */
+  readonly isOfFirst: boolean
+  /** The first message that is left is certain to be the cause. */
+  readonly isCaused: boolean
+}
+
+/** A batch receives no further message after this long, because the entity's other updates wait for it. */
+const batchMs = 100
+
+export async function receiveBatch(
+  handle: Handle<unknown>,
+  deliveries: readonly Delivery[],
+  { runtime, receive, stateTopic, isStopped, began }: BatchOptions,
+): Promise<BatchResult> {
+  /** The turns of the updates that have called `receive`. */
+  const turns: Turn[] = []
+  let endsAt: number | undefined
+  // The result of `receive` is passed on, because `update` warns of a returned state.
+  const receiveOne = (state: never, turn: ReceiveTurn, { value, deletion }: Delivery, index: number): unknown => {
+    const before = turns[index - 1]
+    const isInOrder = index === 0 || (before !== undefined && progressOf(before).isApplied)
+    const isLate = endsAt !== undefined && runtime.monotonicNow() >= endsAt
+    if (!isInOrder || isLate || isStopped()) return undefined
+    turns.push(turn)
+    endsAt ??= runtime.monotonicNow() + batchMs
+    began(progressOf(turn).stateBytes + value.length)
+    turn.send(deletion)
+    return receive?.(state, decodeMessageValue(value) as never, turn)
+  }
+  const results = await Promise.allSettled(
+    deliveries.map((one, index) => handle.update((state, turn) => receiveOne(state, turn as ReceiveTurn, one, index))),
+  )
+  const received = results.findIndex(({ status }, at) => status === 'rejected' || at >= turns.length)
+  if (received < 0) return { received: deliveries.length }
+  const [result, turn] = [results[received], turns[received]]
+  if (result?.status !== 'rejected') return { received }
+  const error: unknown = result.reason
+  const { isApplied, fault } = turn === undefined ? { isApplied: false, fault: undefined } : progressOf(turn)
+  const isCaused = isApplied
+    ? deliveries.length === 1 && isOfRecords(error, stateTopic)
+    : fault !== undefined && Object.is(fault.error, error) && !isOfOutage(error)
+  return { received, failure: { error, isOfFirst: turn !== undefined && !isApplied, isCaused } }
+}

@@ -1,0 +1,211 @@
+/**
+ * Decides which mailboxes of a member may receive now. It bounds their number, their memory and the rate of retries.
+ *
+ * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
+ */
+import type { Runtime, Timer } from '../../base/runtime.js'
+import { IdleList } from '../entities/idle-list.js'
+
+export interface SlotHolder {
+  /** The size of the state and the body with which it works, or 0 if that is not known yet. */
+  readonly bytes: number
+  /** Called when it has got the slot for which it has queued. */
+  resume(): void
+}
+
+/**
+ * - `turn`: the mailbox has stood back for one that runs alone.
+ * - `retry`, `stuck`: its message has failed a few times, or many times.
+ * - `alone`: no other mailbox may receive beside it.
+ */
+export type SlotQueue = 'turn' | 'retry' | 'stuck' | 'alone'
+
+export interface SlotsOptions {
+  readonly runtime: Runtime
+  /** Whether functions use up the event loop. Further mailboxes would then only wait for it. */
+  isBusy(): boolean
+  /** Called when `hasRoom` may have become true. */
+  freed(): void
+}
+
+/** The batches of all slots have about as many messages in all, which limits the wait of an `update`. */
+const maxSlots = 512
+const maxBytesInSlots = 32 * 1024 * 1024
+const slowAfterMs = 1_000
+const maxSlow = 10_000
+const maxSlowBytes = 64 * 1024 * 1024
+/** A retry that succeeds does not count, so that a member recovers at full speed once the cause is gone. */
+const retriesPerSecond = 100
+/** Mailboxes run alone one after the other for this long. Then the others get as much time as those have taken. */
+const alonePhaseMs = 1_000
+
+export class Slots {
+  readonly #options: SlotsOptions
+  readonly #holders = new Set<SlotHolder>()
+  readonly #ages: IdleList<SlotHolder>
+  readonly #slow = new Map<SlotHolder, number>()
+  readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
+    turn: new Set(),
+    retry: new Set(),
+    stuck: new Set(),
+    alone: new Set(),
+  }
+  #slowBytes = 0
+  /** It begins at the largest size of a state, because sizes are known only after a load. */
+  #meanBytes = 1_000_000
+  #retries = { left: retriesPerSecond, at: 0 }
+  #isTurnOfStuck = false
+  #alone: SlotHolder | undefined
+  /** Set while other mailboxes stand back. `since` is when the first one began to run alone. */
+  #phase: { since?: number } | undefined
+  #nextPhaseAt = Number.NEGATIVE_INFINITY
+  #timer: Timer | undefined
+
+  constructor(options: SlotsOptions) {
+    this.#options = options
+    this.#ages = new IdleList(options.runtime, slowAfterMs, (holder) => this.#expire(holder))
+  }
+
+  get hasRoom(): boolean {
+    return this.#phase === undefined && this.#holders.size < this.#limit
+  }
+
+  /** How many messages one batch may have now. */
+  get batchLimit(): number {
+    return Math.ceil(this.#limit / Math.max(1, this.#holders.size))
+  }
+
+  /** Set while so many mailboxes are slow that further ones keep their slots. */
+  get problem(): string | undefined {
+    if (this.#hasRoomForSlow || this.hasRoom) return undefined
+    return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been receiving for over a second, so other messages wait; give what \`receive\` awaits a timeout, or lower durable.timeoutMs`
+  }
+
+  isAlone(holder: SlotHolder): boolean {
+    return this.#alone === holder
+  }
+
+  /** Whether the holder may begin a batch. If not, it must queue for its `turn`. */
+  mayBegin(holder: SlotHolder): boolean {
+    return this.#phase === undefined || this.#alone === holder
+  }
+
+  /** Gives the holder a slot, also if there is no room, or lets its slot begin anew. */
+  take(holder: SlotHolder): void {
+    this.#dropSlow(holder)
+    this.#holders.add(holder)
+    this.#ages.add(holder)
+  }
+
+  /** Frees the holder's slot, and takes it out of its queue. */
+  release(holder: SlotHolder): void {
+    this.#dropSlow(holder)
+    this.#holders.delete(holder)
+    this.#ages.delete(holder)
+    if (this.#alone === holder) this.#alone = undefined
+    this.#grant()
+  }
+
+  /** Returns the way to leave the queue. */
+  enqueue(holder: SlotHolder, queue: SlotQueue): Timer {
+    this.#queues[queue].add(holder)
+    // The caller stores the result before its holder is resumed.
+    queueMicrotask(() => this.#grant())
+    return { cancel: () => void this.#queues[queue].delete(holder) }
+  }
+
+  endAlone(holder: SlotHolder): void {
+    if (this.#alone !== holder) return
+    this.#alone = undefined
+    this.#grant()
+  }
+
+  noteBytes(bytes: number): void {
+    this.#meanBytes += (bytes - this.#meanBytes) / 8
+  }
+
+  retrySucceeded(): void {
+    this.#retries.left += 1
+  }
+
+  /** Cancels the timers. Call it when no mailbox is left. */
+  rest(): void {
+    this.#ages.clear()
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  get #limit(): number {
+    return Math.min(maxSlots, Math.ceil(maxBytesInSlots / this.#meanBytes))
+  }
+
+  get #hasRoomForSlow(): boolean {
+    return this.#slow.size < maxSlow && this.#slowBytes < maxSlowBytes
+  }
+
+  #expire(holder: SlotHolder): void {
+    if (!this.#hasRoomForSlow || this.#options.isBusy()) return this.#ages.add(holder)
+    this.#holders.delete(holder)
+    this.#slow.set(holder, holder.bytes)
+    this.#slowBytes += holder.bytes
+    this.noteBytes(holder.bytes)
+    this.#grant()
+  }
+
+  #dropSlow(holder: SlotHolder): void {
+    this.#slowBytes -= this.#slow.get(holder) ?? 0
+    this.#slow.delete(holder)
+  }
+
+  #grant(): void {
+    const { turn, retry, stuck, alone } = this.#queues
+    if (this.#phase !== undefined || alone.size > 0) this.#grantAlone()
+    while (this.hasRoom && turn.size > 0) this.#resumeFirstOf(turn)
+    while (this.hasRoom && retry.size + stuck.size > 0 && this.#takeRetry()) {
+      this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
+      this.#resumeFirstOf(this.#isTurnOfStuck ? stuck : retry)
+    }
+    if (retry.size + stuck.size + alone.size > 0) this.#grantLater()
+    if (this.hasRoom) this.#options.freed()
+  }
+
+  #grantAlone(): void {
+    const now = this.#options.runtime.monotonicNow()
+    if (this.#alone !== undefined || now < this.#nextPhaseAt) return
+    const [next] = this.#queues.alone
+    const tookMs = now - (this.#phase?.since ?? now)
+    if (next === undefined || tookMs >= alonePhaseMs) {
+      this.#phase = undefined
+      this.#nextPhaseAt = now + tookMs
+      return
+    }
+    this.#phase ??= {}
+    if (this.#holders.size > 0) return
+    this.#phase.since ??= now
+    this.#alone = next
+    this.#resumeFirstOf(this.#queues.alone)
+  }
+
+  #takeRetry(): boolean {
+    const now = this.#options.runtime.monotonicNow()
+    const left = Math.min(retriesPerSecond, this.#retries.left + ((now - this.#retries.at) * retriesPerSecond) / 1_000)
+    this.#retries = { left: left >= 1 ? left - 1 : left, at: now }
+    return left >= 1
+  }
+
+  /** Retries that begin together share their transactions. */
+  #grantLater(): void {
+    this.#timer ??= this.#options.runtime.setTimer(100, () => {
+      this.#timer = undefined
+      this.#grant()
+    })
+  }
+
+  #resumeFirstOf(queue: Set<SlotHolder>): void {
+    const [first] = queue
+    if (first === undefined) return
+    queue.delete(first)
+    this.take(first)
+    first.resume()
+  }
+}
