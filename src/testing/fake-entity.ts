@@ -10,8 +10,8 @@ import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
 import { EntityUpdates } from '../fleet/durable/entity-updates.js'
-import { Pace } from '../fleet/durable/pace.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
+import { Pace } from '../fleet/durable/pace.js'
 import {
   Handle,
   type HandleTools,

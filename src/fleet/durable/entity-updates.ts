@@ -3,7 +3,7 @@ import { coordinationError, retriableError, thrownMessage } from '../../base/err
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import { nextTurn, type Runtime, type Timer } from '../../base/runtime.js'
+import { nextTurn, nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import {
   decodeState,
   type Encoded,
@@ -41,14 +41,19 @@ interface GivenState {
   encode(): Encoded
 }
 
-/** A call of a user's function. It owns the async context of that function, also after the function was given up. */
-class FunctionCall {
+/** The update whose function has made a call. */
+interface OuterUpdate {
   readonly entity: EntityUpdates
   readonly outer: Update
+}
 
-  constructor(entity: EntityUpdates, outer: Update) {
-    this.entity = entity
-    this.outer = outer
+/** Owns the async context of a function, also after the function was given up. */
+class FunctionCall {
+  /** Cleared when the function ends, because a context keeps those around it alive. */
+  of: OuterUpdate | undefined
+
+  constructor(of: OuterUpdate) {
+    this.of = of
   }
 }
 
@@ -65,9 +70,9 @@ const maxIdCharacters = 128 * 1024 * 1024
 const charactersInTurn = 1_000_000
 
 /** The innermost function that is on the stack. It covers functions whose async context is not followed. */
-let onStack: FunctionCall | undefined
+let onStack: OuterUpdate | undefined
 /** For an update that was called inside the function of another one, until it begins. A chain of them may be endless. */
-const outers = new WeakMap<Update, FunctionCall>()
+const outers = new WeakMap<Update, OuterUpdate>()
 
 export class EntityUpdates {
   readonly #context: UpdatesContext
@@ -75,6 +80,8 @@ export class EntityUpdates {
   readonly #writes: EntityWrites
   readonly #waiting = new Set<Update>()
   #isRunning = false
+  /** The write holds one message, on which no waiting update rests. */
+  #isWritingAlone = false
   /** The update whose function has neither returned nor been given up. It may have been rejected already. */
   #current: Update | undefined
   #currentCall: FunctionCall | undefined
@@ -97,7 +104,7 @@ export class EntityUpdates {
       settled: (failure) => {
         if (failure === undefined) return context.failures.succeeded(() => this.#subject)
         this.#noteFailure(failure.error)
-        this.#failUnreturned(failure.behind)
+        if (!this.#isWritingAlone) this.#failUnreturned(failure.behind)
       },
     })
   }
@@ -212,7 +219,7 @@ export class EntityUpdates {
 
   /** The caller of an update that is given up hears that it has no effect. So what it has asked for must not begin. */
   #cancelWithOuter(update: Update): void {
-    const call = onStack ?? innermostOwner(FunctionCall)
+    const call = onStack ?? innermostOwner(FunctionCall)?.of
     if (call === undefined) return
     const { entity, outer } = call
     outers.set(update, call)
@@ -240,7 +247,8 @@ export class EntityUpdates {
     for (const update of this.#waiting) {
       const { entity, outer } = outers.get(update) ?? {
         entity: overdue,
-        outer: overdue.#possibleOuterOf(update),
+        // A `receive` that hangs must not cost its entity the updates of callers.
+        outer: this === overdue && this.#current?.caller.delivery ? undefined : overdue.#possibleOuterOf(update),
       }
       if (outer === undefined || entity.#current !== outer) continue
       if (entity !== overdue && (seen.has(entity) || !entity.#cancelRing(overdue, seen))) continue
@@ -274,8 +282,12 @@ export class EntityUpdates {
   }
 
   #followed(update: Update): Update['change'] {
-    const call = new FunctionCall(this, update)
-    const { run, end } = trackCallback(call, update.given)
+    const call = new FunctionCall({ entity: this, outer: update })
+    const { run, end: endContext } = trackCallback(call, update.given)
+    const end = (): void => {
+      endContext()
+      call.of = undefined
+    }
     return (state, turn) => {
       let isPending = false
       this.#currentCall = call
@@ -294,10 +306,10 @@ export class EntityUpdates {
     this.#isRunning = true
     let characters = 0
     for (const update of this.#waiting) {
-      const { pace } = this.#context
+      const { pace, runtime } = this.#context
       const { delivery } = update.caller
       if (characters > charactersInTurn) {
-        await pace.nextTurn()
+        await nextTurnOf(runtime)
         characters = 0
       }
       const commitsAlone = delivery?.commitsAlone === true
@@ -314,7 +326,9 @@ export class EntityUpdates {
       const running = this.#run(update, state)
       if (running !== undefined) await this.#withinTime(running)
       this.#current = this.#currentCall = undefined
-      while (commitsAlone && update.isApplied && this.#writes.isWriting) await this.#writes.progress()
+      this.#isWritingAlone = commitsAlone && update.isApplied
+      while (this.#isWritingAlone && this.#writes.isWriting) await this.#writes.progress()
+      this.#isWritingAlone = false
     }
     this.#isRunning = false
   }
@@ -392,7 +406,7 @@ export class EntityUpdates {
     let answer: unknown
     const outer = onStack
     outers.delete(update)
-    onStack = new FunctionCall(this, update)
+    onStack = { entity: this, outer: update }
     this.#isCalling = true
     try {
       const isLoaded = this.#writes.isAsLoaded

@@ -52,12 +52,7 @@ export class Update {
   #isTurnOpen = false
   #givenUp: AbortController | undefined
 
-  constructor(
-    given: Update['change'],
-    { id, fingerprint }: UpdateOptions,
-    caller: UpdateCaller,
-    calledAt: number,
-  ) {
+  constructor(given: Update['change'], { id, fingerprint }: UpdateOptions, caller: UpdateCaller, calledAt: number) {
     this.given = given
     this.change = given
     this.id = id

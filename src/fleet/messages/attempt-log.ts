@@ -1,6 +1,12 @@
 /** Reads and writes the records of attempts for the messages of one partition, during one term. */
 import { utf8 } from '../../format/bytes.js'
-import { type Attempts, attemptsIn, encodeAttempts, encodeAttemptsKey, noAttempts } from '../../format/fleet/attempts.js'
+import {
+  type Attempts,
+  attemptsIn,
+  encodeAttempts,
+  encodeAttemptsKey,
+  noAttempts,
+} from '../../format/fleet/attempts.js'
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'

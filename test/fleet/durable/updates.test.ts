@@ -187,13 +187,22 @@ describe('limits name the entity, and the others go on', () => {
     const errors = Promise.all([hanging, acme.update(debit(1))].map((call) => call.catch((error: unknown) => error)))
     expect(await balanceOf(other)).toBe(100)
     const overdue = { code: 'TRANSACTION_ABORTED', message: expect.stringMatching(/'acme' of 'wallets'.*40000 ms/) }
-    expect(await clock.settle(errors)).toMatchObject([overdue, overdue])
-    await expect(acme.update(debit(1))).rejects.toMatchObject(overdue)
-    expect(a.fleet.health().problem).toMatch(/updates of 'acme'/)
+    expect(await clock.settle(errors)).toMatchObject([overdue, 99])
     resume()
     await clock.advance(1)
+    expect(await balanceOf(acme)).toBe(99)
+    expect(await balanceAfter(a)).toBe(99)
+  })
+
+  test('functions that all hang, of which no update waits for more than two', async () => {
+    const a = await joined('a', { timeoutMs: 20_000 })
+    const acme = await wallet(a)
+    const all = outcomes(Array.from({ length: 50 }, () => acme.update(async () => await forEver())))
+    const before = clock.monotonicNow()
+    expect(new Set(await all)).toEqual(new Set(['TRANSACTION_ABORTED']))
+    expect(clock.monotonicNow() - before).toBeLessThan(41_000)
+    expect(a.fleet.health().problem).toMatch(/updates of 'acme'/)
     expect(await balanceOf(acme)).toBe(100)
-    expect(a.fleet.health().isHealthy).toBe(true)
   })
 
   test('a function that hangs does not hold up a close', async () => {
@@ -215,7 +224,7 @@ describe('limits name the entity, and the others go on', () => {
     expect(await outcomes([acme.update(forEver)])).toEqual(['TRANSACTION_ABORTED'])
     await acme.close()
     await clock.advance(31_000)
-    expect(await balanceOf(await wallet(a))).toBe(100)
+    expect(await balanceOf(await wallet(a))).toBe(99)
   })
 
   test('an update inside an update of the same entity, however it is reached', async () => {

@@ -182,9 +182,12 @@ describe('many messages', () => {
       running -= 1
     }
     const [a, leader] = [await receiving('a', { receive }), await sender()]
-    await clock.settle(leader.send(numbers(2_000).map((n) => a.fleet.message(`e${n}`, n))))
+    await clock.settle(leader.send(numbers(3_000).map((n) => a.fleet.message(`e${n}`, n))))
     await clock.advance(2_000)
-    expect([most, statsOf(a)?.pending]).toEqual([512, 0])
+    // A slot is also held while its write commits.
+    expect(most).toBeGreaterThan(500)
+    expect(most).toBeLessThanOrEqual(512)
+    expect(statsOf(a)?.pending).toBe(0)
   })
 })
 

@@ -1,0 +1,169 @@
+/** `turn.attempt`, and messages that end the process of their owner. */
+import { describe, expect, test } from 'vitest'
+import { Fleet } from '../../../src/fleet/index.js'
+import { keyPartition } from '../../../src/format/partition.js'
+import { warningsTo } from '../../support/logger.js'
+import { clock, cluster, until, values, withOrders } from '../../support/memory.js'
+import { type ClientProcess, killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
+import { overwrite, stateTopic, stored, type Wallet } from '../durable/wallets.js'
+import { namesIn, partitions } from '../partitions/pods.js'
+import { note, notesAfter, pendingKeys, type Receive, receiving, sender } from './inboxes.js'
+
+useProcesses(withOrders)
+
+const leaseMs = 4_000
+const attemptKeys = async (): Promise<string[]> => [...(await stored()).keys()].filter((key) => key.startsWith('/a/'))
+
+/** One member at a time, which is started again when it has died. `die` ends the process that calls it. */
+function service(receiveWith: (die: () => Promise<never>) => Receive) {
+  const warnings: string[] = []
+  const deaths: number[] = []
+  let current!: ClientProcess & { readonly fleet: Fleet<undefined, Wallet> }
+  const start = (): void => {
+    const started = startProcess(`pod-${deaths.length}`, { leaseMs, logger: warningsTo(warnings) })
+    const die = (): Promise<never> => {
+      if (started.process.isRunning) {
+        killProcess(started)
+        deaths.push(clock.monotonicNow())
+        clock.setTimer(100, start)
+      }
+      return new Promise(() => undefined)
+    }
+    const durable = { initial: () => ({ balance: 0 }), partitions, receive: receiveWith(die) }
+    const fleet = new Fleet<undefined, Wallet>({
+      client: started.client,
+      name: 'wallets',
+      placement: 'partition',
+      durable,
+    })
+    current = { ...started, fleet }
+    void fleet.join()
+  }
+  start()
+  return { warnings, deaths, current: () => current }
+}
+
+describe('turn.attempt', () => {
+  test('counts failures across owners, lets receive give up, and leaves no record', async () => {
+    const seen: number[] = []
+    const receive: Receive = (state, body, turn) => {
+      if (body === 'bad') seen.push(turn.attempt)
+      if (body === 'bad' && turn.attempt < 6) throw new Error('no')
+      note(state, `${body} ${turn.attempt}`, turn)
+    }
+    const [a, leader] = [await receiving('a', { receive }), await sender()]
+    await clock.settle(leader.send(['before', 'bad', 'after'].map((body) => a.fleet.message('x', body))))
+    await until(() => seen.length === 3)
+    const [key = ''] = await attemptKeys()
+    expect(JSON.parse((await stored()).get(key) ?? '')).toMatchObject({ failures: 3, caused: 3, error: 'no' })
+    await clock.settle(a.client.close())
+    await receiving('b', { receive })
+    expect(await notesAfter(10_000)).toEqual(['x:before 1', 'x:bad 6', 'x:after 1'])
+    expect(seen).toEqual([1, 2, 3, 4, 5, 6])
+    expect(await attemptKeys()).toEqual([])
+  })
+
+  test('does not rise while Kafka is away', async () => {
+    const seen: number[] = []
+    const pods = service(() => (state, body, turn) => {
+      // Each of the first attempts meets an outage that outlasts the lease.
+      if (seen.push(turn.attempt) <= 5) {
+        const { link } = pods.current()
+        link.cut()
+        clock.setTimer(2 * leaseMs, () => link.heal())
+      }
+      note(state, body, turn)
+    })
+    await clock.advance(1_000)
+    await clock.settle((await sender()).send(pods.current().fleet.message('x', 1)))
+    await until(() => values().length === 1, 120_000)
+    expect(seen).toEqual([1, 1, 1, 1, 1, 1])
+  })
+
+  test('costs no write while nothing fails, also across a handover', async () => {
+    const [a, leader] = [await receiving('a'), await sender()]
+    await clock.settle(leader.send(a.fleet.message('x', 1, { afterMs: 1_000 })))
+    await clock.settle(a.client.close())
+    await clock.advance(2_000)
+    await receiving('b')
+    expect(await notesAfter(2_000)).toEqual(['x:1'])
+    expect(cluster.committed(stateTopic).filter(({ key }) => String(key).startsWith('/a/'))).toEqual([])
+  })
+
+  test('has its record deleted if an earlier release has received the message', async () => {
+    await receiving('a')
+    await overwrite('/a/0/gone/x', 'anything', keyPartition(Buffer.from('x'), partitions))
+    await clock.advance(1_000)
+    expect(await attemptKeys()).toEqual([])
+  })
+})
+
+describe('a message that ends its process', () => {
+  test.each([0, 3_000])('after %i ms is named and held back, and all others are received once', async (afterMs) => {
+    const attempts = new Set<string>()
+    const pods = service((die) => (state, body, turn) => {
+      if (body === 'good') attempts.add(`${body} ${turn.attempt}`)
+      if (body === 'good') return note(state, body, turn)
+      if (afterMs === 0) return die()
+      return new Promise((resolve) => pods.current().process.setTimer(afterMs, () => resolve(die())))
+    })
+    await clock.advance(1_000)
+    const { fleet } = pods.current()
+    const good = [0, 1, 2, 3].flatMap((partition) => namesIn(partition, 20))
+    const records = good.map((name) => fleet.message(name, 'good'))
+    records.splice(30, 0, fleet.message('killer', 'kill'))
+    await clock.settle((await sender()).send(records))
+    await until(() => pods.warnings.some((line) => /to 'killer' has failed once: the process ended/.test(line)), 90_000)
+    expect(pods.deaths).toHaveLength(afterMs === 0 ? 3 : 5)
+    expect([...(await notesAfter(5_000))].sort()).toEqual(good.map((name) => `${name}:good`).sort())
+    expect(pods.current().fleet.health().problem).toMatch(/to 'killer' .* tried again in \d+ s/)
+    expect([...attempts]).toEqual(['good 1'])
+  })
+
+  test('is tried after growing pauses, and can be discarded during one', async () => {
+    const attempts: number[] = []
+    const pods = service((die) => (state, body, turn) => {
+      if (body === 'good') return note(state, body, turn)
+      attempts.push(turn.attempt)
+      return die()
+    })
+    await clock.advance(1_000)
+    await clock.settle((await sender()).send(['kill', 'good'].map((body) => pods.current().fleet.message('x', body))))
+    await until(() => pods.deaths.length === 5, 200_000)
+    await clock.advance(60_000)
+    expect(attempts).toEqual([1, 1, 1, 2, 3])
+    const [, , third = 0, fourth = 0, fifth = 0] = pods.deaths
+    expect([fourth - third > 15_000, fifth - fourth > 60_000]).toEqual([true, true])
+    const id = (await pendingKeys())[0]?.split('/')[3] ?? ''
+    await clock.settle(pods.current().fleet.discard('x', id))
+    expect(await notesAfter(2_000)).toEqual(['x:good'])
+    expect([pods.deaths.length, await attemptKeys()]).toEqual([5, []])
+  })
+
+  test('by chance, three times in a row, is received after one pause', async () => {
+    const pods = service((die) => (state, body, turn) => (pods.deaths.length < 3 ? die() : note(state, body, turn)))
+    await clock.advance(1_000)
+    await clock.settle((await sender()).send(pods.current().fleet.message('x', 1)))
+    await until(() => values().length === 1, 60_000)
+    expect(await attemptKeys()).toEqual([])
+  })
+})
+
+test('a request to discard that comes while an attempt succeeds is reported as too late', async () => {
+  let finish = (): void => undefined
+  const receive: Receive = async (state, body, turn) => {
+    await new Promise<void>((resolve) => {
+      finish = resolve
+    })
+    note(state, body, turn)
+  }
+  const [a, leader] = [await receiving('a', { receive }), await sender()]
+  await clock.settle(leader.send(a.fleet.message('x', 1)))
+  await clock.settle(a.fleet.discard('x', (await pendingKeys())[0]?.split('/')[3] ?? ''))
+  await clock.advance(500)
+  finish()
+  expect(await notesAfter(1_000)).toEqual(['x:1'])
+  expect(a.warnings).toEqual([expect.stringContaining('was not discarded')])
+  const request = cluster.committed(stateTopic).findLast(({ key }) => String(key).startsWith('/d/'))
+  expect(String(request?.headers['mandate-outcome'])).toBe('too-late')
+})
