@@ -260,6 +260,36 @@ def logs():
         yield {"name": name, "partitions": partitions, "records": given, "now": str(now), "received": received, "left": left}
 
 
+def attempts():
+    counts = ("failures", "caused", "deaths", "unfinished")
+    for name, given, more, text in (
+        ("announced", (0, 0, 0, 1), {}, '{"version":0,"failures":0,"caused":0,"deaths":0,"unfinished":1}'),
+        (
+            "alone",
+            (0, 0, 0, 2),
+            {"aloneIn": "c0ffee"},
+            '{"version":0,"failures":0,"caused":0,"deaths":0,"unfinished":2,"aloneIn":"c0ffee"}',
+        ),
+        (
+            "thrown",
+            (4, 3, 0, 0),
+            {"error": 'größe "x"'},
+            '{"version":0,"failures":4,"caused":3,"deaths":0,"unfinished":0,"error":"größe \\"x\\""}',
+        ),
+        (
+            "held back",
+            (1, 1, 1, 2),
+            {"retryAt": 1800000015000, "error": "ended"},
+            '{"version":0,"failures":1,"caused":1,"deaths":1,"unfinished":2,"retryAt":1800000015000,"error":"ended"}',
+        ),
+    ):
+        fields = {**dict(zip(counts, given)), **more}
+        expect(name, json.dumps({"version": 0, **fields}, separators=(",", ":"), ensure_ascii=False), text)
+        key = encode_key("attempts", 600000, "a", "eu/acme")
+        expect(name, (key, decode_key(key.encode())), ("/a/600000/a/eu/acme", None))
+        yield {"name": name, "key": key, "fields": fields, "text": text}
+
+
 if __name__ == "__main__":
-    lists = (keys, ignored, values, accepted, invalid, requests, times, logs)
+    lists = (keys, ignored, values, accepted, invalid, requests, times, logs, attempts)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

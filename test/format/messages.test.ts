@@ -4,6 +4,15 @@ import { describe, expect, test } from 'vitest'
 import { KeyOffsets } from '../../src/fleet/durable/key-offsets.js'
 import { PendingMessages } from '../../src/fleet/durable/pending-messages.js'
 import {
+  type Attempts,
+  attemptsIn,
+  decodeAttempts,
+  encodeAttempts,
+  encodeAttemptsKey,
+  noAttempts,
+  parseAttemptsKey,
+} from '../../src/format/fleet/attempts.js'
+import {
   decodeMessageValue,
   discardValue,
   encodeDiscardKey,
@@ -32,6 +41,7 @@ const vectors: {
   accepted: Named<{ body: string; text: string }>
   invalid: Named<{ hex: string; part: string }>
   requests: Named<{ text: string }>
+  attempts: Named<{ key: string; fields: Attempts; text: string }>
   times: Named<{ key: string; appendTime: string; dueAt: string }>
   logs: Named<{
     partitions: number
@@ -119,4 +129,12 @@ describe('the owner of a log', () => {
     expect(Object.fromEntries(newest)).toEqual(received)
     expect((await pendingKeys()).toSorted()).toEqual(left)
   })
+})
+
+test.each(vectors.attempts)('the attempts "$name"', ({ key, fields, text }) => {
+  const message = { afterMs: 600_000, id: 'a', entity: 'eu/acme' as EntityName }
+  expect([encodeAttemptsKey(message), parseAttemptsKey(fleet, Buffer.from(key))]).toEqual([key, message])
+  expect(parseMessageKey(fleet, Buffer.from(key))).toBeUndefined()
+  expect([encodeAttempts(fields), decodeAttempts(Buffer.from(text))]).toEqual([text, fields])
+  expect(attemptsIn(Buffer.from(text.replace('"caused":', '"caused":-1')))).toBe(noAttempts)
 })

@@ -144,7 +144,10 @@ export class Slots {
   }
 
   #expire(holder: SlotHolder): void {
-    if (!this.#hasRoomForSlow || this.#options.isBusy()) return this.#ages.add(holder)
+    if (!this.#hasRoomForSlow || this.#options.isBusy()) {
+      this.#ages.add(holder)
+      return
+    }
     this.#holders.delete(holder)
     this.#slow.set(holder, holder.bytes)
     this.#slowBytes += holder.bytes

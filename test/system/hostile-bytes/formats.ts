@@ -4,6 +4,7 @@ import { isCoordinationError } from '../../../src/base/errors.js'
 import { decodeState, encodedOf } from '../../../src/fleet/durable/encoding.js'
 import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
+import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow } from '../../../src/format/fleet/load.js'
@@ -36,9 +37,8 @@ const stateVectors = (list: string): readonly Buffer[] => state[list]?.map(({ te
 const byPartition: { members: { hex: string }[]; layouts: { text: string }[] } = JSON.parse(
   published('partitions-v0/vectors.json'),
 )
-const messages: { keys: { key: string }[]; values: { text: string }[] } = JSON.parse(
-  published('messages-v0/vectors.json'),
-)
+const messages: { keys: { key: string }[]; values: { text: string }[]; attempts: { key: string; text: string }[] } =
+  JSON.parse(published('messages-v0/vectors.json'))
 const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
@@ -106,6 +106,15 @@ export const decoders: readonly Decoder[] = [
     ),
     shapes: { items: (size) => Buffer.from(`{"version":0,"body":[${repeated(size, (id) => `{"id":"${id}"},`)}0]}`) },
   },
+  {
+    name: 'key of attempts',
+    samples: messages.attempts.map(({ key }) => Buffer.from(key)),
+    decode: (bytes) => parseAttemptsKey(parseFleetName('accounts'), bytes),
+  },
+  format(
+    decodeAttempts,
+    messages.attempts.map(({ text }) => Buffer.from(text)),
+  ),
   format(decodeIdsHeader, stateVectors('headers')),
   {
     ...format(decodeIdsRecord, stateVectors('records')),
