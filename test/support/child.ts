@@ -7,7 +7,6 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { constants, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { projectPath } from './project-root.js'
@@ -30,11 +29,6 @@ export function compiledProgram(program: string): string {
   const path = folders.map((folder) => join(folder, program)).find((one) => existsSync(one))
   if (path === undefined) throw new Error(`${projectPath('build', program)} is not there; run: npm run build:all`)
   return path
-}
-
-/** Lets a process that only computes take no time from tests that wait for a lease. */
-export function runInSpareTime({ pid }: ChildProcess): void {
-  if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_LOW)
 }
 
 /** One line of the program's standard output. */

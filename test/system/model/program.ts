@@ -10,7 +10,6 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ModuleKind, ScriptTarget, transpileModule } from 'typescript'
-import { runInSpareTime } from '../../support/child.js'
 import { applyPatch } from '../../support/patches.js'
 import { projectPath } from '../../support/project-root.js'
 import type { Form } from './scenarios.js'
@@ -71,10 +70,9 @@ export async function runProgram(
 
 function run(args: readonly string[]): Promise<ProgramRun> {
   return new Promise((resolve) => {
-    const child = execFile(process.execPath, args, { timeout: longestRunMs }, (_error, stdout, stderr) => {
+    execFile(process.execPath, args, { timeout: longestRunMs }, (_error, stdout, stderr) => {
       resolve({ exitCode: child.exitCode ?? undefined, output: stdout + stderr })
     })
-    runInSpareTime(child)
   })
 }
 

@@ -6,7 +6,6 @@ import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'vite'
-import { runInSpareTime } from '../../support/child.js'
 import { applyPatch } from '../../support/patches.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 
@@ -46,7 +45,6 @@ export function runSimulation(program: string, runs: number, world: SimulatedWor
       env: { ...process.env, SEED: '1', RUNS: String(runs), WORLD: world },
       stdio: ['ignore', 'pipe', 'inherit'],
     })
-    runInSpareTime(child)
     let output = ''
     child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
       output += chunk
