@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe } from 'vitest'
 import type { DevBroker } from '../../src/testing/index.js'
 import { startDevBroker } from '../../src/testing/index.js'
 import { isLongForm } from '../support/form.js'
+import { byTurn } from '../support/turn.js'
 import { describeWithKafka } from '../tools/brokers/suites.js'
 
 /** A cluster that several suites share: tests must not stop its brokers. */
@@ -15,17 +16,19 @@ export interface Cluster {
 
 /** Runs the suite on each of these clusters. Call `cluster()` within hooks and tests only. */
 export function describeOnClusters(name: string, suite: (cluster: () => Cluster) => void): void {
-  describe(`${name} on a dev broker`, () => {
-    let broker: DevBroker | undefined
-    beforeAll(async () => {
-      broker = await startDevBroker()
+  // The suites take turns on the dev broker. The length of the name only spreads them over the turns.
+  if (byTurn([0, 1, 2]).includes(name.length % 3))
+    describe(`${name} on a dev broker`, () => {
+      let broker: DevBroker | undefined
+      beforeAll(async () => {
+        broker = await startDevBroker()
+      })
+      afterAll(async () => await broker?.close())
+      suite(() => {
+        if (broker === undefined) throw new Error('cluster() is answered within hooks and tests only')
+        return broker
+      })
     })
-    afterAll(async () => await broker?.close())
-    suite(() => {
-      if (broker === undefined) throw new Error('cluster() is answered within hooks and tests only')
-      return broker
-    })
-  })
   describeWithKafka(`${name} on one broker`, { nodes: 1, transactionVersion: 2 }, suite)
   if (!isLongForm) return
   describeWithKafka(`${name} on one broker of version 0`, { nodes: 1, transactionVersion: 0 }, suite)

@@ -31,6 +31,9 @@ const ofTools = [
 /** The files of a group take turns, because they try the same promise in different ways. */
 const takingTurns = [
   ['test/system/other-servers/redpanda.live.test.ts', 'test/system/other-servers/msk-serverless.live.test.ts'],
+  ['test/system/terms/epochs.live.test.ts', 'test/system/terms/rotation.live.test.ts'],
+  ['test/project/examples/express.process.test.ts', 'test/project/examples/nest.process.test.ts'],
+  ['test/project/examples/tenants.live.test.ts', 'test/project/examples/billing.live.test.ts'],
 ]
 const deferred = [...ofTools, ...takingTurns.flatMap((group) => group.filter((file) => !byTurn(group).includes(file)))]
 const withProcesses = 'test/**/*.process.test.ts'
@@ -46,7 +49,7 @@ const patient = { testTimeout: 600_000, hookTimeout: 600_000 }
 const onKafka = { ...patient, globalSetup: [bundling, 'test/tools/brokers/global-setup.ts'], maxWorkers: 4 }
 
 /** These projects share their workers, so that files that compute use the cores while other files wait. */
-const pooled = { ...onKafka, maxWorkers: 8, sequence: { groupOrder: 3 } }
+const pooled = { ...onKafka, maxWorkers: 7, sequence: { groupOrder: 3 } }
 
 const config: ViteUserConfig = defineConfig({
   // Examples name the package as its users do.

@@ -2,6 +2,7 @@
  * The implementations in four languages against the published vectors, and each of them against vectors that somebody changed:
  * a verifier that waves a flipped byte through would prove nothing. Then the commands that people run.
  */
+
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,6 +10,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { murmur2 } from '../../format/murmur2.js'
 import { projectPath } from '../../support/project-root.js'
+import { byTurn } from '../../support/turn.js'
 import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { brokersAvailability } from '../../tools/brokers/requirements.js'
 import { fleetVectors } from './fleet.js'
@@ -161,7 +163,8 @@ const canonical: readonly (readonly [what: string, line: string, printed: string
   ['upper-case hex of a value', madeOf('tombstones/lease', 'dd', 'DD'), madeOf('tombstones/lease', 'dd', 'dd')],
 ]
 
-describe.each(verifiers)('$language', ({ language, missing, prepare }) => {
+// Every run gives each verifier the right vectors, in the test of `npm run vectors`.
+describe.each(byTurn(verifiers))('$language', ({ language, missing, prepare }) => {
   describe.skipIf(missing !== undefined && !isCi)(missing === undefined ? 'is here' : `cannot run: ${missing}`, () => {
     let verifier: ReadyVerifier
     beforeAll(() => {

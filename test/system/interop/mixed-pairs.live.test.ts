@@ -4,6 +4,7 @@
  *
  * Members lead by their own rules and write guarded records all the while; what happened is judged by the raw log.
  */
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { decodeKey } from '../../../src/index.js'
 import { registeredMembers, tokensInOrder } from '../../support/coordination-topic.js'
@@ -11,6 +12,7 @@ import { isLongForm, rounds, testWhere } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { mintByHand } from '../../support/lookup.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
+import { byTurn } from '../../support/turn.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
 import { Contest, deadlineOf, longLease, longTurns, steadyLease, tellTimes } from './contest.js'
 import type { Implementation } from './group-member.js'
@@ -36,7 +38,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
     discardGroupAfterEach()
 
     // A JVM's start is the dearest thing here, and the mixed group has one on both versions.
-    const opponents = isLongForm || kind.transactionVersion === 2 ? ports : (['go'] as const)
+    const opponents = isLongForm || kind.transactionVersion === 2 ? byTurn(ports) : (['go'] as const)
     for (const port of opponents) describeWithPorts(`ours and ${port}`, [port], () => withPort(port))
 
     function withPort(port: Port): void {

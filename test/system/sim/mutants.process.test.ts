@@ -6,7 +6,7 @@ import { byTurn } from '../../support/turn.js'
 import { bundleSimulation, mutants, patchOf, runSimulation, worldOf } from './bundle.js'
 
 const seedsToFind = 2_000
-/** Found within some fifty seeds. Those of one world take turns. The rest is for the long form. */
+/** Found within some fifty seeds. They take turns. The rest is for the long form. */
 const foundSoon: readonly string[] = [
   'aborted-records-read',
   'busy-leader-called-superseded',
@@ -54,10 +54,7 @@ describe('a known fault is found by the simulation', () => {
     expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
   })
 
-  const inTurn = [...new Set(foundSoon.map(worldOf))].flatMap((world) =>
-    byTurn(foundSoon.filter((name) => worldOf(name) === world)),
-  )
-  test.each(isLongForm ? mutants : inTurn)(
+  test.each(isLongForm ? mutants : byTurn(foundSoon))(
     '%s',
     async (name) => {
       const program = await bundleSimulation(name, patchOf(name))
