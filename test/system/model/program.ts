@@ -70,7 +70,7 @@ export async function runProgram(
 
 function run(args: readonly string[]): Promise<ProgramRun> {
   return new Promise((resolve) => {
-    execFile(process.execPath, args, { timeout: longestRunMs }, (_error, stdout, stderr) => {
+    const child = execFile(process.execPath, args, { timeout: longestRunMs }, (_error, stdout, stderr) => {
       resolve({ exitCode: child.exitCode ?? undefined, output: stdout + stderr })
     })
   })
