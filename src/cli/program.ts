@@ -30,6 +30,7 @@ import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
+import type { DiscardFlags } from './subcommands/fleet-messages.js'
 import type { DrainFlags, MoveFlags, RequestFlags } from './subcommands/fleet-requests.js'
 import type { StateFlags } from './subcommands/fleet-state.js'
 import type { InitFlags } from './subcommands/init.js'
@@ -296,12 +297,12 @@ export function programOf(
     act: async ([name = '', entity], flags) =>
       (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
   })
-  add<FleetShowFlags>(fleet, 'discard', {
+  add<DiscardFlags>(fleet, 'discard', {
     summary: 'delete a pending message',
     description:
-      "Asks an entity's owner to delete a message without receiving it. What its sender has committed stays. Exits with 2 if the message is not pending.",
+      "Asks an entity's owner to delete a message without receiving it, and says whether it was discarded or had been received. What its sender has committed stays. Exits with 2 if the message is not pending.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '<id>': 'the id from fleet messages' },
-    flags: fleetFlags,
+    flags: { waitMs: wholeNumber('<ms>', "how long to wait for the owner's outcome (default: 5000)"), ...fleetFlags },
     example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
     act: async ([name = '', entity = '', id = ''], flags) =>
       (await import('./subcommands/fleet-messages.js')).discardMessage(name, entity, id, flags),

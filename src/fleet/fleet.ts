@@ -17,6 +17,7 @@ import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity, WithUpdate } from './entities/handle.js'
 import { type LogSource, logSourceOf } from './log/log-source.js'
 import { type MessageOptions, messageRecord } from './messages/message-record.js'
+import { type Backlog, backlogOf } from './observe/backlog.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
 import { ownersOverTime, type PastOwner } from './observe/history.js'
 import { type EntityFilter, type EntityPage, listEntities } from './observe/list.js'
@@ -296,6 +297,25 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
       earliestMessages(this.#client, fleet, name, { signal, timeoutMs: options.timeoutMs }),
     )
     return { total, messages: messages.map(statusOfMessage) } as MessageList<Body>
+  }
+
+  /**
+   * Counts the pending messages of the whole fleet, and says how late they are. The call adds up what the members
+   * publish every 5 s, so it is quick for any backlog. This process need not be a member.
+   *
+   * @example
+   * ```ts
+   * const { pending, lagMs, isComplete } = await fleet.backlog()
+   * if (isComplete) console.log(`${pending} messages are pending, and receive is ${lagMs} ms behind`)
+   * ```
+   * @throws the errors of `describe`.
+   */
+  async backlog(options: AskOptions = {}): Promise<Backlog> {
+    checkOptionsOf.backlog(options, this.#client.services.diagnostics)
+    const members = await this.#client.ask(options, 'backlog()', (deadline) =>
+      describeMembers(this.#client, this.#source, deadline),
+    )
+    return backlogOf(members, this.#source.current?.view.partitions)
   }
 
   /**

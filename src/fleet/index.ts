@@ -8,6 +8,7 @@
  */
 
 export type { EntityReason } from '../format/fleet/entity.js'
+export type { MessageReport, StuckMessage } from '../format/fleet/message-report.js'
 export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
 export type { Leftover } from './cleanup/leftover-rows.js'
@@ -25,6 +26,7 @@ export type { DurableEntity, OwnedEntity, Ownership, Updatable, WithUpdate } fro
 export { Fleet } from './fleet.js'
 export type { LastTerm } from './log/last-term.js'
 export type { MessageOptions } from './messages/message-record.js'
+export type { Backlog } from './observe/backlog.js'
 export type { PastOwner } from './observe/history.js'
 export type { EntityFilter, EntityPage } from './observe/list.js'
 export type { EntityStatus, MemberStatus } from './observe/status.js'

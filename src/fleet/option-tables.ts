@@ -20,6 +20,7 @@ interface FleetCalls {
   readonly open: OpenOptions
   readonly message: MessageOptions
   readonly messages: AskOptions
+  readonly backlog: AskOptions
   readonly discard: AskOptions
   readonly forget: AskOptions
   readonly lead: SignalAlone
@@ -83,6 +84,7 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
     ),
   }),
   messages: optionChecker('fleet.messages', askTable),
+  backlog: optionChecker('fleet.backlog', askTable),
   discard: optionChecker('fleet.discard', askTable),
   forget: optionChecker('fleet.forget', askTable),
   lead: optionChecker('fleet.lead', { signal }),

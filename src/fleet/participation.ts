@@ -361,7 +361,8 @@ export class Participation<State> {
         ? new PartitionedEntities({ ...options, durables, diagnostics, isBare: !hasStart && !hasFinish })
         : new ClaimedEntities(options, placement === 'partition' ? 'load' : placement)
     const movable = entities instanceof ClaimedEntities ? entities : immovable
-    const balancer = new Balancer({ services, member, entities: movable, capacity, cost })
+    const messageReport = () => (entities instanceof PartitionedEntities ? entities.messageReport : undefined)
+    const balancer = new Balancer({ services, member, entities: movable, capacity, cost, messageReport })
     const workloads = new Set<Workload>([entities])
     function* terms(): Generator<TermControl> {
       for (const workload of workloads) yield* workload.terms?.() ?? []

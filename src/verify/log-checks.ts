@@ -13,6 +13,7 @@ import { type BrokerFacts, settingOf } from './broker-findings.js'
 import { type Judgement, notChecked } from './finding.js'
 import { LogReading, type RoleLookup } from './log-findings.js'
 import { MemberRows } from './member-findings.js'
+import { StuckReports } from './message-findings.js'
 import { judgeRolePermissions } from './permission-findings.js'
 import { StampClashes } from './stamp-findings.js'
 
@@ -46,15 +47,18 @@ export async function fleetFindings(
   const { topic } = asked.value
   const members = new MemberRows()
   const clashes = new StampClashes(roles)
+  const stuck = new StuckReports()
   const take = (_: number, records: readonly SettledRecord[]): void => {
     members.take(records)
     clashes.take(records)
+    stuck.take(records)
   }
   const scans = await scanTopic(services, asked.value, brokers, take, deadline)
   // A part of a log names members that have left since.
   const reason = scans.find(({ problem }) => problem !== undefined)?.problem
-  if (reason === undefined) return { findings: [...members.findings(topic), ...clashes.findings()], scans }
-  const what = 'the addresses of members and the names of entities'
+  if (reason === undefined)
+    return { findings: [...members.findings(topic), ...clashes.findings(), ...stuck.findings()], scans }
+  const what = 'the addresses of members, the names of entities and stuck messages'
   return { findings: [notChecked(what, { kind: 'unanswered', reason }, { topic })], scans }
 }
 

@@ -1,6 +1,8 @@
 /** `mandate fleet messages` and `discard` on a dev broker. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { deferred } from '../../src/base/deferred.js'
 import { Fleet } from '../../src/fleet/index.js'
+import { keyPartition } from '../../src/format/partition.js'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import { eventually } from '../support/eventually.js'
@@ -26,8 +28,9 @@ endRunningAfterEach()
 
 test('names a stuck entity, whose later messages go on after a discard', async () => {
   const received: unknown[] = []
+  const error = 'Broken \u001b[2J'
   const receive = (_: object, body: unknown): void => {
-    if (body === 'bad') throw new Error('Broken')
+    if (body === 'bad') throw new Error(error)
     received.push(body)
   }
   const durable = { initial: () => ({}), partitions: 1, receive }
@@ -36,6 +39,7 @@ test('names a stuck entity, whose later messages go on after a discard', async (
   await using payer = await fleet.open('payer')
   const timer = fleet.message('calm', { at: 1 }, { afterMs: 3_600_000 })
   await payer.update((_, turn) => turn.send([timer, fleet.message('acme', 'bad'), fleet.message('acme', 'good')]))
+  await eventually(async () => expect(await fleet.backlog()).toMatchObject({ stuck: 1 }))
 
   const { stdout, stderr } = await run('messages accounts')
   const listed = JSON.parse(stdout)
@@ -46,14 +50,20 @@ test('names a stuck entity, whose later messages go on after a discard', async (
     fleet: 'accounts',
     total: 3,
     messages: [
-      { ...common, id, entity: 'acme', dueAt: sentAt, body: '"bad"' },
+      { ...common, id, entity: 'acme', dueAt: sentAt, body: '"bad"', attempts: expect.any(Number), error },
       { ...common, id: expect.any(String), entity: 'calm', dueAt: sentAt + 3_600_000, body: '{"at":1}' },
     ],
   })
   expect(stderr).toContain('2 of 3 pending messages')
 
-  const request = { schemaVersion: 1, fleet: 'accounts', request: 'discard', entity: 'acme', id }
-  expect(JSON.parse((await run(`discard accounts acme ${id}`)).stdout)).toEqual(request)
+  const line = new RegExp(`The message ${id} to 'acme' has failed \\d+ times: Broken \\\\u\\{1b\\}\\[2J$`, 'm')
+  for (const typed of ['messages accounts', 'show accounts', 'show accounts acme']) {
+    expect(await run(`${typed} -o table`)).toMatchObject({ code: 0, stdout: expect.stringMatching(line) })
+  }
+  expect((await mandate(['doctor', '-o', 'table', '-b', broker.bootstrap.join()])).stdout).toMatch(line)
+
+  const request = { schemaVersion: 1, fleet: 'accounts', request: 'discard', entity: 'acme', id, outcome: 'discarded' }
+  expect(JSON.parse((await run(`discard accounts acme ${id} --wait-ms 60000`)).stdout)).toEqual(request)
   await eventually(async () => expect(await fleet.messages('acme')).toMatchObject({ total: 0 }))
   expect(received).toEqual(['good'])
   const again = await run(`discard accounts acme ${id}`)
@@ -69,8 +79,9 @@ test('lists what cannot be decoded, shortens bodies only in the table, and lets 
     { key: `/m/0/long/${entity}`, value: JSON.stringify({ version: 0, body: long }) },
   ]
   await leadership.send({ topic: '__coordination_fleet-odd', messages })
-  const asked = await run(`discard odd ${entity} binary -o table`)
+  const asked = await run(`discard odd ${entity} binary -o table --wait-ms 100`)
   expect(asked.stdout).toBe('The owner of e\\u{9b}2J was asked to discard the message binary.\n')
+  expect(asked).toMatchObject({ code: 0, stderr: expect.stringContaining('The outcome is not known') })
 
   const [json, table] = await Promise.all([
     run(`messages odd ${entity} -o ndjson`),
@@ -87,6 +98,35 @@ test('lists what cannot be decoded, shortens bodies only in the table, and lets 
     expect.stringMatching(/^e\\u\{9b\}2J +binary .* \d+ s +feed\\u\{202e\} +requested +\(cannot be decoded\)$/),
     expect.stringMatching(/ long .* "\\u\{202e\}x{58}\.\.\.$/),
   ])
+})
+
+test('says that a message was received while the request to discard it waited', async () => {
+  const { promise: isRequested, resolve } = deferred<void>()
+  const durable = { initial: () => ({}), partitions: 1, receive: () => isRequested }
+  const fleet = new Fleet({ client, name: 'credits', placement: 'partition', durable })
+  await fleet.join()
+  await (await client.acquire('creditor')).send(fleet.message('acme', 30))
+  const [message] = (await fleet.messages('acme')).messages
+  const discarding = run(`discard credits acme ${message?.id} --wait-ms 60000`)
+  await eventually(async () => expect((await fleet.messages('acme')).messages[0]?.isDiscardRequested).toBe(true))
+  resolve()
+  const { code, stdout } = await discarding
+  expect([code, JSON.parse(stdout).outcome]).toEqual([0, 'received'])
+})
+
+test('counts and lists the messages that lie in another partition than their entity', async () => {
+  await client.prepareTopic({ durable: ['moved'], statePartitions: 2, placement: 'partition' })
+  const partition = 1 - keyPartition(Buffer.from('acme'), 2)
+  const messages = [{ key: '/m/0/lost/acme', value: '{"version":0,"body":30}', partition }]
+  await (await client.acquire('stale')).send({ topic: '__coordination_fleet-moved', messages })
+  const [json, table] = await Promise.all([run('messages moved'), run('messages moved -o table')])
+  expect(JSON.parse(json.stdout)).toMatchObject({
+    total: 0,
+    misplacedTotal: 1,
+    misplaced: [{ entity: 'acme', id: 'lost', partition, sender: 'stale', body: '30' }],
+  })
+  expect(table.stdout).toMatch(/^acme +lost +\d .* stale +30$/m)
+  expect(table.stderr).toContain('Misplaced messages: 1.')
 })
 
 test.each([

@@ -16,7 +16,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/names.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/stored-{messages,state}.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ format/fleet/{message-report,names}.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/discard.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,tls,tty}'
 
 const layers = {

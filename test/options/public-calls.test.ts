@@ -137,6 +137,7 @@ const calls: readonly Call[] = [
   ofFleet('open', 'exclusive', (o) => fleet.open('a', o)),
   ofFleet('message', 'afterMs', (o) => fleet.message('a', 1, o)),
   ofFleet('messages', 'timeoutMs', (o) => fleet.messages('a', o)),
+  ofFleet('backlog', 'timeoutMs', (o) => fleet.backlog(o)),
   ofFleet('discard', 'timeoutMs', (o) => fleet.discard('a', 'id', o)),
   ofFleet('forget', 'timeoutMs', (o) => fleet.forget('a', o)),
   ofFleet('lead', 'signal', (o) => fleet.lead('set', 1, work, o)),

@@ -114,7 +114,8 @@ export function answerTo(
       await observer.refreshed()
       const fleet = fleets.known(name)
       if (fleet === undefined) return refuse(response, 404, `the console knows no fleet ${JSON.stringify(name)}`)
-      send(response, 200, json, textOf({ fleet: name, ...(await ask(fleet, query, gone.signal)) }))
+      const unserved = fleets.unserved.includes(name) && { isUnserved: true }
+      send(response, 200, json, textOf({ fleet: name, ...unserved, ...(await ask(fleet, query, gone.signal)) }))
     } catch (error) {
       if (!isCoordinationError(error)) throw error
       refuse(response, error.code === 'CONFIG' ? 400 : 503, error.message)
@@ -129,7 +130,7 @@ export function answerTo(
   async function answerRoles(response: ServerResponse): Promise<void> {
     await observer.refreshed()
     const roles = [...registry.roles()].sort().map(roleJson)
-    send(response, 200, json, textOf({ startedAt, cluster: observer.cluster, roles }))
+    send(response, 200, json, textOf(fleets.withUnserved({ startedAt, cluster: observer.cluster, roles })))
   }
 
   async function answerRole(response: ServerResponse, role: string): Promise<void> {

@@ -12,7 +12,7 @@ import { type Runtime, systemRuntime } from '../../base/runtime.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
-import { type FleetOf, FleetRegistry } from './fleet-registry.js'
+import { type DurableFleets, type FleetOf, FleetRegistry } from './fleet-registry.js'
 import { Histories } from './histories.js'
 import { hostName } from './host-check.js'
 import { type ConsoleClient, ConsoleObserver } from './observer.js'
@@ -24,6 +24,8 @@ export interface ConsoleOptions {
   readonly client: ConsoleClient
   /** Default: there are no fleets. */
   readonly fleetOf?: FleetOf
+  /** Default: a fleet is found only by its members. */
+  readonly durableFleets?: DurableFleets
   /** Name or address to listen on, such as `127.0.0.1`. */
   readonly host: string
   /** 0 takes a free port. */
@@ -50,12 +52,16 @@ export interface RunningConsole {
  * @throws `CONFIG` if it cannot listen on that host and port; the reason of the signal.
  */
 export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
-  const { client, fleetOf, host, port, allowedHosts = [], runtime = systemRuntime } = options
+  const { client, fleetOf, durableFleets, host, port, allowedHosts = [], runtime = systemRuntime } = options
   options.signal.throwIfAborted()
   const own = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
   const registry = new RoleRegistry(runtime, (role) => streams.changed(role))
-  const fleets = new FleetRegistry(fleetOf, (role) => streams.changed(role))
+  const fleets = new FleetRegistry(fleetOf, (role) => streams.changed(role), {
+    durableFleets,
+    runtime,
+    unservedChanged: () => streams.clusterChanged(),
+  })
   const observer = new ConsoleObserver(client, registry, fleets, {
     runtime,
     signal,
@@ -66,7 +72,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     {
       roles: () => registry.roles(),
       role: jsonOf,
-      cluster: () => observer.cluster,
+      cluster: () => fleets.withUnserved(observer.cluster),
     },
     runtime,
   )

@@ -1,6 +1,7 @@
 /** Writes the members and entities of a fleet for people. */
 import { systemRuntime } from '../../base/runtime.js'
 import type { EntityStatus, MemberStatus, PlannedMove } from '../../fleet/index.js'
+import { stuckText } from '../../format/fleet/message-report.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 import { localTime, nothing } from './status-text.js'
@@ -23,6 +24,7 @@ export function membersTable(members: readonly MemberStatus[]): string {
   const troubles = [
     ...[...unserved].map((work) => `Nobody serves ${work}; start a member, or cancel a drain.`),
     ...members.flatMap(troublesOf),
+    ...members.flatMap(messageLines),
   ]
   return [table, ...troubles.map((line) => printable(line))].join('\n')
 }
@@ -39,6 +41,17 @@ function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatu
     ...(isBarred && state !== 'gone' ? [`${memberId} is being decommissioned.`] : []),
     ...(blocked === undefined ? [] : [`The drain of ${memberId} is blocked: ${blocked}.`]),
     ...(hottest === undefined ? [] : [`${memberId} is stranded; add members. Its hottest entity is ${hottest}.`]),
+  ]
+}
+
+function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
+  if (messages === undefined || messages.pending === 0) return []
+  const { pending, overdueMs, stuck, stuckMessages } = messages
+  const unnamed = stuck - stuckMessages.length
+  return [
+    `Pending messages of ${memberId}: ${pending}, overdue by up to ${Math.round(overdueMs / 1_000)} s.`,
+    ...stuckMessages.map(stuckText),
+    ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
   ]
 }
 

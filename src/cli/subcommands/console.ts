@@ -1,5 +1,7 @@
 /** `mandate console`: serves a page of who leads until a signal ends it. */
+import { internalsOf } from '../../client/internals.js'
 import { Fleet } from '../../fleet/index.js'
+import { durableFleets } from '../../fleet/observe/durable-fleets.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
 import { type ExitStatus, usageError } from '../exit-codes.js'
@@ -28,6 +30,7 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
       const { url, closed } = await startConsole({
         client,
         fleetOf,
+        durableFleets: (options) => durableFleets(internalsOf(client), options),
         runsOf,
         host,
         port,

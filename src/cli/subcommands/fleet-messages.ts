@@ -1,8 +1,12 @@
 /** `mandate fleet messages` and `discard`: list the pending messages of durable entities, and ask an owner to delete one. */
+import { thrownMessage } from '../../base/errors.js'
 import { systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
 import { earliestMessages, type StoredMessage, statusOfMessage } from '../../fleet/observe/stored-messages.js'
+import { type DiscardRequest, discardOutcome, requestDiscard } from '../../fleet/operate/discard.js'
+import { stuckText } from '../../format/fleet/message-report.js'
 import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
+import type { CoordinationClient } from '../../index.js'
 import { exitCodes } from '../exit-codes.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
@@ -11,11 +15,16 @@ import { bytesJson } from '../output/record-text.js'
 import { openOutput, tableText } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
 import { fleetSession, withSession } from '../session.js'
-import { type FleetShowFlags, withFleet } from './fleet.js'
+import type { FleetShowFlags } from './fleet.js'
+
+export interface DiscardFlags extends FleetShowFlags {
+  readonly waitMs?: number
+}
 
 type MessageJson = ReturnType<typeof messageJson>
 
 const bodyWidth = 60
+const outcomeWaitMs = 5_000
 
 /** Ends with 0 also if no message is pending. */
 export async function listMessages(name: string, typed: string | undefined, flags: FleetShowFlags): Promise<number> {
@@ -26,8 +35,23 @@ export async function listMessages(name: string, typed: string | undefined, flag
     const listed = await earliestMessages(internalsOf(client), fleet, entity, { timeoutMs: flags.timeoutMs })
     const { total } = listed
     const messages = listed.messages.map(messageJson)
-    const lines = messages.map((message) => ({ fleet, ...message }))
-    output.print({ document: { fleet, total, messages }, lines, text: messagesTable(messages) })
+    const misplacedTotal = listed.misplaced.total
+    const misplaced = listed.misplaced.messages.map((one) => ({
+      ...messageJson(one),
+      partition: one.partition,
+      isMisplaced: true,
+    }))
+    const hasMisplaced = misplacedTotal > 0
+    output.print({
+      document: { fleet, total, messages, ...(hasMisplaced && { misplacedTotal, misplaced }) },
+      lines: [...messages, ...misplaced].map((message) => ({ fleet, ...message })),
+      text: [messagesTable(messages), ...failureLines(messages), ...misplacedLines(misplaced)].join('\n'),
+    })
+    if (hasMisplaced) {
+      printMessage(
+        `Misplaced messages: ${misplacedTotal}. They lie in another partition than their entity, so nobody receives them; see docs/operations/runbooks.md#misplaced-messages`,
+      )
+    }
     const rule = entity === undefined ? ', and only the first of each entity' : ''
     if (total > messages.length)
       printMessage(`The list has ${messages.length} of ${total} pending messages: those that are due first${rule}`)
@@ -35,14 +59,46 @@ export async function listMessages(name: string, typed: string | undefined, flag
   })
 }
 
-export async function discardMessage(name: string, entity: string, id: string, flags: FleetShowFlags): Promise<number> {
+/** Ends with 0 once the request is written, whatever comes of it. */
+export async function discardMessage(name: string, typed: string, id: string, flags: DiscardFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
-  return await withFleet(name, flags, async (fleet) => {
-    await fleet.discard(entity, id, { timeoutMs: flags.timeoutMs })
-    const text = printable(`The owner of ${entity} was asked to discard the message ${id}.`)
-    output.print({ document: { fleet: name, request: 'discard', entity, id }, text })
+  const fleet = parseFleetName(name)
+  const entity = parseEntityName(fleet, typed)
+  return await withSession(flags, fleetSession, async ({ client }) => {
+    const request = await requestDiscard(internalsOf(client), fleet, { entity, id }, { timeoutMs: flags.timeoutMs })
+    const outcome = await outcomeWithin(client, request, flags.waitMs ?? outcomeWaitMs)
+    const texts = {
+      discarded: `The message ${id} to ${entity} was discarded, and was not received.`,
+      received: `The message ${id} to ${entity} was NOT discarded: the entity had received it, so its effects are committed.`,
+      unknown: `The owner of ${entity} was asked to discard the message ${id}.`,
+    }
+    output.print({ document: { fleet, request: 'discard', entity, id, outcome }, text: printable(texts[outcome]) })
+    if (outcome === 'unknown') {
+      printMessage(
+        "The outcome is not known: the entity may still receive the message. Read the owner's log before you make up for the message",
+      )
+    }
     return exitCodes.ok
   })
+}
+
+/** Never rejects, because the request stays in force. */
+async function outcomeWithin(
+  client: CoordinationClient,
+  request: DiscardRequest,
+  waitMs: number,
+): Promise<'discarded' | 'received' | 'unknown'> {
+  const late = new AbortController()
+  const timer = systemRuntime.setTimer(waitMs, () => late.abort())
+  try {
+    const outcome = await discardOutcome(client, request, late.signal)
+    return outcome === 'too-late' ? 'received' : (outcome ?? 'unknown')
+  } catch (error) {
+    if (!late.signal.aborted) printMessage(`The outcome could not be read: ${thrownMessage(error)}`)
+    return 'unknown'
+  } finally {
+    timer.cancel()
+  }
 }
 
 /** The body is JSON text, as the state of `fleet state` is. So null can stand for a value that cannot be decoded. */
@@ -61,10 +117,29 @@ function messagesTable(messages: readonly MessageJson[]): string {
     rows: messages.map(({ entity, id, dueAt, sender, isDiscardRequested, body }) => {
       const overdue = dueAt <= now ? `${Math.round((now - dueAt) / 1_000)} s` : undefined
       const discard = isDiscardRequested ? 'requested' : undefined
-      const shown = body === null ? '(cannot be decoded)' : shortened(body)
-      return cells(entity, id, localTime(dueAt), overdue, sender ?? undefined, discard, shown)
+      return cells(entity, id, localTime(dueAt), overdue, sender ?? undefined, discard, bodyCell(body))
     }),
   })
+}
+
+function failureLines(messages: readonly MessageJson[]): readonly string[] {
+  return messages.flatMap(({ entity, id, attempts, error = '', retryAt }) => {
+    if (attempts === undefined) return []
+    const pause = retryAt === undefined ? '' : ` (not tried again before ${localTime(retryAt)})`
+    return printable(stuckText({ entity, id, attempts, error })) + pause
+  })
+}
+
+function misplacedLines(messages: readonly (MessageJson & { readonly partition: number })[]): readonly string[] {
+  if (messages.length === 0) return []
+  const rows = messages.map(({ entity, id, partition, dueAt, sender, body }) =>
+    cells(entity, id, partition, localTime(dueAt), sender ?? undefined, bodyCell(body)),
+  )
+  return ['\nMisplaced messages:', tableText({ columns: ['ENTITY', 'ID', 'PARTITION', 'DUE', 'SENDER', 'BODY'], rows })]
+}
+
+function bodyCell(body: string | null): string {
+  return body === null ? '(cannot be decoded)' : shortened(body)
 }
 
 function shortened(text: string): string {

@@ -1,8 +1,10 @@
 /** `mandate fleet show`, `watch` and `plan`: print the members of a fleet, the owners of its entities and the next moves, without joining. */
 import { Fleet } from '../../fleet/index.js'
+import { stuckText } from '../../format/fleet/message-report.js'
 import { exitCodes } from '../exit-codes.js'
 import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
+import { printable } from '../output/printable.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import { type ClusterFlags, fleetSession, withSession } from '../session.js'
 import type { WatchFlags } from './watch.js'
@@ -23,7 +25,16 @@ export async function showFleet(name: string, entity: string | undefined, flags:
       const lines = members.map((member) => ({ fleet: name, ...member }))
       output.print({ document: { fleet: name, members }, lines, text: membersTable(members) })
       if (members.length === 0) printMessage(noMemberHint(name))
-    } else output.print({ document: { fleet: name, ...status }, text: entityTable(status) })
+    } else {
+      const { stuck = 0, stuckMessages = [] } =
+        members.find(({ memberId }) => memberId === status.owner)?.messages ?? {}
+      const stuckMessage = stuckMessages.find((message) => message.entity === status.entity)
+      const text = [entityTable(status), ...(stuckMessage ? [printable(stuckText(stuckMessage))] : [])].join('\n')
+      output.print({ document: { fleet: name, ...status, stuckMessage }, text })
+      if (stuckMessage === undefined && stuck > stuckMessages.length) {
+        printMessage(`The owner names only some of its ${stuck} stuck entities; \`mandate fleet messages\` shows each`)
+      }
+    }
     const isServed = live.some(({ memberId }) => status === undefined || status.owner === memberId)
     return isServed ? exitCodes.ok : exitCodes.notHeld
   })

@@ -2,9 +2,12 @@
 import { badValueError } from '../../base/config-errors.js'
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
-import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
+import { isSameBytes } from '../../format/bytes.js'
+import { encodeLoadRow, type LoadRow, utilisationOf } from '../../format/fleet/load.js'
+import type { MessageReport } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { ClaimedEntities } from '../entities/claimed-entities.js'
+import { partitionsOwnedBy } from '../log/partitions.js'
 import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import { type EntityLoad, hottestOf, type LoadMove, loadElsewhere, noReturnMs, restMs } from '../placement/moves.js'
@@ -20,6 +23,8 @@ export interface BalancerOptions<State> {
   readonly entities: Pick<ClaimedEntities<State>, 'serving' | 'handOff'>
   readonly capacity: Capacity
   readonly cost: ((state: State, name: string) => number) | undefined
+  /** Undefined unless the member owns its entities by partition. */
+  messageReport(): MessageReport | undefined
 }
 
 const graceMs = 5_000
@@ -29,6 +34,8 @@ const minLoad = 0.05
 const minBytes = 64 * 1_024
 // Entities move for load only after several ticks above 0.5, so timing their callbacks can wait until this load.
 const timedAbove = 0.4
+/** Placement takes a row with these figures as it takes a missing row. */
+const idle = { axes: { event_loop: 0, cpu: 0, sends: 0, custom: 0 }, bytes: 0, records: 0, hottest: [] }
 
 export class Balancer<State> {
   readonly #options: BalancerOptions<State>
@@ -116,9 +123,25 @@ export class Balancer<State> {
   async #publishLoad(session: bigint, { axes, total, seconds }: Measurement): Promise<void> {
     const { member } = this.#options
     const [bytes, records] = [total.bytes / seconds, total.records / seconds]
+    const messages = this.#messageReport()
+    const published = member.log.view.loads.newest.get(member.member)
     if (this.#load >= minLoad || bytes >= minBytes) {
-      await member.publish({ session, axes, bytes, records, stranded: this.#plan.stranded, hottest: this.#hottest })
-    } else if (member.log.view.loads.newest.has(member.member)) await member.publish(undefined)
+      const { stranded } = this.#plan
+      await member.publish({ session, axes, bytes, records, stranded, hottest: this.#hottest, messages })
+    } else if (messages !== undefined) {
+      // Timers may be pending for months, during which an idle member must not keep writing.
+      const row = { ...idle, session, messages }
+      const isNew = published?.row === undefined || !isSameBytes(encodeLoadRow(published.row), encodeLoadRow(row))
+      if (isNew) await member.publish(row)
+    } else if (published !== undefined) await member.publish(undefined)
+  }
+
+  /** Undefined if the member has read all its partitions, and no message is pending in them. */
+  #messageReport(): MessageReport | undefined {
+    const { member, messageReport } = this.#options
+    const report = messageReport()
+    if (report === undefined || report.pending > 0) return report
+    return report.partitions < (partitionsOwnedBy(member.log.view, member.member) ?? 0) ? report : undefined
   }
 
   async #publishSaturation(): Promise<void> {

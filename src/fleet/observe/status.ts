@@ -3,6 +3,7 @@ import type { LeadershipState, LeadershipStatus } from '../../election/status.js
 import type { EntityReason } from '../../format/fleet/entity.js'
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
+import type { MessageReport } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { newWithJson, type WithJson } from '../../format/json.js'
 import type { MemberId } from '../../format/names.js'
@@ -98,6 +99,11 @@ export interface MemberStatus {
    * is cancelled.
    */
   readonly isBarred?: true
+  /**
+   * The pending and the stuck messages in the member's partitions, as it has published them within the last 5 s. Absent
+   * if no message is pending there, or the member is not known to be alive.
+   */
+  readonly messages?: MessageReport
 }
 
 export function vacantStatus(entity: EntityName): EntityStatus {
@@ -162,6 +168,7 @@ export function memberStatus(
     ...(isAlive && row?.blocked !== undefined && { blocked: row.blocked }),
     ...(unserved !== undefined && { unserved }),
     ...(isBarred(view, memberId) && { isBarred: true }),
+    ...(load?.messages !== undefined && { messages: load.messages }),
   }
 }
 

@@ -2,13 +2,14 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
+import { attemptsIn, mayBeAttemptsKey } from '../../format/fleet/attempts.js'
 import {
   decodeMessageValue,
   encodeDiscardKey,
   entityBytesOf,
   type MessageKey,
   mayBeMessageKey,
-  parseMessageKey,
+  messageNamedBy,
 } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { AskOptions } from '../../index.js'
@@ -36,6 +37,12 @@ export interface MessageStatus<Body = unknown> {
   readonly sender: string | undefined
   /** True if `discard` was called for the message. It stays in the list until the entity's owner has deleted it. */
   readonly isDiscardRequested: boolean
+  /** How many attempts to receive the message have failed, at least. Absent if none has. */
+  readonly attempts?: number
+  /** The first 300 characters of the last error's message. It may hold your users' data. Absent if no attempt has failed. */
+  readonly error?: string
+  /** If the message has ended a process, the time before which it is not tried again, in ms since 1970. */
+  readonly retryAt?: number
 }
 
 /** The result of `Fleet.messages`. */
@@ -47,17 +54,24 @@ export interface MessageList<Body = unknown> {
 }
 
 export interface StoredMessage extends MessageKey, Omit<MessageStatus, 'entity' | 'body'> {
+  readonly partition: number
   readonly value: Buffer
 }
 
-export interface StoredMessages {
+export interface CountedMessages {
   readonly total: number
   readonly messages: readonly StoredMessage[]
 }
 
-/** A message, or a request to discard one. */
+export interface StoredMessages extends CountedMessages {
+  /** Those that lie in another partition than their entity, and so are never received. Only a whole fleet has any. */
+  readonly misplaced: CountedMessages
+}
+
+/** A message, a request to discard one, or the record of its attempts. */
 export interface MessageEntry {
-  readonly key: MessageKey & { readonly isDiscard: boolean }
+  readonly kind: 'message' | 'discard' | 'attempts'
+  readonly key: MessageKey
   readonly record: StoredRecord
 }
 
@@ -76,19 +90,27 @@ export async function earliestMessages(
   options: AskOptions,
 ): Promise<StoredMessages> {
   let total = 0
+  let misplacedTotal = 0
   const earliest: KeptMessage[] = []
+  const misplaced: KeptMessage[] = []
   const discards = new Set<string>()
   for await (const entries of messageEntries(client, fleet, entity, options)) {
     for (const entry of entries) {
-      if (entry.key.isDiscard) discards.add(encodeDiscardKey(entry.key))
+      if (entry.record.isMisplaced) {
+        if (entry.kind !== 'message') continue
+        misplacedTotal += 1
+        keepIfEarly(misplaced, entry, false)
+      } else if (entry.kind === 'discard') discards.add(encodeDiscardKey(entry.key))
+      else if (entry.kind === 'attempts') addAttempts(earliest, entry)
       else {
         total += 1
         keepIfEarly(earliest, entry, entity === undefined)
       }
     }
   }
-  const messages = earliest.map((one) => ({ ...one, isDiscardRequested: discards.has(encodeDiscardKey(one)) }))
-  return { total, messages }
+  const listed = (kept: readonly KeptMessage[]): readonly StoredMessage[] =>
+    kept.map((one) => ({ ...one, isDiscardRequested: discards.has(encodeDiscardKey(one)) }))
+  return { total, messages: listed(earliest), misplaced: { total: misplacedTotal, messages: listed(misplaced) } }
 }
 
 /** Yields what is pending for the entity, or else for the whole fleet. Throws as `selectedRecords`. */
@@ -100,24 +122,44 @@ export async function* messageEntries(
 ): AsyncGenerator<readonly MessageEntry[]> {
   const name = entity === undefined ? undefined : Buffer.from(entity)
   const isWanted = (key: Uint8Array): boolean =>
-    mayBeMessageKey(key) && (name === undefined || isSameBytes(entityBytesOf(key), name))
-  for await (const records of selectedRecords(client, fleet, { entity, isWanted, nameIn: entityBytesOf }, options)) {
+    (mayBeMessageKey(key) || mayBeAttemptsKey(key)) && (name === undefined || isSameBytes(entityBytesOf(key), name))
+  const selection = { entity, isWanted, nameIn: entityBytesOf, takesMisplaced: true }
+  for await (const records of selectedRecords(client, fleet, selection, options)) {
     yield records.flatMap((record) => {
-      const key = record.message.key && parseMessageKey(fleet, record.message.key)
-      return key ? [{ key, record }] : []
+      const bytes = record.message.key
+      const key = bytes && messageNamedBy(fleet, bytes)
+      return key ? [{ kind: kindOf(bytes), key, record }] : []
     })
   }
 }
 
 export function statusOfMessage(message: StoredMessage): MessageStatus {
-  const { id, entity, value, sentAt, dueAt, sender, isDiscardRequested } = message
-  return { id, entity, body: bodyOf(value), sentAt, dueAt, sender, isDiscardRequested }
+  const { id, entity, value, sentAt, dueAt, sender, isDiscardRequested, attempts, error, retryAt } = message
+  return {
+    ...{ id, entity, body: bodyOf(value), sentAt, dueAt, sender, isDiscardRequested },
+    ...(attempts !== undefined && { attempts, error: error ?? '' }),
+    ...(retryAt !== undefined && { retryAt }),
+  }
+}
+
+function kindOf(key: Uint8Array): MessageEntry['kind'] {
+  if (mayBeAttemptsKey(key)) return 'attempts'
+  return key[1] === 'd'.charCodeAt(0) ? 'discard' : 'message'
+}
+
+/** The record of a message's attempts follows the message in the log, so the message is in `earliest` or never will be. */
+function addAttempts(earliest: KeptMessage[], { key, record }: MessageEntry): void {
+  const index = earliest.findIndex(({ id, entity }) => id === key.id && entity === key.entity)
+  const message = earliest[index]
+  if (message === undefined) return
+  const { failures: attempts, error = '', retryAt } = attemptsIn(record.message.value)
+  if (attempts > 0) earliest[index] = { ...message, attempts, error, ...(retryAt !== undefined && { retryAt }) }
 }
 
 /** Keeps `earliest` sorted and short. Messages with equal times stay in the order of the log. */
 function keepIfEarly(
   earliest: KeptMessage[],
-  { key, record: { message } }: MessageEntry,
+  { key, record: { message, partition } }: MessageEntry,
   isOnePerEntity: boolean,
 ): void {
   const { id, entity, afterMs } = key
@@ -130,7 +172,7 @@ function keepIfEarly(
   earliest.splice(rival >= 0 ? rival : maxListed - 1, 1)
   // The value is a view of a whole Fetch answer, which a copy does not keep alive.
   const value = Buffer.from(message.value)
-  earliest.splice(place, 0, { id, entity, afterMs, sentAt, dueAt, sender: stampOf(message)?.role, value })
+  earliest.splice(place, 0, { id, entity, afterMs, sentAt, dueAt, sender: stampOf(message)?.role, partition, value })
 }
 
 function bodyOf(value: Uint8Array): unknown {

@@ -33,6 +33,8 @@ export interface StoredState {
 
 export interface StoredRecord extends StoredState {
   readonly message: StateMessage
+  /** The record lies in another partition than its entity, where no member looks for it. */
+  readonly isMisplaced?: true
 }
 
 type StateMessage = ReadMessage & { readonly value: Buffer }
@@ -41,6 +43,8 @@ type StateMessage = ReadMessage & { readonly value: Buffer }
 export interface Selection {
   /** Limits the search to the partition of this entity. */
   readonly entity?: EntityName | undefined
+  /** Also yields the records that lie in another partition than their entity. */
+  readonly takesMisplaced?: boolean
   isWanted(key: Uint8Array): boolean
   /** The name of the entity to which a wanted key belongs. */
   nameIn(key: Uint8Array): Uint8Array
@@ -50,6 +54,8 @@ interface StateTopic extends Pick<PassOptions, 'topic' | 'subject'> {
   readonly topicId: string | undefined
   /** The count by which keys are placed. */
   readonly partitions: number
+  /** The count that the topic has, which is greater if somebody has added partitions. */
+  readonly partitionCount: number
 }
 
 const slash = 0x2f
@@ -115,7 +121,8 @@ export async function* selectedRecords(
     }
     const pass = { ...found, signal, limit }
     const only = selection.entity && keyPartition(Buffer.from(selection.entity), found.partitions)
-    for (const partition of typeof only === 'number' ? [only] : Array(found.partitions).keys()) {
+    const count = selection.takesMisplaced ? found.partitionCount : found.partitions
+    for (const partition of typeof only === 'number' ? [only] : Array(count).keys()) {
       const pending = await newestOffsets(services, partition, pass, selection)
       if (pending.size > 0) yield* pendingRecords(services, fleet, partition, pass, pending, selection)
     }
@@ -156,7 +163,7 @@ async function* pendingRecords(
   partition: number,
   pass: PassOptions & StateTopic,
   pending: KeyOffsets,
-  { nameIn }: Selection,
+  { nameIn, takesMisplaced }: Selection,
 ): AsyncGenerator<readonly StoredRecord[]> {
   for await (const records of passOver(services, partition, pass)) {
     const settled: StoredRecord[] = []
@@ -166,9 +173,11 @@ async function* pendingRecords(
       pending.delete(key)
       const name = nameIn(key)
       // No member loads a record that another producer has put into the wrong partition.
-      const entity = keyPartition(name, pass.partitions) === partition ? entityOf(fleet, name) : undefined
+      const isMisplaced = keyPartition(name, pass.partitions) !== partition
+      const entity = !isMisplaced || takesMisplaced ? entityOf(fleet, name) : undefined
       const message = messageOf(record, true)
-      if (entity !== undefined && hasState(message)) settled.push({ entity, topic: pass.topic, partition, message })
+      if (entity === undefined || !hasState(message)) continue
+      settled.push({ entity, topic: pass.topic, partition, message, ...(isMisplaced && { isMisplaced }) })
     }
     if (settled.length > 0) yield settled
     if (pending.size === 0) return
@@ -190,7 +199,7 @@ async function findStateTopic(
   })
   const layout = await readLayout(cluster, { topic, partitionCount }, deadline)
   const partitions = layout?.partitions ?? partitionCount
-  return { topic, topicId: topicIdOf(cluster, topic), subject: { fleet }, partitions }
+  return { topic, topicId: topicIdOf(cluster, topic), subject: { fleet }, partitions, partitionCount }
 }
 
 function readOf(topic: string): string {

@@ -1,15 +1,30 @@
-/** Writes an operator's request to discard a message. The owner of the entity's partition carries it out. */
+/** Writes an operator's request to discard a message, and finds out how the owner of its partition has carried it out. */
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
-import { utf8 } from '../../format/bytes.js'
-import { discardValue, encodeDiscardKey, type MessageKey } from '../../format/fleet/message.js'
+import { isSameBytes, utf8 } from '../../format/bytes.js'
+import {
+  type DiscardOutcome,
+  discardOutcomeHeader,
+  discardValue,
+  encodeDiscardKey,
+  type MessageKey,
+} from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import type { AskOptions } from '../../index.js'
+import type { AskOptions, CoordinationClient } from '../../index.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { type MessageEntry, messageEntries } from '../observe/stored-messages.js'
 
 type Named = Pick<MessageKey, 'entity' | 'id'>
+
+/** Where a request and its message lie in the state topic. */
+export interface DiscardRequest {
+  readonly topic: string
+  readonly partition: number
+  readonly key: Uint8Array
+  readonly offset: bigint
+  readonly messageOffset: bigint
+}
 
 /**
  * The request is not fenced. That is safe, because the owner also deletes a request whose message is gone.
@@ -21,16 +36,49 @@ export async function requestDiscard(
   fleet: FleetName,
   named: Named,
   options: AskOptions,
-): Promise<void> {
+): Promise<DiscardRequest> {
   const { cluster, runtime } = client.services
-  await client.ask(options, `discard('${named.entity}', '${named.id}')`, async (deadline) => {
+  return await client.ask(options, `discard('${named.entity}', '${named.id}')`, async (deadline) => {
     const { signal } = deadline
     const { key, record } = await findMessage(client, fleet, named, { signal, timeoutMs: options.timeoutMs })
     const { topic, partition } = record
     const request = { key: utf8(encodeDiscardKey(key)), value: utf8(discardValue) }
     const records = [{ ...request, headers: [], timestamp: wallNow(runtime) }]
-    await appendPlain(cluster, 'a request to discard a message', [{ topic, partition, records }], deadline)
+    const messageOffset = BigInt(record.message.offset)
+    const targets = [{ topic, partition, records }]
+    const [offset = messageOffset] = await appendPlain(cluster, 'a request to discard a message', targets, deadline)
+    return { topic, partition, key: request.key, offset, messageOffset }
   })
+}
+
+/**
+ * Waits until the owner has deleted the request. Undefined if the owner does not say how it ended, as one of release
+ * 0.4.0. @throws the signal's reason; as `CoordinationClient.read`.
+ */
+export async function discardOutcome(
+  client: CoordinationClient,
+  request: DiscardRequest,
+  signal: AbortSignal,
+): Promise<DiscardOutcome | undefined> {
+  const outcome = await firstOutcome(client, request, request.offset, signal)
+  // An earlier request for the same message, or a doubled write of this one, may have discarded it.
+  return outcome === 'too-late' ? await firstOutcome(client, request, request.messageOffset, signal) : outcome
+}
+
+async function firstOutcome(
+  client: CoordinationClient,
+  { topic, partition, key }: DiscardRequest,
+  offset: bigint,
+  signal: AbortSignal,
+): Promise<DiscardOutcome | undefined> {
+  const options = { partitions: [partition], from: [{ partition, offset }], signal }
+  for await (const { messages } of client.read(topic, options)) {
+    const tombstone = messages.find((one) => one.value === null && one.key !== null && isSameBytes(one.key, key))
+    if (tombstone === undefined) continue
+    const outcome = String(tombstone.headers[discardOutcomeHeader])
+    return outcome === 'discarded' || outcome === 'too-late' ? outcome : undefined
+  }
+  return undefined
 }
 
 async function findMessage(
@@ -40,7 +88,7 @@ async function findMessage(
   options: AskOptions,
 ): Promise<MessageEntry> {
   for await (const entries of messageEntries(client, fleet, entity, options)) {
-    const found = entries.find(({ key }) => key.id === id && !key.isDiscard)
+    const found = entries.find(({ kind, key }) => kind === 'message' && key.id === id)
     if (found !== undefined) return found
   }
   const message = `No message '${id}' is pending for '${entity}' of '${fleet}', so nothing was discarded. It was received or discarded already, or the id is wrong; \`mandate fleet messages\` lists the ids`

@@ -70,6 +70,10 @@ export class PartitionedEntities<State> extends Entities<State> {
     return { ...super.stats, messages: this.#receiver.stats }
   }
 
+  get messageReport(): Receiver['report'] {
+    return this.#receiver.report
+  }
+
   protected get isLeaving(): boolean {
     return this.#isLeaving
   }

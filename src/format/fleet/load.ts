@@ -20,6 +20,7 @@ import {
 } from '../bytes.js'
 import { maxNameBytes, nameBytes, readName } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
+import { encodeMessageReport, type MessageReport, readMessageReport } from './message-report.js'
 import {
   atLeast,
   checkedInteger,
@@ -55,6 +56,8 @@ export interface LoadRow {
   readonly stranded?: string | undefined
   /** The entities that a member under pressure would give away first. Any process can derive its plan from them. */
   readonly hottest: readonly HotEntity[]
+  /** Absent if no message is pending in the member's partitions, and it has read them all. */
+  readonly messages?: MessageReport | undefined
 }
 
 /** The use of the scarcest resource; 0 without a row. */
@@ -64,11 +67,17 @@ export function utilisationOf(row: Pick<LoadRow, 'axes'> | undefined): number {
 
 const steps = 1000
 const entitySteps = 1_000_000
-const tags = ['stranded', 'hottest'] as const
+/** The golden vectors use the tag 2 as one that no reader knows. */
+const tags = ['stranded', 'hottest', undefined, 'messages'] as const
 
 /** The bytes of a load row. Throws `CONFIG` for a field that does not fit. */
 export function encodeLoadRow(row: LoadRow): Uint8Array {
-  const fields = encodeTaggedFields([textField('stranded', row.stranded), hottestField(row.hottest)])
+  const fields = encodeTaggedFields([
+    textField('stranded', row.stranded),
+    hottestField(row.hottest),
+    undefined,
+    row.messages && encodeMessageReport(row.messages),
+  ])
   const writer = byteWriter(34 + fields.byteLength)
   writeInt16(writer, formatVersion)
   writeInt64(writer, 'session', checkedOffset('session', row.session))
@@ -98,7 +107,10 @@ export function decodeLoadRow(bytes: Uint8Array): LoadRow {
   }
   const fields = readTaggedFields(reader, tags)
   expectEnd(reader)
-  return { ...row, stranded: textOf(fields, 'stranded'), hottest: contentOf(fields, 'hottest', readHottest) ?? [] }
+  const stranded = textOf(fields, 'stranded')
+  const hottest = contentOf(fields, 'hottest', readHottest) ?? []
+  const messages = contentOf(fields, 'messages', readMessageReport)
+  return { ...row, stranded, hottest, ...(messages !== undefined && { messages }) }
 }
 
 function writeRate(writer: ByteWriter, field: string, rate: number): void {

@@ -2,10 +2,13 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { startConsole } from '../../../src/cli/console/server.js'
+import { internalsOf } from '../../../src/client/internals.js'
 import { Fleet } from '../../../src/fleet/index.js'
+import { durableFleets } from '../../../src/fleet/observe/durable-fleets.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster } from '../../../src/testing/index.js'
 import { nameIn, partitions } from '../../fleet/partitions/pods.js'
+import { silentLogger } from '../../support/logger.js'
 import { Chromium, describeWithChromium } from './chromium.js'
 
 const texts = (selector: string): string =>
@@ -17,7 +20,14 @@ async function consoleOf(client: CoordinationClient): Promise<string> {
   const stop = new AbortController()
   onTestFinished(() => stop.abort())
   const fleetOf = (name: string) => new Fleet({ client, name })
-  const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+  const { url } = await startConsole({
+    client,
+    fleetOf,
+    durableFleets: (options) => durableFleets(internalsOf(client), options),
+    host: '127.0.0.1',
+    port: 0,
+    signal: stop.signal,
+  })
   return url
 }
 
@@ -75,6 +85,51 @@ describeWithChromium('the console', () => {
     await page.evaluate("document.querySelector('#fleet-table a').click()")
     await page.until(`${summary} === 'pod-a owns its partition 2: the fair share.' && ${names}.join() === 'pod-a'`)
     expect(page.complaints).toEqual([])
+  })
+
+  test('names a stuck message with its error as text, and shows the fleet as unserved when its member has left', async () => {
+    const kafka = new MemoryCluster()
+    function clientOf(memberId: string): CoordinationClient {
+      const client = new CoordinationClient({ kafka, memberId, logger: silentLogger })
+      onTestFinished(() => client.close({ timeoutMs: 0 }))
+      return client
+    }
+    const receive = (): void => {
+      throw new Error(`No account ${markup}`)
+    }
+    const durable = { initial: () => ({}), partitions, receive }
+    const fleet = new Fleet({ client: clientOf('pod-a'), name: 'accounts', placement: 'partition', durable })
+    await fleet.join()
+    await (await clientOf('feeder').acquire('feeder')).send(fleet.message('acme', 30))
+    const chromium = await Chromium.start()
+    onTestFinished(() => chromium.close())
+    const page = await chromium.open(await consoleOf(clientOf('console')))
+    const picture = async (name: string, shown = page): Promise<void> => {
+      if (process.env.SCREENSHOTS) await shown.screenshot(`${process.env.SCREENSHOTS}/${name}.png`)
+    }
+    const [findings, troubles] = [texts('#fleet-findings .banner'), texts('#fleet-troubles .banner')]
+    await page.until(`${findings}.join() === 'Fleets with a stuck message: accounts'`)
+    await picture('stuck-overview')
+    await page.evaluate("document.querySelector('#fleet-findings a').click()")
+    const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>$/
+    expect(await page.until(`${troubles}[0]`)).toMatch(named)
+    await picture('stuck-fleet')
+    await page.evaluate("document.querySelector('#fleet-troubles a').click()")
+    expect(await page.until(`${texts('#fleet-title')}[0] === 'acme in accounts' && ${troubles}[0]`)).toMatch(named)
+    expect(await page.evaluate('document.images.length')).toBe(0)
+
+    await page.evaluate("document.querySelector('#fleet-links a').click()")
+    await fleet.leave()
+    const isUnserved = `${findings}.join() === 'Durable fleets that are unserved: accounts'`
+    await page.until(isUnserved)
+    const later = await chromium.open(await consoleOf(clientOf('later')))
+    await later.until(isUnserved)
+    await picture('unserved-overview', later)
+    await later.evaluate("document.querySelector('#fleet-findings a').click()")
+    expect(await later.until(`${troubles}[0]`)).toMatch(/^Unserved: /)
+    await fleet.join()
+    await later.until(`!${troubles}.join().includes('Unserved') && !${findings}.join().includes('unserved')`)
+    expect([...page.complaints, ...later.complaints]).toEqual([])
   })
 
   test('shows problems first and fleets folded, also when it has just started', async () => {

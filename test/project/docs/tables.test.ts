@@ -126,6 +126,7 @@ const verifyCodes: Record<VerifyCode, true> = {
   'short-lease': true,
   'member-address': true,
   'stamp-clash': true,
+  'stuck-message': true,
   'topic-size': true,
   'slow-start': true,
   'marker-run': true,

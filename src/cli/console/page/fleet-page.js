@@ -82,14 +82,15 @@ export class FleetPage {
       const isName = page.partitions !== undefined && entity !== '' && !entity.startsWith('/')
       return entitiesContent(query, page, isName ? await ask('entity', { fleet, entity }) : undefined)
     }
-    if (query.entity === undefined) return membersContent(query, (await ask('members')).members)
+    if (query.entity === undefined) return membersContent(query, await ask('members'))
     const status = await ask('entity')
+    const members = status.partition === undefined ? [] : (await ask('members', { fleet: query.fleet })).members
     const key = `${query.fleet}/${query.entity}/${status.term}`
     if (this.#history?.key !== key) {
-      draw(entityContent(query, status, status.owner === undefined ? [] : [status]))
+      draw(entityContent(query, status, status.owner === undefined ? [] : [status], members))
       this.#history = { key, owners: (await ask('history')).owners }
     }
-    return entityContent(query, status, this.#history.owners)
+    return entityContent(query, status, this.#history.owners, members)
   }
 }
 

@@ -1,5 +1,5 @@
 /** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
-import { isAlive, lastHeard, rankOf, stateOf, sumsOf, unservedIn } from './members.js'
+import { isAlive, lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText } from './members.js'
 import { make } from './overview.js'
 import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
 
@@ -24,11 +24,13 @@ const reasons = {
 }
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
+const maxStuckMessages = 10
 
-/** @param {Query} query @param {readonly Member[]} members @returns {Content} */
-export function membersContent({ fleet, order }, members) {
+/** @param {Query} query @param {{ members: readonly Member[], isUnserved?: true }} answer @returns {Content} */
+export function membersContent({ fleet, order }, { members, isUnserved }) {
   const unserved = unservedIn(members)
   const troubles = [
+    ...(isUnserved && members.length === 0 ? [banner('error', `${unservedText} Start a member.`)] : []),
     ...(unserved === undefined ? [] : [banner('error', `Nobody serves ${shownName(unserved)}. Start a member.`)]),
     ...members.flatMap((member) => troublesOf(fleet, member)),
     ...members.flatMap((member) => barringOf(fleet, member)),
@@ -36,7 +38,7 @@ export function membersContent({ fleet, order }, members) {
   const unshown = troubles.splice(maxTroubles).length
   if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or being decommissioned.`))
   return {
-    troubles,
+    troubles: [...troubles, ...stuckBanners(fleet, members)],
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
     columns: ['Member', 'State', 'Last heard', 'Load', 'Bytes/s', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
     rows: [...members]
@@ -82,12 +84,15 @@ export function entitiesContent(query, { total, entities, next, partitions }, na
   }
 }
 
-/** @param {Query} query @param {Entity} status @param {readonly Term[]} owners @returns {Content} */
-export function entityContent({ fleet }, { entity, partition, owner, state, reason = '' }, owners) {
+/** @param {Query} query @param {Entity} status @param {readonly Term[]} owners @param {readonly Member[]} members @returns {Content} */
+export function entityContent({ fleet }, { entity, partition, owner, state, reason = '' }, owners, members) {
   const it = partition === undefined || entity.startsWith('/') ? 'it' : `its partition ${partition}`
   const isInDoubt = state !== 'held' && state !== 'vacant'
   return {
-    troubles: isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : [],
+    troubles: [
+      ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
+      ...messagesIn(members).stuckMessages.flatMap((one) => (one.entity === entity ? [stuckBanner(fleet, one)] : [])),
+    ],
     summary:
       state === 'vacant'
         ? `Nobody owns ${it} now.`
@@ -109,6 +114,20 @@ export function banner(severity, ...parts) {
   element.dataset.severity = severity
   element.append(...parts)
   return element
+}
+
+/** @param {string} fleet @param {readonly Member[]} members */
+function stuckBanners(fleet, members) {
+  const { stuck, stuckMessages } = messagesIn(members)
+  const banners = stuckMessages.slice(0, maxStuckMessages).map((message) => stuckBanner(fleet, message))
+  const more = `More stuck entities: ${(stuck - banners.length).toLocaleString()}. Use mandate fleet messages.`
+  return stuck > banners.length ? [...banners, banner('error', more)] : banners
+}
+
+/** @param {string} fleet @param {import('./model.js').StuckMessage} message */
+function stuckBanner(fleet, { entity, id, attempts, error }) {
+  const failed = ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(error)}`
+  return banner('error', `The message ${shownName(id)} to `, link(entity, { fleet, entity }), failed)
 }
 
 /** @param {string} fleet @param {Member} member */

@@ -1,5 +1,5 @@
 /** The fleets, each folded over a table of its members, and banners for their problems. Elements are made once, so an update takes no focus. */
-import { lastHeard, rankOf, stateOf, sumsOf, unservedIn } from './members.js'
+import { lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText } from './members.js'
 import { banner, byId, cell, make, setText } from './overview.js'
 import { setChildren, tablePart } from './table.js'
 import { linkTo, linkToFleet, shownName } from './text.js'
@@ -13,6 +13,7 @@ import { linkTo, linkToFleet, shownName } from './text.js'
 const columns = ['State', 'Last heard', 'Owns', 'Weight', 'Address', 'Version', 'Location']
 /** Worst first. A fleet is named under the first that applies. @type {readonly Problem[]} */
 const problems = [
+  { title: 'Durable fleets that are unserved', severity: 'error', applies: (states) => states.length === 0 },
   {
     title: 'Fleets without a living member',
     severity: 'error',
@@ -24,6 +25,7 @@ const problems = [
     applies: (_, members) => unservedIn(members) !== undefined,
   },
   { title: 'Fleets with a dead member', severity: 'error', applies: (states) => states.includes('expired') },
+  { title: 'Fleets with a stuck message', severity: 'error', applies: (_, members) => messagesIn(members).stuck > 0 },
   { title: 'Fleets with a stranded member', severity: 'error', applies: (states) => states.includes('stranded') },
   { title: 'Fleets with a late member', severity: 'warning', applies: (states) => states.includes('late') },
   { title: 'Fleets with a blocked drain', severity: 'warning', applies: (states) => states.includes('blocked') },
@@ -36,6 +38,8 @@ export class Fleets {
   #groups = new Map()
   /** By role. @type {Map<string, Row>} */
   #rows = new Map()
+  /** The durable fleets without a member, as the console last named them. @type {readonly string[]} */
+  #unserved = []
 
   /** @param {Model} model */
   constructor(model) {
@@ -46,6 +50,9 @@ export class Fleets {
   /** @param {readonly string[]} roles */
   update(roles) {
     const fleets = new Set(roles.flatMap((role) => this.#updateRow(role) ?? []))
+    const before = this.#unserved
+    if (this.#model.cluster !== undefined) this.#unserved = this.#model.cluster.unservedFleets ?? []
+    for (const fleet of [...before, ...this.#unserved]) fleets.add(fleet)
     for (const fleet of fleets) this.#updateGroup(fleet)
     arrange(byId('fleet-list'), [...this.#groups])
     byId('fleets').hidden = this.#groups.size === 0
@@ -89,7 +96,7 @@ export class Fleets {
   #updateGroup(fleet) {
     const rows = [...this.#rows].filter(([, row]) => row.fleet === fleet)
     const group = this.#groups.get(fleet) ?? makeGroup(fleet)
-    if (rows.length === 0) {
+    if (rows.length === 0 && !this.#unserved.includes(fleet)) {
       group.element.remove()
       this.#groups.delete(fleet)
       return
@@ -99,7 +106,7 @@ export class Fleets {
     const problem = problems.find(({ applies }) => applies(members.map(stateOf), members))
     group.rank = problem === undefined ? problems.length : problems.indexOf(problem)
     group.element.dataset.severity = problem?.severity ?? ''
-    setText(group.sums, sumsOf(members))
+    setText(group.sums, members.length === 0 ? unservedText : sumsOf(members))
     arrange(group.body, rows)
   }
 }

@@ -22,6 +22,7 @@ const model = new Model({
   },
   connectionChanged() {
     showConnection()
+    fleets.update([])
     overview.update([])
     rolePage.update([])
   },

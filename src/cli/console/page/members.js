@@ -17,10 +17,23 @@ export function stateOf(member) {
   return member.isSaturated && member.state === 'live' ? 'saturated' : member.state
 }
 
+export const unservedText = 'Unserved: the fleet is durable and has no member, so its messages and timers wait.'
+
 /** Names the work that nobody serves, because its last member is drained. @param {readonly Member[]} members */
 export function unservedIn(members) {
   if (members.length > 0 && members.every(({ state }) => state === 'gone')) return 'the fleet'
   return members.find((member) => isAlive(member) && member.unserved !== undefined)?.unserved
+}
+
+/** What the living members say about their messages. @param {readonly Member[]} members */
+export function messagesIn(members) {
+  const reports = members.filter(isAlive).flatMap(({ messages }) => messages ?? [])
+  return {
+    pending: reports.reduce((sum, { pending }) => sum + pending, 0),
+    overdueMs: Math.max(0, ...reports.map(({ overdueMs }) => overdueMs)),
+    stuck: reports.reduce((sum, { stuck }) => sum + stuck, 0),
+    stuckMessages: reports.flatMap(({ stuckMessages }) => stuckMessages),
+  }
 }
 
 /** Members that need attention come first, and barred ids last. @param {Member} member */
@@ -40,11 +53,15 @@ export function sumsOf(members) {
   const owned = members.reduce((sum, member) => sum + member.owned, 0)
   const partitions = members.reduce((sum, member) => sum + (member.partitions ?? 0), 0)
   const isByPartition = members.some((member) => member.partitions !== undefined)
+  const { pending, overdueMs, stuck } = messagesIn(members)
+  const overdue = overdueMs < 1_000 ? '' : `, overdue by up to ${Math.round(overdueMs / 1_000).toLocaleString()} s`
   return [
     `Members: ${counts.join(', ')}.`,
     ...(isByPartition ? [`Partitions: ${partitions.toLocaleString()}.`] : []),
     ...(isByPartition && owned === partitions
       ? []
       : [`Entities and shards: ${(owned - partitions).toLocaleString()}.`]),
+    ...(pending === 0 ? [] : [`Pending messages: ${pending.toLocaleString()}${overdue}.`]),
+    ...(stuck === 0 ? [] : [`Stuck entities: ${stuck.toLocaleString()}.`]),
   ].join(' ')
 }

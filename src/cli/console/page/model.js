@@ -8,12 +8,15 @@
 
 /**
  * @typedef {{ readonly code: string, readonly severity: 'error' | 'warning' | 'info' }} Finding
+ * @typedef {{ readonly entity: string, readonly id: string, readonly attempts: number, readonly error: string }} StuckMessage
+ * @typedef {{ readonly pending: number, readonly overdueMs: number, readonly stuck: number, readonly stuckMessages: readonly StuckMessage[] }} Messages
  * @typedef {{
  *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
  *   readonly version?: string, readonly location?: string, readonly heardAt?: number,
  *   readonly load: number, readonly isStranded: boolean, readonly hottest?: string, readonly blocked?: string,
  *   readonly isSaturated?: boolean, readonly bytesPerSecond?: number, readonly unserved?: string,
  *   readonly partitions?: number, readonly isBarred?: true, readonly silentMs?: number, readonly isLate: boolean,
+ *   readonly messages?: Messages,
  * }} Member
  * @typedef {{
  *   readonly role: string, readonly state: string, readonly holder?: string, readonly token?: string, readonly term?: string,
@@ -24,7 +27,10 @@
  *   readonly fleet?: string, readonly member?: Member,
  * }} RoleStatus
  * @typedef {{ readonly status: RoleStatus, readonly receivedAt: number }} Known `receivedAt` is in ms of `performance.now()`.
- * @typedef {{ readonly state: 'starting' | 'reachable' | 'away', readonly heardAt: number, readonly problem?: string }} Cluster
+ * @typedef {{
+ *   readonly state: 'starting' | 'reachable' | 'away', readonly heardAt: number, readonly problem?: string,
+ *   readonly unservedFleets?: readonly string[],
+ * }} Cluster
  * @typedef {{ readonly role: string, readonly isGone: true }} Gone
  */
 

@@ -1,0 +1,29 @@
+/** Implements `Fleet.backlog`: adds up what the live members have published about their messages. */
+import type { MessageReport } from '../../format/fleet/message-report.js'
+import type { MemberStatus } from './status.js'
+
+/** The result of `Fleet.backlog`. */
+export interface Backlog extends MessageReport {
+  /** False if some partition was not counted, because it has no live owner or its owner is still reading it. */
+  readonly isComplete: boolean
+}
+
+/** `partitionCount` is undefined if no member takes partitions. */
+export function backlogOf(members: readonly MemberStatus[], partitionCount: number | undefined): Backlog {
+  const alive = members.filter(({ state }) => state === 'live' || state === 'draining')
+  const reports = alive.flatMap(({ messages }) => messages ?? [])
+  // A member without pending messages publishes no report, and a report may be older than a move.
+  const partitions = alive.reduce(
+    (sum, { partitions: owned = 0, messages }) => sum + Math.min(owned, messages?.partitions ?? owned),
+    0,
+  )
+  return {
+    pending: reports.reduce((sum, { pending }) => sum + pending, 0),
+    overdueMs: reports.reduce((most, { overdueMs }) => Math.max(most, overdueMs), 0),
+    lagMs: reports.reduce((most, { lagMs }) => Math.max(most, lagMs), 0),
+    stuck: reports.reduce((sum, { stuck }) => sum + stuck, 0),
+    stuckMessages: reports.flatMap(({ stuckMessages }) => stuckMessages),
+    partitions,
+    isComplete: partitions === partitionCount,
+  }
+}

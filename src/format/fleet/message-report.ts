@@ -1,0 +1,70 @@
+/** What a member says in its load row about the messages of its partitions. `golden-vectors/fleet.md` describes it. */
+import { type ByteReader, byteWriter, readInt64, utf8, writeInt64, writeString } from '../bytes.js'
+import { readName, readText } from '../names.js'
+import { errorTextOf } from './attempts.js'
+import { atLeast } from './tagged-fields.js'
+
+/** A message that has failed three times, or has ended a process. The later messages of its entity wait for it. */
+export interface StuckMessage {
+  /** The name of the entity that is to receive the message. */
+  readonly entity: string
+  /** Identifies the message. Pass it to `Fleet.discard` to delete the message. */
+  readonly id: string
+  /** How many attempts to receive the message have failed, at least. */
+  readonly attempts: number
+  /** The first 300 characters of the last error's message. It may hold your users' data. */
+  readonly error: string
+}
+
+/** The pending messages in the partitions of one member, or of a whole fleet. */
+export interface MessageReport {
+  /** The number of pending messages, including timers that are not due. */
+  readonly pending: number
+  /** For how long the oldest due message has been due, in ms, or 0. */
+  readonly overdueMs: number
+  /** As `overdueMs`, but without the entities whose next message has failed. It grows if senders outrun `receive`. */
+  readonly lagMs: number
+  /** The number of entities whose next message keeps failing. */
+  readonly stuck: number
+  /** The failing messages of the first ten of those entities on each member. */
+  readonly stuckMessages: readonly StuckMessage[]
+  /** The number of partitions that were counted. A member does not count a partition that it is still reading. */
+  readonly partitions: number
+}
+
+const counts = ['pending', 'overdueMs', 'lagMs', 'stuck', 'partitions'] as const
+/** `errorTextOf` leaves 300 characters, of up to four bytes each. */
+const maxErrorBytes = 1_200
+
+export function encodeMessageReport(report: MessageReport): Uint8Array {
+  const entries = report.stuckMessages.map(({ entity, id, attempts, error }) => ({
+    attempts,
+    texts: [entity, id, errorTextOf(error)].map((text) => utf8(text)),
+  }))
+  const textBytes = entries.flatMap(({ texts }) => texts).reduce((size, text) => size + 2 + text.byteLength, 0)
+  const writer = byteWriter(8 * (counts.length + entries.length) + textBytes)
+  for (const count of counts) writeInt64(writer, count, BigInt(Math.max(0, Math.round(report[count]))))
+  for (const { attempts, texts } of entries) {
+    writeInt64(writer, 'attempts', BigInt(attempts))
+    for (const text of texts) writeString(writer, text)
+  }
+  return writer.bytes
+}
+
+/** Uses up the reader. @throws `FORMAT` */
+export function readMessageReport(reader: ByteReader, field: string): MessageReport {
+  const count = (): number => Number(atLeast(0n, readInt64)(reader, field))
+  const numbers = { pending: count(), overdueMs: count(), lagMs: count(), stuck: count(), partitions: count() }
+  const stuckMessages: StuckMessage[] = []
+  while (reader.offset < reader.end) {
+    const attempts = count()
+    const [entity, id] = [readName(reader, field), readName(reader, field)]
+    stuckMessages.push({ entity, id, attempts, error: readText(reader, field, maxErrorBytes) })
+  }
+  return { ...numbers, stuckMessages }
+}
+
+/** A sentence without its full stop, for people. */
+export function stuckText({ entity, id, attempts, error }: StuckMessage): string {
+  return `The message ${id} to '${entity}' has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${error}`
+}

@@ -1,0 +1,89 @@
+/** The gauges of a client's messages. Each collection reads them from the client's memory. */
+import { whenAborted } from '../base/linked-signal.js'
+import { optionChecker } from '../base/option-checks.js'
+import { aClient, required, withMethods } from '../base/option-rules.js'
+import { internalsOf, type MessageStats } from '../client/internals.js'
+import type { CoordinationClient } from '../index.js'
+
+/** Reports the values of a gauge when the SDK collects them. */
+export type GaugeCallback = (result: { observe(value: number, attributes: Record<string, string>): void }) => void
+
+/** The part of OpenTelemetry's `Meter` that is used. Versions of `@opentelemetry/api` before 1.3 lack that type. */
+export interface GaugeMeter {
+  /** Creates a gauge whose values come from callbacks. */
+  createObservableGauge(
+    name: string,
+    options: { description: string; unit: string },
+  ): { addCallback(callback: GaugeCallback): void; removeCallback(callback: GaugeCallback): void }
+}
+
+/** Options of `observeMessages`. */
+export interface MessageGaugeOptions {
+  /** The client whose fleets are reported. */
+  readonly client: CoordinationClient
+  /** A `Meter` of your OpenTelemetry SDK, such as `metrics.getMeter('mandate')`. */
+  readonly meter: GaugeMeter
+}
+
+interface GaugeDefinition {
+  readonly name: string
+  readonly description: string
+  readonly unit: string
+  readonly read: (stats: MessageStats) => number
+}
+
+const gauges: readonly GaugeDefinition[] = [
+  {
+    name: 'mandate.fleet.pending_messages',
+    description: 'Messages and timers that are pending in the partitions of this process.',
+    unit: '{message}',
+    read: ({ pending }) => pending,
+  },
+  {
+    name: 'mandate.fleet.oldest_due_message',
+    description: 'The longest time for which a pending message in the partitions of this process has been due.',
+    unit: 's',
+    read: ({ overdueMs }) => overdueMs / 1_000,
+  },
+  {
+    name: 'mandate.fleet.stuck_entities',
+    description: 'Entities of this process whose next message keeps failing.',
+    unit: '{entity}',
+    read: ({ stuck }) => stuck,
+  },
+]
+
+const checkOptions = optionChecker<MessageGaugeOptions>('observeMessages', {
+  client: aClient,
+  meter: required(withMethods(['createObservableGauge'], 'a Meter of OpenTelemetry')),
+})
+
+/**
+ * Reports the pending, overdue and stuck messages of the client's fleets to the meter, until the client is closed.
+ *
+ * @example
+ * ```ts
+ * import { metrics } from '@opentelemetry/api'
+ * import { observeMessages } from 'mandate/opentelemetry'
+ *
+ * observeMessages({ client, meter: metrics.getMeter('mandate') })
+ * ```
+ * @throws `CONFIG` for a bad option.
+ */
+export function observeMessages(options: MessageGaugeOptions): void {
+  checkOptions(options)
+  const { services, closing, fleets } = internalsOf(options.client)
+  if (closing.aborted) return
+  for (const { name, read, ...definition } of gauges) {
+    const gauge = options.meter.createObservableGauge(name, definition)
+    const callback: GaugeCallback = (result) => {
+      for (const { fleet, messages } of fleets()) {
+        if (messages === undefined) continue
+        // Without the member, the values of two clients in one process would replace each other.
+        result.observe(read(messages), { 'mandate.fleet': fleet, 'mandate.member': services.settings.memberId })
+      }
+    }
+    gauge.addCallback(callback)
+    whenAborted(closing, () => gauge.removeCallback(callback))
+  }
+}

@@ -1,0 +1,43 @@
+/** Judges what the members of fleets have published about their messages. Pure: `log-checks.ts` reads the topic. */
+import { decodeFleetKey } from '../format/fleet/key.js'
+import { decodeLoadRow } from '../format/fleet/load.js'
+import { type MessageReport, stuckText } from '../format/fleet/message-report.js'
+import { isTombstone } from '../format/tombstone.js'
+import type { SettledRecord } from '../topics/read/markers.js'
+import type { Judgement } from './finding.js'
+import { takeReadableRows } from './readable-rows.js'
+
+interface Reported {
+  readonly fleet: string
+  readonly member: string
+  readonly report: MessageReport
+}
+
+/** The newest reports that name a stuck message. */
+export class StuckReports {
+  readonly #reports = new Map<string, Reported>()
+
+  take(records: readonly SettledRecord[]): void {
+    takeReadableRows(records, ({ key: bytes, value }) => {
+      const key = decodeFleetKey(bytes ?? new Uint8Array(0))
+      if (key.kind !== 'load') return
+      const { fleet, member } = key
+      this.#reports.delete(`${fleet}/${member}`)
+      const report = isTombstone(value) ? undefined : decodeLoadRow(value).messages
+      if (report !== undefined && report.stuck > 0) this.#reports.set(`${fleet}/${member}`, { fleet, member, report })
+    })
+  }
+
+  findings(): readonly Judgement[] {
+    return [...this.#reports.values()].flatMap(({ fleet, member, report: { stuck, stuckMessages } }) =>
+      stuckMessages.map((message) => ({
+        code: 'stuck-message',
+        severity: 'warning',
+        found: `in the fleet '${fleet}', '${member}' has ${stuck} stuck ${stuck === 1 ? 'entity' : 'entities'}. ${stuckText(message)}`,
+        wanted: 'no message that keeps failing',
+        remedy:
+          'correct the cause, or use `mandate fleet discard`; see docs/operations/runbooks.md#a-message-keeps-failing',
+      })),
+    )
+  }
+}
