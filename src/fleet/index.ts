@@ -17,6 +17,7 @@ export type {
   DurableOptions,
   NamedChange,
   NamedTurn,
+  ReceiveTurn,
   StateCodec,
   Turn,
   UpdateOptions,
