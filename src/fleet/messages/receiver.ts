@@ -4,6 +4,7 @@ import { nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
 import { isStuck } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
+import type { MessageReport } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { DurableSettings } from '../durable/options.js'
@@ -78,6 +79,24 @@ export class Receiver {
       stuck: stuck.length,
       stuckEntities: stuck.slice(0, maxNamed).map(({ entity }) => entity),
     }
+  }
+
+  /** What this member publishes for other processes. */
+  get report(): MessageReport {
+    const { pending, overdueMs, stuck } = this.stats
+    let earliest = Number.POSITIVE_INFINITY
+    for (const owned of this.#indexed) {
+      earliest = Math.min(earliest, owned.pending.earliestDueAt)
+      for (const { failure, earliestDueAt } of owned.mailboxes.values()) {
+        if (failure === undefined) earliest = Math.min(earliest, earliestDueAt)
+      }
+    }
+    const lagMs = Math.max(0, this.#options.membership.brokerNow() - earliest)
+    const stuckMessages = this.#stuck.slice(0, maxNamed).flatMap(({ entity, failure }) => {
+      if (failure === undefined) return []
+      return { entity, id: failure.id, attempts: failure.attempts.failures, error: failure.attempts.error ?? '' }
+    })
+    return { pending, overdueMs, lagMs, stuck, stuckMessages, partitions: this.#indexed.length }
   }
 
   /** Call it when the entities of the partition can be opened. */
