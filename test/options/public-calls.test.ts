@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
+import { metrics } from '@opentelemetry/api'
 import { Registry } from 'prom-client'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type OptionCheck, optionChecker } from '../../src/base/option-checks.js'
@@ -10,7 +11,7 @@ import { Fleet, type Shard } from '../../src/fleet/index.js'
 import { type AskOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { startTracing } from '../../src/opentelemetry/index.js'
+import { observeMessages, startTracing } from '../../src/opentelemetry/index.js'
 import { SchemaRegistry } from '../../src/schema-registry/index.js'
 import {
   coordinationError,
@@ -162,6 +163,7 @@ const calls: readonly Call[] = [
   ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
   ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
   ofFunction('gracefulShutdown', 'timeoutMs', (o) => gracefulShutdown(o), { needs: { client, signals: [] } }),
+  ofFunction('observeMessages', 'meter', (o) => observeMessages(o), { needs: { client, meter: metrics.getMeter('m') } }),
   ofFunction('startTracing', 'tracerProvider', (o) => startTracing(o)),
   ofClass('SchemaRegistry', 'avroBytes', (o) => new SchemaRegistry(o), { needs: { url } }),
   call('SchemaRegistry.codec', 'registry.codec', 'version', (o) => new SchemaRegistry({ url }).codec('s', o)),
