@@ -7,6 +7,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import { eventually } from '../support/eventually.js'
 import { kafkaAt } from '../support/kafkajs.js'
+import { silentLogger } from '../support/logger.js'
 import { endRunningAfterEach, mandate } from './mandate.js'
 
 let broker: DevBroker
@@ -16,7 +17,7 @@ const run = (typed: string) => mandate(['fleet', ...typed.split(' '), '-b', brok
 
 beforeAll(async () => {
   broker = await startDevBroker()
-  client = new CoordinationClient({ kafka: kafkaAt(broker.bootstrap), memberId: 'pod' })
+  client = new CoordinationClient({ kafka: kafkaAt(broker.bootstrap), memberId: 'pod', logger: silentLogger })
   await client.prepareTopic({ durable: ['accounts', 'odd'], statePartitions: 1, placement: 'partition' })
 })
 
