@@ -163,7 +163,9 @@ const calls: readonly Call[] = [
   ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
   ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
   ofFunction('gracefulShutdown', 'timeoutMs', (o) => gracefulShutdown(o), { needs: { client, signals: [] } }),
-  ofFunction('observeMessages', 'meter', (o) => observeMessages(o), { needs: { client, meter: metrics.getMeter('m') } }),
+  ofFunction('observeMessages', 'meter', (o) => observeMessages(o), {
+    needs: { client, meter: metrics.getMeter('m') },
+  }),
   ofFunction('startTracing', 'tracerProvider', (o) => startTracing(o)),
   ofClass('SchemaRegistry', 'avroBytes', (o) => new SchemaRegistry(o), { needs: { url } }),
   call('SchemaRegistry.codec', 'registry.codec', 'version', (o) => new SchemaRegistry({ url }).codec('s', o)),
