@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
+import { metrics } from '@opentelemetry/api'
 import { Registry } from 'prom-client'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type OptionCheck, optionChecker } from '../../src/base/option-checks.js'
@@ -10,7 +11,7 @@ import { Fleet, type Shard } from '../../src/fleet/index.js'
 import { type AskOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { startTracing } from '../../src/opentelemetry/index.js'
+import { observeMessages, startTracing } from '../../src/opentelemetry/index.js'
 import { SchemaRegistry } from '../../src/schema-registry/index.js'
 import {
   coordinationError,
@@ -137,6 +138,7 @@ const calls: readonly Call[] = [
   ofFleet('open', 'exclusive', (o) => fleet.open('a', o)),
   ofFleet('message', 'afterMs', (o) => fleet.message('a', 1, o)),
   ofFleet('messages', 'timeoutMs', (o) => fleet.messages('a', o)),
+  ofFleet('backlog', 'timeoutMs', (o) => fleet.backlog(o)),
   ofFleet('discard', 'timeoutMs', (o) => fleet.discard('a', 'id', o)),
   ofFleet('forget', 'timeoutMs', (o) => fleet.forget('a', o)),
   ofFleet('lead', 'signal', (o) => fleet.lead('set', 1, work, o)),
@@ -161,6 +163,9 @@ const calls: readonly Call[] = [
   ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
   ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
   ofFunction('gracefulShutdown', 'timeoutMs', (o) => gracefulShutdown(o), { needs: { client, signals: [] } }),
+  ofFunction('observeMessages', 'meter', (o) => observeMessages(o), {
+    needs: { client, meter: metrics.getMeter('m') },
+  }),
   ofFunction('startTracing', 'tracerProvider', (o) => startTracing(o)),
   ofClass('SchemaRegistry', 'avroBytes', (o) => new SchemaRegistry(o), { needs: { url } }),
   call('SchemaRegistry.codec', 'registry.codec', 'version', (o) => new SchemaRegistry({ url }).codec('s', o)),
