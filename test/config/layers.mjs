@@ -68,7 +68,7 @@ const layers = {
   'fleet/entities/': `${sendsNoRequest} fleet/{log,placement,durable}/ fleet/member/{membership,traced-steps}.ts`,
   'fleet/shards/': `${sendsNoRequest} fleet/{log,placement,member,entities}/`,
   'fleet/shards/shards.ts': `${sendsNoRequest} fleet/{log,member,entities,shards}/ node:util`,
-  'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{gates,handle}.ts fleet/member/membership.ts`,
+  'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{handle,idle-list}.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages}.ts`,
