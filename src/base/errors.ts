@@ -82,7 +82,7 @@ export interface ErrorDetails {
   TRANSACTION_ABORTED: {
     /** The role under which the transaction was written. */
     readonly role: string
-    /** False if the program is at fault: it used `transact` wrongly, for example with a nested call. */
+    /** False if the program is at fault: it used `transact` wrongly, or a record is too large for a request. */
     readonly retriable?: boolean
   }
   /** The broker refused a record, an offset or a partition. Fix the record, or create the topic. */

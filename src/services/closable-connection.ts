@@ -38,6 +38,7 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
       )
     },
     expect: (batches) => cluster.expect?.(batches),
+    compressedBytes: async (batch) => await cluster.compressedBytes?.(batch),
     hurry: (node, channel) => cluster.hurry?.(node, channel),
     resting: (endRest) => cluster.resting?.(endRest),
     missingCodec: async (compressionType) => await cluster.missingCodec?.(compressionType),

@@ -5,6 +5,7 @@ import { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import { Metadata } from './metadata.js'
 import { Minting } from './mint.js'
+import { RequestLimits } from './request-limits.js'
 
 interface ClusterSettings {
   readonly runtime: Runtime
@@ -18,6 +19,7 @@ export interface Cluster extends ClusterSettings {
   readonly metadata: Metadata
   readonly coordinators: Coordinators
   readonly minting: Minting
+  readonly requestLimits: RequestLimits
   /** A deadline that leaves time for so many requests in a row, from now. */
   deadline(requests: number, signal?: AbortSignal): Deadline
 }
@@ -33,6 +35,7 @@ export function clusterOf(connection: ClusterConnection, settings: ClusterSettin
     metadata: new Metadata(connection, runtime),
     coordinators,
     minting: new Minting({ connection, coordinators, runtime }),
+    requestLimits: new RequestLimits(connection, runtime),
     deadline(requests, signal) {
       const expiresAt = runtime.monotonicNow() + requests * requestTimeoutMs
       return signal === undefined ? { expiresAt } : { expiresAt, signal }

@@ -17,6 +17,7 @@ import type { MissingCodec, ProducedBatch } from './record-types.js'
  * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries lookups, mints and seals, one request at a time (I10),
  * - `probe` asks which brokers are left, while requests on other channels are held up,
+ * - `trial` finds out whether a request is too large for the broker, which then closes the connection,
  * - `work` carries all other requests.
  */
 export type ChannelName =
@@ -25,6 +26,7 @@ export type ChannelName =
   | `state ${string}`
   | 'lookup'
   | 'probe'
+  | 'trial'
   | 'read'
   | 'notes'
   | 'work'
@@ -116,6 +118,8 @@ export interface ClusterConnection {
   ): Promise<ApiResponse<A>>
   /** A hint that these batches will probably be produced next, so that they are sealed now, while a broker works. Sends nothing. */
   expect?(batches: readonly ProducedBatch[]): void
+  /** The size of a batch after compression. A connection without this method does not compress. Sends nothing. */
+  compressedBytes?(batch: ProducedBatch): Promise<number | undefined>
   /** A hint that the caller waits for the long poll of this channel to return. The connection may have it answered now. */
   hurry?(node: Node, channel: ChannelName): void
   /** A hint that a poll rests only to save requests. A connection whose requests cost nothing may call `endRest`. */

@@ -1,9 +1,10 @@
 /**
  * Sends each record batch to the leader of its partition, and repeats it byte for byte until the answer is final (I9).
  *
- * Each leader gets one request with all its partitions. The caller has assigned the sequence numbers.
+ * Each leader gets one request with all its partitions, unless that is known to be too large for it. The caller has assigned the sequence numbers.
  */
 
+import { batchBytesOf } from './batches.js'
 import type { Cluster } from './cluster.js'
 import { RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
@@ -33,6 +34,8 @@ export type ProduceOutcome =
       readonly recordIndexes: readonly number[]
       /** An earlier sending of the batch went unanswered. */
       readonly answerLost: boolean
+      /** The batch was not sent, because the broker takes no request of its size. */
+      readonly isAboveLimit?: boolean
     }
   | {
       readonly kind: 'permanent'
@@ -48,6 +51,10 @@ export type ProduceOutcome =
  * reset a channel on which other roles have requests.
  */
 const brokersShare = 0.8
+
+const messageTooLarge = 10
+/** About what a request needs for a partition beside its topic's name and its batch. */
+const partitionOverheadBytes = 16
 
 interface Pending {
   readonly index: number
@@ -90,7 +97,14 @@ export async function produceUntilAnswered(
     }
     const answered = Promise.all(
       [...byLeader.values()].map(({ leader, pending: group }) =>
-        produceOnce(cluster, transactionalId, leader, group, deadline, outcomes),
+        (cluster.requestLimits.of(leader.node) === undefined ? produceOnce : produceWithinLimit)(
+          cluster,
+          transactionalId,
+          leader,
+          group,
+          deadline,
+          outcomes,
+        ),
       ),
     )
     meanwhile?.()
@@ -133,15 +147,77 @@ async function findLeader(
   }
 }
 
-async function produceOnce(
-  { connection, runtime, requestTimeoutMs }: Cluster,
+/** What each batch adds to the size of a request. */
+function sizesOf({ connection }: Cluster, group: readonly Pending[]): Promise<readonly number[]> {
+  return Promise.all(
+    group.map(async ({ target: { topic, batch } }) => {
+      const compressed = batch.compression === undefined ? undefined : await connection.compressedBytes?.(batch)
+      return (compressed ?? batchBytesOf(batch)) + topic.length + partitionOverheadBytes
+    }),
+  )
+}
+
+/** Sends the batches in several requests, one after the other, and leaves out each batch that is too large by itself. */
+async function produceWithinLimit(
+  cluster: Cluster,
   transactionalId: string | null,
   leader: PartitionLeader,
   group: readonly Pending[],
   deadline: Deadline,
   outcomes: Map<number, ProduceOutcome>,
 ): Promise<void> {
-  const expiresAt = requestDeadline(runtime, deadline.replicationTimeoutMs ?? requestTimeoutMs, deadline)
+  const { requestLimits, runtime } = cluster
+  const sizes = await sizesOf(cluster, group)
+  const limit = requestLimits.of(leader.node) ?? Number.POSITIVE_INFINITY
+  const requests: { readonly group: Pending[]; bytes: number }[] = []
+  for (const [index, entry] of group.entries()) {
+    const bytes = sizes[index] ?? 0
+    const last = requests.at(-1)
+    if (bytes >= limit) outcomes.set(entry.index, aboveLimit(entry, leader, bytes, limit))
+    // The broker's true limit lies somewhere below the size that has failed.
+    else if (last === undefined || last.bytes + bytes > limit / 2) requests.push({ group: [entry], bytes })
+    else {
+      last.group.push(entry)
+      last.bytes += bytes
+    }
+  }
+  if (requests[0]?.group.length !== group.length) requestLimits.noteUse(leader.node)
+  for (const request of requests) {
+    if (isPast(runtime, deadline)) return
+    await produceOnce(cluster, transactionalId, leader, request.group, deadline, outcomes)
+  }
+}
+
+function aboveLimit(
+  { target, written }: Pending,
+  { node }: PartitionLeader,
+  bytes: number,
+  limit: number,
+): ProduceOutcome {
+  const message = `Produce to ${target.topic}-${target.partition} has ${bytes} bytes, and broker ${node.id} responds to no request of ${limit} bytes; send smaller records, or raise socket.request.max.bytes of the broker and the limit of any proxy`
+  // A batch that was written may have been appended all the same (I9).
+  if (written) return { kind: 'unanswered', mayBeAppended: true, message, cause: undefined }
+  return {
+    kind: 'refused',
+    errorCode: messageTooLarge,
+    message,
+    recordIndexes: [],
+    answerLost: false,
+    isAboveLimit: true,
+  }
+}
+
+async function produceOnce(
+  cluster: Cluster,
+  transactionalId: string | null,
+  leader: PartitionLeader,
+  group: readonly Pending[],
+  deadline: Deadline,
+  outcomes: Map<number, ProduceOutcome>,
+): Promise<void> {
+  const { connection, runtime, requestTimeoutMs } = cluster
+  const longestMs = deadline.replicationTimeoutMs ?? requestTimeoutMs
+  const expiresAt = requestDeadline(runtime, longestMs, deadline)
   const timeoutMs = Math.max(1, Math.floor((expiresAt - runtime.monotonicNow()) * brokersShare))
   const topics = new Map<string, { partition: number; batch: ProducedBatch }[]>()
   for (const { target } of group) {
@@ -220,5 +296,11 @@ async function produceOnce(
       if (error.written) entry.answerLost = entry.written = true
       entry.problem = { message: error.message, cause: error }
     }
+    const topic = group[0]?.target.topic
+    if (!error.written || topic === undefined) return
+    const sizes = await sizesOf(cluster, group)
+    const bytes = sizes.reduce((sum, size) => sum + size, 0)
+    const largestBytes = sizes.reduce((most, size) => Math.max(most, size), 0)
+    cluster.requestLimits.suspect(leader.node, { topic, bytes, largestBytes, timeoutMs: longestMs })
   }
 }

@@ -4,7 +4,7 @@
  * Nothing is produced to a partition before AddPartitionsToTxn answered 0 for it (I11). The sequence numbers of the epoch and its taint
  * (I9) are kept here. The caller runs one transaction at a time and decides what a failure means for the term.
  */
-import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Instant, instantOf } from '../../base/runtime.js'
 import type { ApiRequest } from './api-table.js'
 import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
@@ -308,6 +308,7 @@ export class Transaction {
             message: outcome.message,
             isPartitionRefused: false,
             recordIndexes: count === 1 ? [before] : outcome.recordIndexes.map((position) => before + position),
+            ...(outcome.isAboveLimit === true && { error: aboveLimitError(this.#epoch, topic, partition, outcome) }),
           })
         }
       })
@@ -745,7 +746,19 @@ function fenced(epoch: ProducerEpoch): TransactionFailure {
   )
 }
 
-function refused(refusals: readonly Refusal[]): TransactionFailure {
+/** The cause names the partition, so that a caller who has merged several writes can tell which one is at fault. */
+function aboveLimitError(
+  { transactionalId: role }: ProducerEpoch,
+  topic: string,
+  partition: number,
+  { message, errorCode: kafkaCode }: Extract<ProduceOutcome, { kind: 'refused' }>,
+): CoordinationError {
+  const cause = coordinationError('REFUSED', message, { topic, partition, kafkaCode })
+  const aborted = `A transaction of '${role}' was aborted: ${message}`
+  return coordinationError('TRANSACTION_ABORTED', aborted, { role, retriable: false }, { cause })
+}
+
+export function refused(refusals: readonly Refusal[]): TransactionFailure {
   return new TransactionFailure({ kind: 'refused', refusals }, refusals.map(({ message }) => message).join('; '))
 }
 
@@ -788,7 +801,7 @@ function worstOf(failures: readonly unknown[]): unknown {
   )
 }
 
-function asFailure(error: unknown): Error {
+export function asFailure(error: unknown): Error {
   if (error instanceof TransactionFailure) return error
   if (error instanceof Unanswered || isCoordinationError(error)) {
     return new TransactionFailure({ kind: 'failed' }, error.message, transportError(error))

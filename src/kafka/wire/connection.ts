@@ -13,7 +13,7 @@ import {
   type RequestOptions,
 } from '../requests/connection.js'
 import type { Decoders, MissingCodec, ProducedBatch } from '../requests/record-types.js'
-import { compressBatches, encodeAhead } from './bytes/compression.js'
+import { bytesOfBatch, compressBatches, encodeAhead } from './bytes/compression.js'
 import { missingCodec } from './bytes/decompression.js'
 import { decompressBatches, needsDecompressing } from './bytes/record-batch.js'
 import { Channel, type LogIns, type OnThrottled } from './channel.js'
@@ -100,6 +100,11 @@ class KafkaConnection implements ClusterConnection {
 
   expect(batches: readonly ProducedBatch[]): void {
     for (const batch of batches) encodeAhead(batch)
+  }
+
+  async compressedBytes(batch: ProducedBatch): Promise<number> {
+    await compressBatches([batch])
+    return bytesOfBatch(batch).length
   }
 
   reset(node: Node, channel: ChannelName): void {
