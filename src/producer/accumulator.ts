@@ -10,6 +10,7 @@ import type { ProducedRecord } from '../kafka/requests/record-types.js'
 import { type Appended, type GroupOffsets, offsetsOf, type PartitionBuffers } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp, noStamp, RecordBuffer } from '../kafka/wire/bytes/record-buffer.js'
 import type { Call, Positions } from './call.js'
+import type { MessageLayout } from './message-places.js'
 import type { PreparedMessage, PreparedSend, RecordPosition } from './records.js'
 import type { TopicShape } from './topic-waits.js'
 
@@ -34,6 +35,8 @@ interface PartitionEntry extends PartitionBuffers {
 
 export class Accumulator {
   readonly calls: Call[] = []
+  /** The layouts by which the calls' messages to entities were placed. */
+  readonly layouts: MessageLayout[] = []
   bytes = 0
   readonly #shapeOf: (topic: string) => TopicShape | undefined
   readonly #topics = new Map<string, TopicEntries>()
@@ -78,6 +81,7 @@ export class Accumulator {
     call.endMessage = this.#entryOf.length
     call.encodedIn(this)
     this.calls.push(call)
+    for (const layout of call.layouts) if (!this.layouts.includes(layout)) this.layouts.push(layout)
     if (call.offsets !== undefined) this.#offsets.push(call.offsets)
     this.bytes += call.bytes
   }

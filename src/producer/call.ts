@@ -14,6 +14,7 @@ import type { ProducedRecord } from '../kafka/requests/record-types.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
 import { copiesOf } from './byte-copy.js'
+import type { MessageLayout } from './message-places.js'
 import { type GuardedOffsets, type PreparedSend, prepareOffsets, type RecordPosition } from './records.js'
 import type { TopicWait } from './topic-waits.js'
 import { TrackedOffsets } from './tracked-offsets.js'
@@ -58,6 +59,7 @@ interface CallBatches {
 }
 
 const noSends: readonly PreparedSend[] = []
+const noLayouts: readonly MessageLayout[] = []
 
 export class Call {
   readonly caller: Caller
@@ -96,6 +98,8 @@ export class Call {
   firstMessage = 0
   endMessage = 0
 
+  /** The layouts by which `message-places.ts` has placed the call's messages to entities. */
+  layouts = noLayouts
   /** The call may not run before this wait is over. */
   wait: TopicWait | undefined
   /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */

@@ -31,11 +31,7 @@ export class GroupCommit implements Job {
   }
 
   add(call: Call): void {
-    if (
-      this.#waiting.length === 0 &&
-      call.wait === undefined &&
-      placeMessages(call, this.#parts.topics.knownStoredCount)
-    ) {
+    if (this.#waiting.length === 0 && call.wait === undefined && placeMessages(call, this.#parts.topics.knownLayout)) {
       const encoded = this.#encoded ?? new Accumulator(this.#parts.topics.knownShape)
       const fits = encoded.calls.length === 0 || encoded.bytes + call.bytes <= this.#parts.size.bytes
       if (fits && encoded.canPlace(call)) {

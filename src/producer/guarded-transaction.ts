@@ -158,7 +158,7 @@ export class GuardedTransaction implements TransactionScope {
     try {
       if (this.#failure !== undefined) throw this.#failure.error
       const entries = transactions.compressed(shared.entries)
-      shared.appendedAt(await this.#transaction.write(entries, shared.offsets, this.#deadline))
+      shared.appendedAt(await transactions.write(this.#transaction, shared, entries, this.#deadline))
       shared.succeed()
     } catch (error) {
       this.#failure ??= { error }

@@ -2,7 +2,7 @@
 import { coordinationError } from '../base/errors.js'
 import { Accumulator } from './accumulator.js'
 import type { Call } from './call.js'
-import { placeMessages } from './message-places.js'
+import { placeMessages, unplaceMessages } from './message-places.js'
 import type { ParkedCalls } from './parked-calls.js'
 import type { PreparedSend } from './records.js'
 import { type TopicFacts, TopicWait } from './topic-waits.js'
@@ -13,16 +13,16 @@ export async function shareTransaction(
   topics: TopicFacts,
   parked?: ParkedCalls,
 ): Promise<Accumulator> {
+  for (const call of calls) unplaceMessages(call)
   const sends = calls.flatMap(allSends)
   const unplaced = sends.filter(({ isUnplaced }) => isUnplaced === true)
-  const countOf =
-    unplaced.length === 0 ? () => undefined : await askEach(unplaced, (topic) => topics.storedCountOf(topic))
+  const layoutOf = unplaced.length === 0 ? () => undefined : await askEach(unplaced, (topic) => topics.layoutOf(topic))
   const shapeOf = await askEach(sends, (topic, atLeast) => topics.shapeOf(topic, atLeast))
   const shared = new Accumulator(shapeOf)
   for (const call of calls) {
     if (parked?.holdBack(call) === true) continue
     try {
-      placeMessages(call, countOf)
+      placeMessages(call, layoutOf)
       for (const send of allSends(call)) checkPartitions(send, shapeOf(send.topic).partitionCount)
     } catch (error) {
       if (error instanceof TopicWait && parked !== undefined) {

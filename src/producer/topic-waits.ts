@@ -15,6 +15,7 @@ import { topicIdOf } from '../kafka/requests/source.js'
 import { maxBatchBytes } from '../kafka/requests/transaction.js'
 import type { Services } from '../services/services.js'
 import { countForMessages, unjoinedError } from '../topics/state-layout.js'
+import { isLayoutOf, type MessageLayout } from './message-places.js'
 import type { TermView } from './term-view.js'
 
 /** Thrown in place of a partition count that is not known yet. */
@@ -45,8 +46,8 @@ export interface TopicShape {
 /** Both methods may reject with a `TopicWait`. */
 export interface TopicFacts {
   shapeOf(topic: string, atLeast: number): Promise<TopicShape>
-  /** The partition count by which a state topic places messages to entities. */
-  storedCountOf(topic: string): Promise<number>
+  /** How a state topic places messages to entities. */
+  layoutOf(topic: string): Promise<MessageLayout>
 }
 
 const shortestPauseMs = 20
@@ -57,7 +58,7 @@ export class TopicWaits implements TopicFacts {
   readonly #notesTopic: string
   readonly #onWaitEnded: () => void
   readonly #pending = new Map<string, TopicWait>()
-  readonly #storedCounts = new Map<string, { readonly topicId: string | undefined; readonly partitions: number }>()
+  readonly #layouts = new Map<string, MessageLayout>()
   #areNotesOpen = false
 
   constructor(services: Services, term: TermView, onWaitEnded: () => void) {
@@ -92,18 +93,16 @@ export class TopicWaits implements TopicFacts {
     }
   }
 
-  /** The count by which a state topic places messages, if it is known without a request. */
-  readonly knownStoredCount = (topic: string): number | undefined =>
-    this.#services.cluster.metadata.knownPartitionCount(topic, 0) === undefined
-      ? undefined
-      : this.#lastStoredCount(topic)
+  /** How a state topic places messages, if that is known without a request. */
+  readonly knownLayout = (topic: string): MessageLayout | undefined =>
+    this.#services.cluster.metadata.knownPartitionCount(topic, 0) === undefined ? undefined : this.#lastLayout(topic)
 
   /** @throws a `TopicWait` */
-  async storedCountOf(topic: string): Promise<number> {
+  async layoutOf(topic: string): Promise<MessageLayout> {
     // Old metadata would not show that the topic was made again. The caller meets a failure when it asks for the shape.
-    if (this.#storedCounts.has(topic)) await this.shapeOf(topic, 0).catch(() => undefined)
-    const known = this.#lastStoredCount(topic)
-    if (known === undefined) throw this.#wait(topic, () => this.#readStoredCount(topic), `layout of ${topic}`)
+    if (this.#layouts.has(topic)) await this.shapeOf(topic, 0).catch(() => undefined)
+    const known = this.#lastLayout(topic)
+    if (known === undefined) throw this.#wait(topic, () => this.#readLayout(topic), `layout of ${topic}`)
     return known
   }
 
@@ -111,7 +110,7 @@ export class TopicWaits implements TopicFacts {
   within(until: number): TopicFacts {
     return {
       shapeOf: (topic, atLeast) => this.#askWithin(topic, until, () => this.shapeOf(topic, atLeast)),
-      storedCountOf: (topic) => this.#askWithin(topic, until, () => this.storedCountOf(topic)),
+      layoutOf: (topic) => this.#askWithin(topic, until, () => this.layoutOf(topic)),
     }
   }
 
@@ -150,12 +149,13 @@ export class TopicWaits implements TopicFacts {
     }
   }
 
-  #lastStoredCount(topic: string): number | undefined {
-    const stored = this.#storedCounts.get(topic)
-    return stored?.topicId === topicIdOf(this.#services.cluster, topic) ? stored?.partitions : undefined
+  #lastLayout(topic: string): MessageLayout | undefined {
+    const layout = this.#layouts.get(topic)
+    const found = this.#services.cluster.metadata.latestLookup(topic)?.found
+    return layout !== undefined && typeof found === 'object' && isLayoutOf(layout, found) ? layout : undefined
   }
 
-  async #readStoredCount(topic: string): Promise<void> {
+  async #readLayout(topic: string): Promise<void> {
     const { cluster } = this.#services
     const partitionCount = await this.#find(topic, 0).catch((error: unknown) => {
       throw isCoordinationError(error, 'REFUSED') && isUnknownTopic(error.kafkaCode)
@@ -168,7 +168,7 @@ export class TopicWaits implements TopicFacts {
       { topic, partitionCount },
       cluster.deadline(2, this.#term.signal),
     )
-    this.#storedCounts.set(topic, { topicId, partitions })
+    this.#layouts.set(topic, { topic, topicId, partitionCount, partitions })
   }
 
   #shape(topic: string, partitionCount: number): TopicShape {

@@ -23,6 +23,7 @@ import type { ClientServices } from '../services/services.js'
 import { leaseRecord } from '../topics/coordination-records.js'
 import type { Accumulator } from './accumulator.js'
 import { ownTopics } from './own-topics.js'
+import { PlacementCheck } from './placement-check.js'
 import { refusedError } from './refusals.js'
 import type { LeaseTimes, TermIdentity, TermStanding, TermView, WedgeWatch } from './term-view.js'
 
@@ -43,6 +44,7 @@ export class Transactions {
   readonly #ownTopics: readonly string[]
   readonly #notes: { readonly topic: string; readonly partition: number }
   readonly #lostMarkers: LostMarkers
+  readonly #placement: PlacementCheck
   #lastNotesOffset: bigint | undefined
 
   constructor(services: ClientServices, { won, clock, wedge, state }: TermView) {
@@ -55,6 +57,7 @@ export class Transactions {
     this.#ownTopics = ownTopics(services.settings.topic)
     this.#notes = notesPlace(services.settings.topic, won.role)
     this.#lostMarkers = lostMarkersOf(services, won)
+    this.#placement = new PlacementCheck(services.cluster, won.role)
   }
 
   /** The offset of the last record that this term has committed to its role's partition of the notes topic. */
@@ -75,14 +78,20 @@ export class Transactions {
       // The lease goes in the same Produce, which saves a round trip.
       const all = this.#clock.isRenewalHalfDue ? [...entries, this.#leaseEntry()] : entries
       // Group commit waits for an unknown topic outside the lane.
-      return transaction.write(all, shared.offsets, {
-        expiresAt,
-        answersUntil,
-        replicationTimeoutMs,
-        unknownTopicMs: 0,
-      })
+      return this.write(transaction, shared, all, { expiresAt, answersUntil, replicationTimeoutMs, unknownTopicMs: 0 })
     }
     return this.run(this.#clock.budgetDeadline, fill, (appended) => shared.appendedAt(appended))
+  }
+
+  /** Writes the calls' offsets and `entries`, which begin with those of the calls. @throws TransactionFailure */
+  write(
+    transaction: Transaction,
+    shared: Accumulator,
+    entries: readonly (PartitionBuffers | PartitionRecords)[],
+    deadline: Deadline,
+  ): Promise<readonly Appended[]> {
+    const written = transaction.write(entries, shared.offsets, deadline)
+    return shared.layouts.length === 0 ? written : this.#placement.confirm(shared, written, deadline)
   }
 
   /** Guarded records as the client's option has them. The library's own records are never compressed, so that members of any language can read them. */
