@@ -99,7 +99,7 @@ export class Call {
   endMessage = 0
 
   /** The layouts by which `message-places.ts` has placed the call's messages to entities. */
-  layouts = noLayouts
+  layouts: readonly MessageLayout[] = noLayouts
   /** The call may not run before this wait is over. */
   wait: TopicWait | undefined
   /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */

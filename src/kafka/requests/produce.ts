@@ -52,6 +52,8 @@ export type ProduceOutcome =
  */
 const brokersShare = 0.8
 
+/** One connection that closes within this time is no reason to suspect a request's size, because a retry costs less than a trial. */
+const quickCloseMs = 1_000
 const messageTooLarge = 10
 /** About what a request needs for a partition beside its topic's name and its batch. */
 const partitionOverheadBytes = 16
@@ -216,6 +218,7 @@ async function produceOnce(
   outcomes: Map<number, ProduceOutcome>,
 ): Promise<void> {
   const { connection, runtime, requestTimeoutMs } = cluster
+  const sentAt = runtime.monotonicNow()
   const longestMs = deadline.replicationTimeoutMs ?? requestTimeoutMs
   const expiresAt = requestDeadline(runtime, longestMs, deadline)
   const timeoutMs = Math.max(1, Math.floor((expiresAt - runtime.monotonicNow()) * brokersShare))
@@ -291,6 +294,7 @@ async function produceOnce(
   } catch (error) {
     for (const { target } of group) if (target.batch.encoded !== undefined) target.batch.encoded.isPinned = true
     if (!(error instanceof RequestFailure)) throw error
+    const isFirstLoss = group.every(({ answerLost }) => !answerLost)
     for (const entry of group) {
       throwIfPermanent(error, { operation: 'Write', resource: `topic '${entry.target.topic}'` })
       if (error.written) entry.answerLost = entry.written = true
@@ -298,6 +302,7 @@ async function produceOnce(
     }
     const topic = group[0]?.target.topic
     if (!error.written || topic === undefined) return
+    if (isFirstLoss && error.kind === 'closed' && runtime.monotonicNow() - sentAt < quickCloseMs) return
     const sizes = await sizesOf(cluster, group)
     const bytes = sizes.reduce((sum, size) => sum + size, 0)
     const largestBytes = sizes.reduce((most, size) => Math.max(most, size), 0)

@@ -9,56 +9,60 @@ import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const overrides = { 'socket.request.max.bytes': String(4 * 1024 * 1024) }
 
-describeWithOwnKafka('a broker that takes requests of 4 MiB', { nodes: 1, transactionVersion: 2, overrides }, (cluster) => {
-  const [newClient, admin] = [useLiveClients(cluster), useAdmin(cluster)]
+describeWithOwnKafka(
+  'a broker that takes requests of 4 MiB',
+  { nodes: 1, transactionVersion: 2, overrides },
+  (cluster) => {
+    const [newClient, admin] = [useLiveClients(cluster), useAdmin(cluster)]
 
-  async function counters(options: Parameters<typeof newClient>[0] = {}) {
-    const topic = freshName('wide')
-    await admin().createTopics({ topics: [{ topic, numPartitions: 8 }] })
-    const huge = { topic, messages: [{ value: Buffer.alloc(5_000_000) }] }
-    const received: string[] = []
-    const receive = (_: { count: number }, body: string, turn: Turn): void => {
-      received.push(body)
-      turn.send(huge)
+    async function counters(options: Parameters<typeof newClient>[0] = {}) {
+      const topic = freshName('wide')
+      await admin().createTopics({ topics: [{ topic, numPartitions: 8 }] })
+      const huge = { topic, messages: [{ value: Buffer.alloc(5_000_000) }] }
+      const received: string[] = []
+      const receive = (_: { count: number }, body: string, turn: Turn): void => {
+        received.push(body)
+        turn.send(huge)
+      }
+      const client = newClient({ runtime: unmeasuredRuntime, partitions: 2, ...options })
+      const durable = { initial: () => ({ count: 0 }), partitions: 2, receive }
+      const fleet = new Fleet({ client, name: freshName('counters'), placement: 'partition', durable })
+      await fleet.join()
+      return { fleet, topic, huge, received, bad: await fleet.open('bad'), good: await fleet.open('good') }
     }
-    const client = newClient({ runtime: unmeasuredRuntime, partitions: 2, ...options })
-    const durable = { initial: () => ({ count: 0 }), partitions: 2, receive }
-    const fleet = new Fleet({ client, name: freshName('counters'), placement: 'partition', durable })
-    await fleet.join()
-    return { fleet, topic, huge, received, bad: await fleet.open('bad'), good: await fleet.open('good') }
-  }
 
-  test('an update of 5 MB rejects, and the others commit', async () => {
-    const { huge, bad, good } = await counters()
-    const outcomes = await Promise.allSettled([
-      bad.update((_, turn) => turn.send(huge)),
-      good.update((state) => ++state.count),
-    ])
-    expect(outcomes).toMatchObject([{ reason: { code: 'TRANSACTION_ABORTED', retriable: false } }, { value: 1 }])
-    expect([bad.signal.aborted, good.signal.aborted]).toEqual([false, false])
-  })
-
-  test('7 MB for eight partitions commit', async () => {
-    const { topic, bad } = await counters()
-    const messages = Array.from({ length: 8 }, (_, partition) => ({ partition, value: Buffer.alloc(900_000) }))
-    await expect(bad.update((_, turn) => turn.send({ topic, messages }))).resolves.toBeUndefined()
-  })
-
-  test('a record counts with its size after compression', async () => {
-    const { topic, huge, bad } = await counters({ compression: 'gzip' })
-    const noise = { topic, messages: [{ value: randomBytes(5_000_000) }] }
-    await expect(bad.update((_, turn) => turn.send(noise))).rejects.toMatchObject({ retriable: false })
-    await expect(bad.update((_, turn) => turn.send(huge))).resolves.toBeUndefined()
-  })
-
-  test('other entities commit while a receive of 5 MB is retried', async () => {
-    const { fleet, good, received } = await counters()
-    await good.update((_, turn) => turn.send(fleet.message('bad', 'huge')))
-    let count = 0
-    await eventually(async () => {
-      expect(await good.update((state) => ++state.count)).toBe(++count)
-      expect(received.length).toBeGreaterThan(2)
+    test('an update of 5 MB rejects, and the others commit', async () => {
+      const { huge, bad, good } = await counters()
+      const outcomes = await Promise.allSettled([
+        bad.update((_, turn) => turn.send(huge)),
+        good.update((state) => ++state.count),
+      ])
+      expect(outcomes).toMatchObject([{ reason: { code: 'TRANSACTION_ABORTED', retriable: false } }, { value: 1 }])
+      expect([bad.signal.aborted, good.signal.aborted]).toEqual([false, false])
     })
-    expect(good.signal.aborted).toBe(false)
-  })
-})
+
+    test('7 MB for eight partitions commit', async () => {
+      const { topic, bad } = await counters()
+      const messages = Array.from({ length: 8 }, (_, partition) => ({ partition, value: Buffer.alloc(900_000) }))
+      await expect(bad.update((_, turn) => turn.send({ topic, messages }))).resolves.toBeUndefined()
+    })
+
+    test('a record counts with its size after compression', async () => {
+      const { topic, huge, bad } = await counters({ compression: 'gzip' })
+      const noise = { topic, messages: [{ value: randomBytes(5_000_000) }] }
+      await expect(bad.update((_, turn) => turn.send(noise))).rejects.toMatchObject({ retriable: false })
+      await expect(bad.update((_, turn) => turn.send(huge))).resolves.toBeUndefined()
+    })
+
+    test('other entities commit while a receive of 5 MB is retried', async () => {
+      const { fleet, good, received } = await counters()
+      await good.update((_, turn) => turn.send(fleet.message('bad', 'huge')))
+      let count = 0
+      await eventually(async () => {
+        expect(await good.update((state) => ++state.count)).toBe(++count)
+        expect(received.length).toBeGreaterThan(2)
+      })
+      expect(good.signal.aborted).toBe(false)
+    })
+  },
+)
