@@ -10,7 +10,7 @@ import type { ProducedRecord } from '../kafka/requests/record-types.js'
 import { type Appended, type GroupOffsets, offsetsOf, type PartitionBuffers } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp, noStamp, RecordBuffer } from '../kafka/wire/bytes/record-buffer.js'
 import type { Call, Positions } from './call.js'
-import type { MessageLayout } from './message-places.js'
+import type { MessageLayout } from './message-layout.js'
 import type { PreparedMessage, PreparedSend, RecordPosition } from './records.js'
 import type { TopicShape } from './topic-waits.js'
 

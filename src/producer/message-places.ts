@@ -1,23 +1,12 @@
 /** Puts messages to entities into the partitions of their entities, once the layout of their state topic is known. */
 import { entityBytesOf, mayBeMessageKey } from '../format/fleet/message.js'
 import { keyPartition } from '../format/partition.js'
-import type { TopicIdentity } from '../kafka/requests/metadata.js'
 import type { Call } from './call.js'
+import type { MessageLayout } from './message-layout.js'
 import type { PreparedMessage, PreparedSend } from './records.js'
-
-/** The partition count by which a state topic places its keys, and the topic in which that count was read. */
-export interface MessageLayout extends TopicIdentity {
-  readonly topic: string
-  readonly partitions: number
-}
 
 /** Gives undefined if the layout is not known yet. */
 export type LayoutOf = (topic: string) => MessageLayout | undefined
-
-/** Where a cluster has no topic ids, only the number of partitions tells a new topic from a deleted one. */
-export function isLayoutOf(layout: MessageLayout, { topicId, partitionCount }: TopicIdentity): boolean {
-  return layout.topicId === topicId && (topicId !== undefined || layout.partitionCount === partitionCount)
-}
 
 /** False if a message is left without a partition. @throws what `layoutOf` throws */
 export function placeMessages(call: Call, layoutOf: LayoutOf): boolean {

@@ -13,7 +13,7 @@ import { OperatingFailure } from '../kafka/requests/failures.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { type Appended, asFailure, type Refusal, refusalsOf, refused } from '../kafka/requests/transaction.js'
 import type { Accumulator } from './accumulator.js'
-import { isLayoutOf, type MessageLayout } from './message-places.js'
+import { isLayoutOf, type MessageLayout } from './message-layout.js'
 
 /** A topic is not deleted, created and filled beyond its former offsets within this time. So a busy sender asks rarely. */
 const trustMs = 100

@@ -15,7 +15,7 @@ import { topicIdOf } from '../kafka/requests/source.js'
 import { maxBatchBytes } from '../kafka/requests/transaction.js'
 import type { Services } from '../services/services.js'
 import { countForMessages, unjoinedError } from '../topics/state-layout.js'
-import { isLayoutOf, type MessageLayout } from './message-places.js'
+import { isLayoutOf, type MessageLayout } from './message-layout.js'
 import type { TermView } from './term-view.js'
 
 /** Thrown in place of a partition count that is not known yet. */
