@@ -255,6 +255,10 @@ function blameFor<P extends Part>(error: unknown, parts: readonly P[]): Blame<P>
     const senders = parts.filter(({ sends }) => sends.some(({ isUnplaced }) => isUnplaced === true))
     if (senders.length > 0) return { blamed: senders, suspects: 0 }
   }
+  // A record that is too large for any request aborts the write, with the refusal as its cause.
+  if (isCoordinationError(error, 'TRANSACTION_ABORTED') && isCoordinationError(error.cause, 'REFUSED')) {
+    return error.retriable === false ? blameFor(error.cause, parts) : { blamed: parts, suspects: 0 }
+  }
   if (!isCoordinationError(error, 'REFUSED')) return { blamed: parts, suspects: 0 }
   const writers = parts.filter(({ kind }) => kind === 'wrote')
   const senders = writers.filter(({ sends }) => sends.some(({ topic }) => topic === error.topic))

@@ -42,6 +42,16 @@ describe.each([
     expect(values()).toEqual(['1'])
   })
 
+  test('tells the other updates of the same write that they may be retried', async () => {
+    const entity = await wallet(await joined('a'))
+    limitRequests(how)
+    const calls = [entity.update((_, turn) => turn.send(huge)), entity.update((state) => ++state.balance)]
+    const [sender, other] = await clock.settle(Promise.all(calls.map((call) => call.catch((error: unknown) => error))))
+    expect(sender).toMatchObject(notRetriable)
+    expect(other).toMatchObject({ code: 'TRANSACTION_ABORTED', message: expect.stringContaining('retry it') })
+    expect(other).not.toHaveProperty('retriable', false)
+  })
+
   test.each([1, 8])('divides small records for %i partitions over several requests', async (partitions) => {
     cluster.createTopic('wide', { partitions })
     const entity = await wallet(await joined('a'))
