@@ -96,6 +96,21 @@ export class EntityUpdates {
     return this.#writes.committed?.ids.hasRecords === true
   }
 
+  /** Roughly the size of the state and the ids that are held in memory. */
+  get bytes(): number {
+    return (this.#writes.state?.length ?? 0) + (this.#writes.committed?.ids.characters ?? 0)
+  }
+
+  /** Whether the running code was called from this entity's current function. */
+  get isCalledWithin(): boolean {
+    return this.#isCalling || isCalledWithin(this)
+  }
+
+  /** Identifies the update whose function has not returned. */
+  get current(): object | undefined {
+    return this.#current
+  }
+
   /** Rejects, and never throws. */
   update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     try {
