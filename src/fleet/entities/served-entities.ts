@@ -18,6 +18,7 @@ import { lastTermIn } from '../log/last-term.js'
 import { unused } from './ending.js'
 import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
+import { IdleStates } from './idle-states.js'
 import { Barrier, Throttle } from './pacing.js'
 import { type EntityContext, type EntityPartition, type Phase, ServedEntity, type TermKeeper } from './served-entity.js'
 
@@ -79,6 +80,7 @@ export class ServedEntities<State> {
   readonly #endings: EndingGate
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #cheapIdle: IdleList<ServedEntity<State>>
+  readonly #idleStates: IdleStates
   readonly #starts: Throttle
   readonly #finishes: Throttle
   readonly #handoffs = new Set<Handoff<State>>()
@@ -93,17 +95,21 @@ export class ServedEntities<State> {
     this.#endings = new EndingGate(this.#slices)
     this.#idle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
     this.#cheapIdle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
+    this.#idleStates = new IdleStates(runtime, options.durables?.settings.cacheBytes ?? 0)
     this.#starts = new Throttle(runtime, this.#slices)
     this.#finishes = new Throttle(runtime, this.#endings)
     this.#keeper = {
       ...options,
       deadlines: new Deadlines(runtime, (waiter) => waiter.settle({ error: waiter.late() })),
       endings: this.#endings,
+      idleStates: this.#idleStates,
       used: (served) => {
         this.#idle.delete(served)
         this.#cheapIdle.delete(served)
+        this.#idleStates.delete(served)
       },
       unused: (served) => {
+        this.#idleStates.add(served)
         if (!served.isCheapToRestart) return this.#idle.add(served)
         this.#cheapIdle.add(served)
         this.#cheapIdle.limitTo(maxCheapIdle)
@@ -286,6 +292,7 @@ export class ServedEntities<State> {
     this.#endings.setShut(false)
     this.#idle.clear()
     this.#cheapIdle.clear()
+    this.#idleStates.clear()
     this.#starts.clear()
     this.#finishes.clear()
   }
@@ -342,6 +349,7 @@ export class ServedEntities<State> {
     if (isHandoff || (isResumed && former.isHandedOff)) this.#starts.add(() => served.wake())
     else {
       this.#idle.add(served)
+      this.#idleStates.add(served)
       if (this.#unreported++ === 0) void this.#reportDormant(name, row?.since)
     }
   }
@@ -403,6 +411,7 @@ export class ServedEntities<State> {
     for (const served of terms) served.lose(error, ending)
     this.#idle.clear()
     this.#cheapIdle.clear()
+    this.#idleStates.clear()
     // The other listeners must hear of the loss before the first term is over.
     await Promise.resolve()
     for (const served of terms) {

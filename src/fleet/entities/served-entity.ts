@@ -28,6 +28,7 @@ import { type EntityStep, sendOfEntity, tracedStep } from '../member/traced-step
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
+import type { IdleStates, StateHolder } from './idle-states.js'
 import type { Throttle } from './pacing.js'
 
 export interface EntityHooks<State> {
@@ -66,6 +67,7 @@ export interface OpenWaiter {
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<OpenWaiter>
   readonly endings: Pick<EndingGate, 'countUnwritten'>
+  readonly idleStates: Pick<IdleStates, 'add'>
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
@@ -95,7 +97,7 @@ const takenBack = Symbol('the claim was taken back')
 
 const stateless = { state: undefined }
 
-export class ServedEntity<State> implements HandleTools {
+export class ServedEntity<State> implements HandleTools, StateHolder {
   readonly name: EntityName
   readonly #keeper: TermKeeper<State>
   readonly #partition: EntityPartition | undefined
@@ -173,6 +175,14 @@ export class ServedEntity<State> implements HandleTools {
   get isCheapToRestart(): boolean {
     const updates = this.#updates
     return this.#partition?.isBare === true && updates?.hasIdRecords !== true && updates?.isAtRest !== false
+  }
+
+  get heldBytes(): number {
+    return this.#updates?.bytes ?? 0
+  }
+
+  get hasIdRecords(): boolean {
+    return this.#updates?.hasIdRecords === true
   }
 
   get phase(): Phase {
@@ -414,7 +424,15 @@ export class ServedEntity<State> implements HandleTools {
     membership.traffic.workFor(this.name)
     const updates = this.#updates ?? durables.updatesOf(this)
     this.#updates = updates
-    return this.#traced('update', () => updates.update(change, options, caller), true)
+    const answer = this.#traced('update', () => updates.update(change, options, caller), true)
+    // The handle that `start` got can load or enlarge the state while the entity is idle.
+    return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
+  }
+
+  dropState(): boolean {
+    if (this.#updates?.isAtRest === false) return false
+    this.#updates = undefined
+    return true
   }
 
   /** Deletes the entity's expired ids. That neither starts the entity nor counts as its use. @throws the error of the write */
@@ -454,6 +472,10 @@ export class ServedEntity<State> implements HandleTools {
     if (this.isEnding) this.#quiet?.resolve()
     else if (this.#exclusive !== undefined) this.end(unused)
     else this.#keeper.unused(this)
+  }
+
+  #countIdleState(): void {
+    if (this.#phase === 'serving' && !this.isInUse) this.#keeper.idleStates.add(this)
   }
 
   async #start(): Promise<void> {
