@@ -312,13 +312,14 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
     await requestDiscard(this.#client, fleet, { entity: name, id }, options)
   }
 
-  /** Deletes an entity, such as a removed tenant, with its note and its state. `finish` is not called. @throws what `open` throws */
+  /**
+   * Deletes an entity, such as a removed tenant, with its note and its state. `finish` is not called.
+   *
+   * @throws what `open` throws; `CONFIG` if an update or `receive` of the same entity awaits the call.
+   */
   async forget(entity: string, options: AskOptions = {}): Promise<void> {
     checkOptionsOf.forget(options, this.#client.services.diagnostics)
-    await this.#client.ask(options, `forget('${entity}')`, async ({ signal }) => {
-      const entities = await this.#participation.entities(signal)
-      await entities.forget(entity, signal)
-    })
+    await this.#client.ask(options, `forget('${entity}')`, ({ signal }) => this.#participation.forget(entity, signal))
   }
 
   /**

@@ -171,6 +171,13 @@ export class Participation<State> {
     }
   }
 
+  async forget(entity: string, signal: AbortSignal): Promise<void> {
+    const check = this.#parts?.entities.checkForget(entity)
+    if (check !== undefined) await check
+    const entities = await this.entities(signal)
+    await entities.forget(entity, signal)
+  }
+
   /** Counts the caller's time, and the bytes of its HTTP connection, as the entity's. Call it before any `await`. */
   workFor(entity: string, connection?: Connection): void {
     const traffic = this.#leaving === undefined ? this.#parts?.member.traffic : undefined

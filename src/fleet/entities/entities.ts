@@ -2,6 +2,7 @@
 
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
+import { nextTurnOf } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { FleetStats } from '../../client/internals.js'
 import { type EntityName, parseEntityName } from '../../format/fleet/names.js'
@@ -96,6 +97,22 @@ export abstract class Entities<State> {
    */
   hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
     return this.#open(entity, 'hold', signal)
+  }
+
+  /**
+   * Rejects if an update of the entity may be waiting for this `forget`. The erasure would end that update with an error
+   * that promises no effect. Call it before any `await`. Undefined if the caller is no such update.
+   */
+  checkForget(text: string): Promise<void> | undefined {
+    const { membership, runtime } = this.options
+    const isRunning = this.served.get(text as EntityName)?.callingUpdate
+    if (isRunning === undefined) return undefined
+    // A function that does not await the call has usually returned by the next turn.
+    return nextTurnOf(runtime).then(() => {
+      if (!isRunning()) return
+      const message = `forget() of '${text}' of '${membership.fleet}' was called inside an update of the same entity, and has erased nothing; call it after the update has resolved`
+      throw coordinationError('CONFIG', message, { option: 'entity' })
+    })
   }
 
   close(): void {

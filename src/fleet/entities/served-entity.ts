@@ -185,6 +185,13 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return this.#updates?.hasIdRecords === true
   }
 
+  /** Undefined unless the running code was called from the function of an update. It tells whether that still runs. */
+  get callingUpdate(): (() => boolean) | undefined {
+    const updates = this.#updates
+    const current = updates?.isCalledWithin === true ? updates.current : undefined
+    return current && (() => updates?.current === current)
+  }
+
   get phase(): Phase {
     return this.#phase
   }
