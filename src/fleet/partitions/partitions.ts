@@ -40,6 +40,7 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   readonly #served = new Map<number, ServedPartition<State>>()
   /** When the plan first gave each served partition to another member, in monotonic ms. */
   readonly #unwantedSince = new Map<number, number>()
+  readonly #lastFinish = { at: Number.NEGATIVE_INFINITY }
   #wanted: ReadonlySet<number> = new Set()
   #ready: readonly number[] = []
 
@@ -67,7 +68,8 @@ export class Partitions<State> implements SetDefinition, MoveRules {
       receiver.stop(number)
       this.changes.notify()
     }
-    const served = new ServedPartition({ runtime, terms, ownership, isBare, warn, closed, idleFinished: replan })
+    const shared = { runtime, terms, isBare, warn, lastFinish: this.#lastFinish }
+    const served = new ServedPartition({ ...shared, ownership, closed, idleFinished: replan })
     store.own(number)
     this.#served.set(number, served)
     if (served.isOpen) receiver.start(number)

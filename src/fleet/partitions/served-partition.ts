@@ -19,6 +19,8 @@ export interface PartitionOptions<State> {
   readonly ownership: Ownership
   /** The fleet has neither `start` nor `finish`. */
   readonly isBare: boolean
+  /** When an idle entity of any partition last ended in time, in monotonic ms. They all share the turns for `finish`. */
+  readonly lastFinish: { at: number }
   /** Called when the partition takes no further entity. */
   closed(): void
   /** Called when `finishIdle` has ended all its entities. */
@@ -29,7 +31,7 @@ export interface PartitionOptions<State> {
 // Callers of all entities wait while a partition ends, and an `open` gives up after 2 s.
 const handlesGraceMs = 1_000
 const haltAfterMs = 1_500
-/** `finishIdle` gives up the calls of `finish` that run if no entity has ended for this long. */
+/** `finishIdle` waits this long for the next entity to end. */
 const longestStallMs = 5_000
 
 export class ServedPartition<State> implements ShardWorker, EntityPartition {
@@ -70,13 +72,14 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
 
   ended(served: ServedEntity<State>): void {
     this.#entities.delete(served)
+    if (this.#idle?.left.has(served) === true) this.#options.lastFinish.at = this.#options.runtime.monotonicNow()
     this.#noteProgress(served)
     this.#settleIfDone()
   }
 
   /**
    * Calls `finish` for the idle entities while the partition is still served, so that few are left when callers have to
-   * wait. Returns whether that is done.
+   * wait. Returns whether that is done, or was given up.
    */
   finishIdle(): boolean {
     if (this.isBare) return true
@@ -90,7 +93,14 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
       })
     }
     const { left, progressAt } = this.#idle
-    if (now - progressAt >= longestStallMs) this.#force([...left].filter(({ isEnding }) => isEnding))
+    if (now - progressAt >= longestStallMs) {
+      const stalled = [...left].filter(({ isEnding }) => isEnding)
+      for (const served of stalled) left.delete(served)
+      if (stalled.length > 0) this.#idle.progressAt = now
+      // The others are worth waiting for only if calls that succeed have taken their turns.
+      if (now - this.#options.lastFinish.at >= longestStallMs) left.clear()
+      this.#force(stalled)
+    }
     return left.size === 0
   }
 
