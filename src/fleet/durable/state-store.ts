@@ -112,6 +112,11 @@ export class StateStore {
     return this.#indexes.get(partition)?.isComplete === true
   }
 
+  /** When a Fetch of the partition last succeeded, in monotonic ms. */
+  lastAnswerAt(partition: number): number | undefined {
+    return this.#follower.lastAnswerAt(partition)
+  }
+
   /** Begins to index these partitions, and drops all others. */
   indexOnly(partitions: ReadonlySet<number>): void {
     if (!this.#isUsable) return

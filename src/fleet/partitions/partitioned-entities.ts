@@ -37,7 +37,8 @@ export class PartitionedEntities<State> extends Entities<State> {
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })
-    const partitions = new Partitions({ membership, runtime, store, terms: this.served, receiver, isBare, warn })
+    const alert = (message: string): void => diagnostics.alert({ fleet: membership.fleet, topic: store.topic }, message)
+    const partitions = new Partitions({ membership, runtime, store, terms: this.served, receiver, isBare, warn, alert })
     const hooks = { start: () => undefined, finish: () => undefined }
     this.partitions = partitions
     this.#receiver = receiver
@@ -63,7 +64,8 @@ export class PartitionedEntities<State> extends Entities<State> {
   }
 
   override get problem(): string | undefined {
-    return this.options.durables?.store.ended?.message ?? this.#receiver.problem ?? super.problem
+    const ended = this.options.durables?.store.ended?.message
+    return ended ?? this.partitions.problem ?? this.#receiver.problem ?? super.problem
   }
 
   override get stats(): Entities<State>['stats'] {

@@ -15,6 +15,7 @@ import type { Membership } from '../member/membership.js'
 import type { Receiver } from '../messages/receiver.js'
 import type { MoveRules, SetDefinition, ShardStart } from '../shards/shard-set.js'
 import { ServedPartition } from './served-partition.js'
+import { StateSilence } from './state-silence.js'
 
 export interface PartitionsOptions<State> {
   readonly membership: Membership
@@ -24,6 +25,7 @@ export interface PartitionsOptions<State> {
   readonly receiver: Pick<Receiver, 'start' | 'stop'>
   readonly isBare: boolean
   warn(entity: EntityName, error: unknown, message: string): void
+  alert(message: string): void
 }
 
 /** The source of a move waits at most this long for its target. A member that leaves may have less time. */
@@ -40,15 +42,21 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   readonly #served = new Map<number, ServedPartition<State>>()
   /** When the plan first gave each served partition to another member, in monotonic ms. */
   readonly #unwantedSince = new Map<number, number>()
+  readonly #silence: StateSilence
   readonly #lastFinish = { at: Number.NEGATIVE_INFINITY }
   #wanted: ReadonlySet<number> = new Set()
   #ready: readonly number[] = []
 
   constructor(options: PartitionsOptions<State>) {
-    const { store } = options
+    const { store, runtime, membership } = options
     this.shards = Array.from({ length: store.partitionCount }, (_, partition) => partitionShard(partition))
     this.#options = options
+    this.#silence = new StateSilence(runtime, store, membership.leaseMs)
     store.onIndexed = () => this.#publishReady()
+  }
+
+  get problem(): string | undefined {
+    return this.#silence.problem
   }
 
   /** The partition if its entities can be opened here. */
@@ -66,8 +74,10 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     const { runtime, terms, isBare, warn, store, receiver } = this.#options
     const closed = (): void => {
       receiver.stop(number)
+      this.#silence.unwatch(number)
       this.changes.notify()
     }
+    this.#silence.watch(number)
     const shared = { runtime, terms, isBare, warn, lastFinish: this.#lastFinish }
     const served = new ServedPartition({ ...shared, ownership, closed, idleFinished: replan })
     store.own(number)
@@ -88,6 +98,9 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     this.#options.store.indexOnly(new Set([...wanted, ...this.#served.keys()]))
     this.#publishReady()
     this.changes.notify()
+    // A plan is made every second, so the check needs no timer of its own.
+    const silence = this.#options.store.ended === undefined ? this.#silence.takeNews() : undefined
+    if (silence !== undefined) this.#options.alert(silence)
   }
 
   mayGo(partition: number, target: MemberId | undefined): boolean {
