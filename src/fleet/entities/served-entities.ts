@@ -20,7 +20,8 @@ import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
 import { IdleStates } from './idle-states.js'
 import { Barrier, Throttle } from './pacing.js'
-import { type EntityContext, type EntityPartition, type Phase, ServedEntity, type TermKeeper } from './served-entity.js'
+import type { Phase } from './phases.js'
+import { type EntityContext, type EntityPartition, ServedEntity, type TermKeeper } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   readonly idleMs: number

@@ -30,6 +30,7 @@ import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
 import type { IdleStates, StateHolder } from './idle-states.js'
 import type { Throttle } from './pacing.js'
+import { checkedPhase, type Phase } from './phases.js'
 
 export interface EntityHooks<State> {
   start(entity: Ownership, last: LastTerm | undefined): State | Promise<State>
@@ -72,9 +73,6 @@ export interface TermKeeper<State> extends EntityContext<State> {
   unused(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
 }
-
-/** `dormant` means that the log assigns the entity to this member, but `start` has not been called. */
-export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' | 'over'
 
 /**
  * `shared` and `exclusive` handles come from `Fleet.open`. The HTTP router opens a `hold` handle around each request.
@@ -405,7 +403,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#rejectWaiters(error)
     this.#updates?.lose(error)
     if (this.#phase === 'dormant' || this.#phase === 'serving') {
-      this.#phase = 'ending'
+      this.#phase = checkedPhase(this.name, this.#phase, 'ending')
       this.#ending = ending
       this.#isParked = true
     } else this.end(ending)
@@ -622,7 +620,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   #enter(phase: Phase): void {
-    this.#phase = phase
+    this.#phase = checkedPhase(this.name, this.#phase, phase)
     if (phase === 'serving' || phase === 'over') {
       this.#waitingSince = undefined
       for (const waiter of this.#waiters ?? []) waiter.settle()
