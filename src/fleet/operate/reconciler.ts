@@ -16,6 +16,7 @@ import { isBarred, isToDrain, mayKeepServing, requestedMove, requestedWeight } f
 import { workWithoutSuccessor } from '../log/successors.js'
 import type { Member } from '../member/member.js'
 import type { Membership } from '../member/membership.js'
+import { type WarnOfLapse, watchLapsedMoves } from './lapsed-moves.js'
 
 export interface ReconcilerOptions {
   readonly member: Member
@@ -32,6 +33,7 @@ export interface ReconcilerOptions {
     successors(): (entity: EntityName) => MemberId | undefined
     handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void>
   }
+  readonly warn: WarnOfLapse
   terms(): Iterable<TermControl>
 }
 
@@ -58,6 +60,7 @@ export class Reconciler {
     this.#options = options
     this.#forced = new IdleList(runtime, forceAfterMs, (term) => term.force())
     this.#unlisten = [
+      watchLapsedMoves(member, options.warn),
       member.listen({ running: () => this.#round(), lost: () => undefined }),
       member.log.listen({
         changed: (keys) => {
