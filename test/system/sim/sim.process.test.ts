@@ -28,6 +28,10 @@ describe('the simulation', () => {
     expect((await runFleetSeed(199323417, 'durable')).violations).toEqual([])
   })
 
+  test('completes the drains though a member leaves and joins again after the last fault', async () => {
+    expect((await runFleetSeed(57473322, 'partition')).violations).toEqual([])
+  })
+
   test('replays a seed of a fleet byte for byte', async () => {
     const [first, again] = [await runFleetSeed(7), await runFleetSeed(7)]
     expect(again.story).toEqual(first.story)

@@ -113,6 +113,10 @@ function servesAll(world: FleetWorld): Promise<boolean> {
 }
 
 async function admitsNewcomer(world: FleetWorld): Promise<boolean> {
+  // A member that joins again may get a partition before its drain, and would wait a second 30 s for a blind newcomer.
+  const isRejoining = ({ unsettled }: FleetLife): boolean =>
+    [...unsettled].some(({ subcommand }) => subcommand === 'leave' || subcommand === 'join')
+  if (world.setting.isNewcomerBlind === true && world.living.some(isRejoining)) return false
   world.compact()
   const newcomer = world.bear('newcomer')
   await newcomer.join()
