@@ -115,7 +115,7 @@ test('move stops waiting when the entity has gone elsewhere', async () => {
   await (await one.open('acme')).close()
   const two = await join('two')
   const { code, stdout } = await fleet('move', 'acme', 'two', '--wait-ms', '3600000')
-  expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it')])
+  expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it, so the request has lapsed')])
 })
 
 test('in a fleet that is owned by partition, show, watch and move name the partition of an entity', async () => {

@@ -90,7 +90,8 @@ export async function moveEntity(
       const { owner, term } = await fleet.describe(moved, { timeoutMs })
       const isFinal = term !== before.term
       const isDone = to === undefined ? isFinal : owner === to
-      return isDone ? undefined : { reason: `${owner ?? 'nobody'} owns it`, isFinal }
+      const lapse = isFinal ? ', so the request has lapsed; repeat it if you still want the move' : ''
+      return isDone ? undefined : { reason: `${owner ?? 'nobody'} owns it${lapse}`, isFinal }
     }
     const among = entity.startsWith('/') ? 'all its entities' : `${entity} and all its other entities`
     const what = partition === undefined ? entity : `the partition ${partition}, with ${among},`
