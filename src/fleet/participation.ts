@@ -379,7 +379,7 @@ export class Participation<State> {
       weight: facts.weight,
       drainGraceMs: this.#settings.drainGraceMs,
       entities: movable,
-      warn: (entity, message) => diagnostics.alert({ fleet, entity }, message),
+      warn: (entity, message) => diagnostics.warn({ fleet, entity }, message),
       terms,
     })
     const parts = { member, entities, workloads, reconciler, balancer }

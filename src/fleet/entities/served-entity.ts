@@ -115,6 +115,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   /** The handles passed to `start` and `finish`. They are not in `#handles`, so the entity can still go idle. */
   #ownership: Handle<undefined> | undefined
   #finishing: Handle<State> | undefined
+  #finishCalledAt: number | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
   #holds = 0
   #mailboxes = 0
@@ -219,6 +220,11 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
 
   get hasCalledFinish(): boolean {
     return this.#finishing !== undefined
+  }
+
+  /** When `finish` was first called, in monotonic ms. */
+  get finishCalledAt(): number | undefined {
+    return this.#finishCalledAt
   }
 
   /** Whether a handoff of this term has begun, and the term was not lost since. */
@@ -571,6 +577,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     const { hooks, membership } = this.#keeper
     const handle = new Handle(this, state)
     this.#finishing = handle
+    this.#finishCalledAt ??= this.#keeper.runtime.monotonicNow()
     try {
       const last = await this.#traced('finish', async () =>
         cleanEnd(membership.member, await this.#unlessForced<unknown>(hooks.finish(handle))),

@@ -37,7 +37,7 @@ export class PartitionedEntities<State> extends Entities<State> {
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })
-    const alert = (message: string): void => diagnostics.alert({ fleet: membership.fleet, topic: store.topic }, message)
+    const alert = (message: string): void => diagnostics.alert({ fleet: membership.fleet }, message)
     const partitions = new Partitions({ membership, runtime, store, terms: this.served, receiver, isBare, warn, alert })
     const hooks = { start: () => undefined, finish: () => undefined }
     this.partitions = partitions

@@ -94,11 +94,12 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     }
     const { left, progressAt } = this.#idle
     if (now - progressAt >= longestStallMs) {
-      const stalled = [...left].filter(({ isEnding }) => isEnding)
-      for (const served of stalled) left.delete(served)
-      if (stalled.length > 0) this.#idle.progressAt = now
-      // The others are worth waiting for only if calls that succeed have taken their turns.
-      if (now - this.#options.lastFinish.at >= longestStallMs) left.clear()
+      // While calls succeed in other partitions, the entities here may only be waiting for their turns.
+      const isHopeless = now - this.#options.lastFinish.at >= longestStallMs
+      const stalled = [...left].filter(({ isEnding, finishCalledAt = now }) =>
+        isHopeless ? isEnding : now - finishCalledAt >= longestStallMs,
+      )
+      for (const served of isHopeless ? left : stalled) left.delete(served)
       this.#force(stalled)
     }
     return left.size === 0
