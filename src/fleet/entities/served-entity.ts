@@ -28,7 +28,9 @@ import { type EntityStep, sendOfEntity, tracedStep } from '../member/traced-step
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
+import type { IdleStates, StateHolder } from './idle-states.js'
 import type { Throttle } from './pacing.js'
+import { checkedPhase, type Phase } from './phases.js'
 
 export interface EntityHooks<State> {
   start(entity: Ownership, last: LastTerm | undefined): State | Promise<State>
@@ -66,13 +68,11 @@ export interface OpenWaiter {
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<OpenWaiter>
   readonly endings: Pick<EndingGate, 'countUnwritten'>
+  readonly idleStates: Pick<IdleStates, 'add'>
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
 }
-
-/** `dormant` means that the log assigns the entity to this member, but `start` has not been called. */
-export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' | 'over'
 
 /**
  * `shared` and `exclusive` handles come from `Fleet.open`. The HTTP router opens a `hold` handle around each request.
@@ -95,7 +95,7 @@ const takenBack = Symbol('the claim was taken back')
 
 const stateless = { state: undefined }
 
-export class ServedEntity<State> implements HandleTools {
+export class ServedEntity<State> implements HandleTools, StateHolder {
   readonly name: EntityName
   readonly #keeper: TermKeeper<State>
   readonly #partition: EntityPartition | undefined
@@ -115,6 +115,7 @@ export class ServedEntity<State> implements HandleTools {
   /** The handles passed to `start` and `finish`. They are not in `#handles`, so the entity can still go idle. */
   #ownership: Handle<undefined> | undefined
   #finishing: Handle<State> | undefined
+  #finishCalledAt: number | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
   #holds = 0
   #mailboxes = 0
@@ -175,6 +176,21 @@ export class ServedEntity<State> implements HandleTools {
     return this.#partition?.isBare === true && updates?.hasIdRecords !== true && updates?.isAtRest !== false
   }
 
+  get heldBytes(): number {
+    return this.#updates?.bytes ?? 0
+  }
+
+  get hasIdRecords(): boolean {
+    return this.#updates?.hasIdRecords === true
+  }
+
+  /** Undefined unless the running code was called from the function of an update. It tells whether that still runs. */
+  get callingUpdate(): (() => boolean) | undefined {
+    const updates = this.#updates
+    const current = updates?.isCalledWithin === true ? updates.current : undefined
+    return current && (() => updates?.current === current)
+  }
+
   get phase(): Phase {
     return this.#phase
   }
@@ -204,6 +220,11 @@ export class ServedEntity<State> implements HandleTools {
 
   get hasCalledFinish(): boolean {
     return this.#finishing !== undefined
+  }
+
+  /** When `finish` was first called, in monotonic ms. */
+  get finishCalledAt(): number | undefined {
+    return this.#finishCalledAt
   }
 
   /** Whether a handoff of this term has begun, and the term was not lost since. */
@@ -388,7 +409,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#rejectWaiters(error)
     this.#updates?.lose(error)
     if (this.#phase === 'dormant' || this.#phase === 'serving') {
-      this.#phase = 'ending'
+      this.#phase = checkedPhase(this.name, this.#phase, 'ending')
       this.#ending = ending
       this.#isParked = true
     } else this.end(ending)
@@ -414,7 +435,15 @@ export class ServedEntity<State> implements HandleTools {
     membership.traffic.workFor(this.name)
     const updates = this.#updates ?? durables.updatesOf(this)
     this.#updates = updates
-    return this.#traced('update', () => updates.update(change, options, caller), true)
+    const answer = this.#traced('update', () => updates.update(change, options, caller), true)
+    // The handle that `start` got can load or enlarge the state while the entity is idle.
+    return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
+  }
+
+  dropState(): boolean {
+    if (this.#updates?.isAtRest === false) return false
+    this.#updates = undefined
+    return true
   }
 
   /** Deletes the entity's expired ids. That neither starts the entity nor counts as its use. @throws the error of the write */
@@ -454,6 +483,10 @@ export class ServedEntity<State> implements HandleTools {
     if (this.isEnding) this.#quiet?.resolve()
     else if (this.#exclusive !== undefined) this.end(unused)
     else this.#keeper.unused(this)
+  }
+
+  #countIdleState(): void {
+    if (this.#phase === 'serving' && !this.isInUse) this.#keeper.idleStates.add(this)
   }
 
   async #start(): Promise<void> {
@@ -542,6 +575,7 @@ export class ServedEntity<State> implements HandleTools {
     const { hooks, membership } = this.#keeper
     const handle = new Handle(this, state)
     this.#finishing = handle
+    this.#finishCalledAt ??= this.#keeper.runtime.monotonicNow()
     try {
       const last = await this.#traced('finish', async () =>
         cleanEnd(membership.member, await this.#unlessForced<unknown>(hooks.finish(handle))),
@@ -591,7 +625,7 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   #enter(phase: Phase): void {
-    this.#phase = phase
+    this.#phase = checkedPhase(this.name, this.#phase, phase)
     if (phase === 'serving' || phase === 'over') {
       this.#waitingSince = undefined
       for (const waiter of this.#waiters ?? []) waiter.settle()
