@@ -129,11 +129,6 @@ export class EntityUpdates {
     return (this.#writes.state?.length ?? 0) + (this.#writes.committed?.ids.characters ?? 0)
   }
 
-  /** Whether the running code was called from this entity's current function. */
-  get isCalledWithin(): boolean {
-    return this.#isCalling || isCalledWithin(this)
-  }
-
   /** Identifies the update whose function has not returned. */
   get current(): object | undefined {
     return this.#current
