@@ -450,7 +450,8 @@ export class EntityUpdates {
   #end(update: Update, outcome: UpdateOutcome): void {
     update.endTurn()
     if (this.#current === update) this.#current = undefined
-    if (outcome.kind === 'threw') update.fault ??= { error: outcome.result }
+    // A function that was given up may throw the reason of its signal, which is not its fault.
+    if (outcome.kind === 'threw' && !update.isSettled) update.fault ??= { error: outcome.result }
     const { endError } = update.caller
     // A member keeps its token when it gives an entity away, so the broker would accept a write after the term.
     if (endError !== undefined) update.reject(endError)

@@ -52,5 +52,5 @@ export function isOfOutage(error: unknown): boolean {
 export function isOfRecords(error: unknown, stateTopic: string): boolean {
   if (isCoordinationError(error, 'REFUSED')) return error.topic !== stateTopic || tooLarge.has(error.kafkaCode)
   if (isCoordinationError(error, 'TOPIC')) return error.topic !== stateTopic
-  return isCoordinationError(error, 'TRANSACTION_ABORTED') && !error.retriable
+  return isCoordinationError(error, 'TRANSACTION_ABORTED') && error.retriable === false
 }
