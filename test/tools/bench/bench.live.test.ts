@@ -59,9 +59,10 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       ...['message-transfers', 'message-credit', 'message-lateness', 'message-backlog', 'message-pending-memory'],
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
       ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],
+      ...['message-beside-bad', 'message-beside-bad-terms'],
     ]
     // The first row of each measure runs too. In `idle-*` that is the one by partition.
-    const subjects = ['mandate, 512 callers', "mandate, a dead pod's", 'mandate, shards feed']
+    const subjects = ['mandate, 512 callers', "mandate, a dead pod's", 'mandate, shards feed', 'mandate, 20,000 throw']
     const chosen = ['--measure', names.join(), ...subjects.flatMap((text) => ['--subject', text])]
     const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
     const rows = expect.arrayContaining([

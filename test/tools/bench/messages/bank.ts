@@ -1,7 +1,7 @@
 /** A member whose accounts receive debits and credits. An account may be overdrawn, so the order changes no balance. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { internalsOf } from '../../../../src/client/internals.js'
-import { Fleet } from '../../../../src/fleet/index.js'
+import { Fleet, type NamedTurn } from '../../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../../src/index.js'
 import { type Account, type DurableStage, newAccount } from '../durable/accounts.js'
 import { clientOf } from '../fleet/stage.js'
@@ -18,8 +18,11 @@ export interface Bank {
   readonly fleet: Fleet<undefined, Account, Booking>
 }
 
-/** It has default options, and has not joined yet. `credited` is called within `receive`, so before the commit. */
-export async function bankOn(stage: DurableStage, credited?: (name: string) => void): Promise<Bank> {
+/** It has default options, and has not joined yet. `credited` is called within `receive`, so before the commit, and may throw or wait. */
+export async function bankOn(
+  stage: DurableStage,
+  credited?: (name: string, turn: NamedTurn) => unknown,
+): Promise<Bank> {
   const client = clientOf(stage, await nameCoordinatedBy(stage.brokers, stage.nodeId, `${stage.fleet}/`))
   const fleet: Bank['fleet'] = new Fleet<undefined, Account, Booking>({
     client,
@@ -29,8 +32,9 @@ export async function bankOn(stage: DurableStage, credited?: (name: string) => v
       initial: newAccount,
       receive(state, { amount, to }, turn) {
         state.balance += to === undefined ? amount : -amount
-        if (to === undefined) credited?.(turn.name)
-        else turn.send(fleet.message(to, { amount }))
+        if (to !== undefined) return turn.send(fleet.message(to, { amount }))
+        const waiting = credited?.(turn.name, turn)
+        return waiting instanceof Promise ? waiting : undefined
       },
     },
   })

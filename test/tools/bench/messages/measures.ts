@@ -1,8 +1,15 @@
 /** Messages and timers between the accounts of a fleet that is owned by partition. */
 import type { Measure } from '../measure.js'
 import { backlogMeasures } from './backlog.js'
+import { badEntityMeasures } from './bad-entities.js'
 import { creditMeasure } from './credit.js'
 import { latenessMeasure } from './lateness.js'
 import { transferMeasure } from './transfers.js'
 
-export const messageMeasures: readonly Measure[] = [transferMeasure, creditMeasure, latenessMeasure, ...backlogMeasures]
+export const messageMeasures: readonly Measure[] = [
+  transferMeasure,
+  creditMeasure,
+  latenessMeasure,
+  ...backlogMeasures,
+  ...badEntityMeasures,
+]
