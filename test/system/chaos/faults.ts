@@ -191,7 +191,12 @@ function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: 
     if (force) members.find(({ memberId }) => memberId === owner)?.send({ do: 'hang', wallet, forMs: hangMs })
     await fleet.move(shard, { to, force })
     const hasArrived = await holdsWithin(moveMs, async () => (await fleet.describe(wallet)).owner === to)
-    if (!hasArrived) throw new Error(`${shard} did not get from ${owner} to ${to} within ${moveMs} ms`)
+    if (hasArrived) return
+    const [{ owner: present }, all] = await Promise.all([fleet.describe(wallet), fleet.members()])
+    const states = all.map(({ memberId, state }) => `${memberId} is ${state}`).join(', ')
+    throw new Error(
+      `${shard} did not get from ${owner} to ${to} within ${moveMs} ms: ${present ?? 'nobody'} has it; ${states}`,
+    )
   }
   return { streams: [shard], run }
 }

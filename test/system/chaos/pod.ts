@@ -3,6 +3,7 @@ import { Child } from '../../support/child.js'
 import type { FrameProxy } from '../../support/frame-proxy.js'
 import type { Journal } from './journal.js'
 import type { Command, Task } from './programs/setup.js'
+import { killedByMessage } from './transfers/workload.js'
 import { countProfile, idMs, type Profile } from './wallets/workload.js'
 
 export interface PodOptions {
@@ -94,6 +95,11 @@ export class Pod implements AsyncDisposable {
     const child = Child.start(`test/system/chaos/programs/${program}.js`, { arguments: [JSON.stringify(task)] })
     this.#endedBy = undefined
     void child.ended.then(({ code, signal }) => {
+      if (code === killedByMessage) {
+        // A fault that was ending the process starts the next one itself.
+        if (this.#endedBy === undefined) this.#child = this.#spawn()
+        return
+      }
       const isAsAsked = this.#endedBy === 'SIGTERM' ? code === 0 : signal === this.#endedBy
       if (!isAsAsked)
         note({ event: 'crashed', message: `${task.process} ended with ${signal ?? code}: ${child.stderr}` })

@@ -1,15 +1,19 @@
 /** A pod that turns the orders of the feed into messages, and receives those of its wallets. */
-import { Fleet, type NamedTurn, type Shard } from '../../../../src/fleet/index.js'
+import { Fleet, type NamedTurn, type ReceiveTurn, type Shard } from '../../../../src/fleet/index.js'
 import type { GuardedRecord } from '../../../../src/index.js'
 import { feedPartitions, feedTopic, type Posting, type Step, transferIdOf } from '../transfers/workload.js'
 import { walletTopics } from '../wallets/workload.js'
 import { throwUnlessClosed } from './closing.js'
+import { timeoutMs, viceOf } from './vices.js'
 import { briefly, durableOptions, fleetOptions, hangOf, type State } from './wallet-fleet.js'
 
 const asyncShare = 0.3
 const throwingShare = 0.01
 
-const fleet: Fleet<undefined, State, Step> = new Fleet({ ...fleetOptions, durable: { ...durableOptions, receive } })
+const fleet: Fleet<undefined, State, Step> = new Fleet({
+  ...fleetOptions,
+  durable: { ...durableOptions, timeoutMs, receive },
+})
 
 function messageOf(body: Step): GuardedRecord {
   return fleet.message(body.step === 'debit' ? body.from : body.to, body, { afterMs: body.afterMs[body.step] })
@@ -32,8 +36,8 @@ function book(state: State, body: Step, turn: NamedTurn): void {
   if (Math.random() < throwingShare) throw new Error('A failure that passes')
 }
 
-function receive(state: State, body: Step, turn: NamedTurn): void | Promise<void> {
-  const waiting = hangOf(turn.name) ?? (Math.random() < asyncShare ? briefly() : undefined)
+function receive(state: State, body: Step, turn: ReceiveTurn): void | Promise<void> {
+  const waiting = hangOf(turn.name) ?? viceOf(body, turn) ?? (Math.random() < asyncShare ? briefly() : undefined)
   return waiting === undefined ? book(state, body, turn) : waiting.then(() => book(state, body, turn))
 }
 

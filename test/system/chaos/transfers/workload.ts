@@ -33,3 +33,12 @@ export type Posting =
 export function transferIdOf(partition: number, offset: string | bigint): string {
   return `${partition}@${offset}`
 }
+
+/** The exit code of a pod whose `receive` has ended it. */
+export const killedByMessage = 66
+
+/** The first one comes after half a minute of orders, and then one every five minutes. */
+export function isKiller({ id, step }: Step): boolean {
+  const [partition, offset] = id.split('@').map(Number)
+  return step === 'debit' && partition === 0 && (offset ?? 0) % 3_000 === 300
+}
