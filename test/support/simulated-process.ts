@@ -1,6 +1,6 @@
 /**
  * A simulated process: time, timers and incoming events as one process has them. It can be stopped and continued (its clocks go
- * on), its machine suspended (only the wall clock goes on), its wall clock set, and it can be killed.
+ * on), its machine suspended (only the wall clock goes on), its wall clock set, and it can compute or be killed.
  *
  * It knows nothing of Kafka. All of its chance comes from the seed.
  */
@@ -24,6 +24,8 @@ export class SimulatedProcess implements Runtime {
   #suspendedMs = 0
   #suspendedSince = 0
   #wallOffset: number
+  /** The true monotonic instant at which the process has done its computing. */
+  #busyUntil = Number.NEGATIVE_INFINITY
   /** What came while the process did not run, oldest first. */
   #backlog: (() => void)[] = []
 
@@ -44,6 +46,17 @@ export class SimulatedProcess implements Runtime {
 
   get isDead(): boolean {
     return this.#state === 'dead'
+  }
+
+  /** How far the process is ahead of the world, because code that computes takes no virtual time. */
+  get busyMs(): number {
+    return Math.max(0, this.#busyUntil - this.#clock.monotonicNow())
+  }
+
+  /** Blocks the event loop: the clocks of the process leap, and it gets no event until the world has caught up. */
+  compute(ms: number): void {
+    this.#busyUntil = this.#clock.monotonicNow() + this.busyMs + ms
+    this.#clock.setTimer(this.busyMs, () => this.#catchUp())
   }
 
   /** SIGSTOP. */
@@ -88,17 +101,17 @@ export class SimulatedProcess implements Runtime {
 
   /** An event from outside: at once, or when the process runs again. */
   enter(event: () => void): void {
-    if (this.#state === 'running' && this.#backlog.length === 0) event()
+    if (this.#state === 'running' && this.#backlog.length === 0 && this.busyMs === 0) event()
     else if (this.#state !== 'dead') this.#backlog.push(event)
   }
 
   monotonicNow(): number {
     const asleepMs = this.#state === 'suspended' ? this.#clock.monotonicNow() - this.#suspendedSince : 0
-    return this.#clock.monotonicNow() - this.#suspendedMs - asleepMs
+    return this.#clock.monotonicNow() + this.busyMs - this.#suspendedMs - asleepMs
   }
 
   wallNow(): number {
-    return Math.trunc(this.#clock.wallNow() + this.#wallOffset)
+    return Math.trunc(this.#clock.wallNow() + this.busyMs + this.#wallOffset)
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
@@ -127,7 +140,7 @@ export class SimulatedProcess implements Runtime {
   }
 
   #arm(alarm: Alarm): void {
-    alarm.timer = this.#clock.setTimer(alarm.dueAt - this.monotonicNow(), () => {
+    alarm.timer = this.#clock.setTimer(alarm.dueAt - this.monotonicNow() + this.busyMs, () => {
       this.enter(() => {
         if (this.#alarms.delete(alarm)) alarm.callback()
       })
@@ -136,7 +149,7 @@ export class SimulatedProcess implements Runtime {
 
   /** One event a turn, as an event loop that wakes works off what has come: timers and sockets in the order in which they were due. */
   #catchUp(): void {
-    if (this.#state !== 'running') return
+    if (this.#state !== 'running' || this.busyMs > 0) return
     const event = this.#backlog.shift()
     if (event === undefined) return
     event()

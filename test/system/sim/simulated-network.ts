@@ -79,6 +79,7 @@ export class SimulatedNetwork implements Network {
       return
     }
     let delayMs = this.#latency()
+    if (passage.direction === 'toBroker') delayMs += this.#process.busyMs
     if (passage.direction === 'toClient') {
       if (passage.channel === 'poll') delayMs += weather.pollMs
       if (/^(fleet|state) /.test(passage.channel)) delayMs += weather.fleetPollMs

@@ -3,6 +3,7 @@
 import { sleep } from '../../../../src/base/runtime.js'
 import { isCoordinationError } from '../../../../src/index.js'
 import type { FleetLife } from './life.js'
+import { longestHoldMs } from './messages/attempts.js'
 import {
   hasGrownPauses,
   racesTimers,
@@ -14,6 +15,7 @@ import {
   servesInFlood,
 } from './messages/calm.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
+import { withstandsSiege } from './siege.js'
 import type { FleetWorld } from './world.js'
 
 /** Some leases, because an eviction may have to wait for another one. */
@@ -36,6 +38,7 @@ const stepsByPartition: Steps = {
   'the partitions are shared evenly': isSharedEvenly,
   'the calls of `finish` that hang return, after their entities were asked for again': endsHangs,
   'every redirect ends at an owner that can write': servesAll,
+  'entities with a vice stop no other': withstandsSiege,
   'each member indexes its own partitions and no others': indexesOwnPartitions,
 }
 
@@ -53,6 +56,7 @@ const stepsOfMessages: Steps = {
   'a timer falls due behind an open transaction': racesTimers,
   'a flood of timers falls due': servesInFlood,
   'all those timers are received': receivesAllButStuck,
+  'entities with a vice stop no other': withstandsSiege,
   'each member indexes its own partitions and no others': indexesOwnPartitions,
 }
 
@@ -82,14 +86,20 @@ export async function comeToRest(world: FleetWorld): Promise<void> {
   }
 }
 
-async function isReached({ clock }: FleetWorld, step: () => boolean | Promise<boolean>): Promise<boolean> {
+/** The time begins again when a message that is held back after a death may be tried. */
+async function isReached(world: FleetWorld, step: () => boolean | Promise<boolean>): Promise<boolean> {
+  const { clock } = world
   let isDone = false
   const repeat = async (): Promise<void> => {
     while (!(await step())) await sleep(clock, stepMs)
     isDone = true
   }
   void repeat()
-  for (let waitedMs = 0; !isDone && waitedMs < restMs; waitedMs += stepMs) await clock.advance(stepMs)
+  let limitMs = restMs
+  for (let waitedMs = 0; !isDone && waitedMs < limitMs; waitedMs += stepMs) {
+    await clock.advance(stepMs)
+    if (waitedMs === restMs / 2) limitMs += longestHoldMs(world)
+  }
   return isDone
 }
 

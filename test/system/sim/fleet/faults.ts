@@ -179,8 +179,11 @@ const moveLeader: Fault = (world) => {
 }
 
 const refusedEffects: Fault = (world) => {
-  const when = ({ request }: ArrivedRequest): boolean =>
-    request.api === 'Produce' && request.topics.some(({ topic }) => topic === effectsTopic)
+  const when = ({ request }: ArrivedRequest): boolean => {
+    const isRefused = request.api === 'Produce' && request.topics.some(({ topic }) => topic === effectsTopic)
+    if (isRefused) world.history.refusals.push(world.clock.wallNow())
+    return isRefused
+  }
   const invalidRecord = 87
   const rule = world.cluster.rule({ when, times: 5 }, { do: 'answer', errorCode: invalidRecord })
   world.tell('the records of updates are refused')

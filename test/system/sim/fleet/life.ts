@@ -18,6 +18,7 @@ import type { Letter } from './messages/history.js'
 import { Post } from './messages/post.js'
 import { dataTopic, fleetName } from './names.js'
 import { Updater } from './updates.js'
+import { hostileTimeoutMs, Vices } from './vices.js'
 import type { FleetWorld } from './world.js'
 
 type Owned = Ownership & Updatable<Applied>
@@ -32,6 +33,7 @@ export class FleetLife {
   readonly version: Version
   readonly fleet: Fleet<undefined, Applied, Letter>
   readonly post: Post
+  readonly vices: Vices
   /** The member has no `receive`, as an older version of the service. */
   readonly isDeaf: boolean
   /** Calls of the API that have no answer yet. */
@@ -57,17 +59,19 @@ export class FleetLife {
     this.network = network
     this.version = version
     this.post = new Post(world, this)
-    this.#updater = new Updater(world, process, version, this.post)
+    this.vices = new Vices(world, this)
+    this.#updater = new Updater(world, process, version, this.post, this.vices)
     const { isDurable, idMs, cacheBytes, hasHooks, isFirstDeaf, statePartitions, hasGrown } = world.setting
     this.isDeaf = isFirstDeaf === true && world.lives.length === 0
     const receive = world.kind === 'messages' && !this.isDeaf ? this.post.receive : undefined
     const partitions = hasGrown === true ? statePartitions : undefined
     const durable = { initial: () => ({ calls: [] }), codec: codecs[version], idMs, cacheBytes, receive, partitions }
+    const timeoutMs = world.setting.siege === undefined ? undefined : hostileTimeoutMs
     this.fleet = new Fleet<undefined, Applied, Letter>({
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
-      durable: isDurable ? durable : undefined,
+      durable: isDurable ? { ...durable, timeoutMs } : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
       start: hasHooks ? (entity, last) => this.#alone(entity, () => this.#start(entity, last)) : undefined,
@@ -206,7 +210,7 @@ export class FleetLife {
     if (this.#world.isByPartition && last !== undefined) history.violations.push(`${entity} got a \`last\``)
     if (last?.note !== undefined) counts.note('start: with a note')
     if (last?.isClean === false) counts.note('start: after a crash')
-    await this.#dawdle('start')
+    await this.#dawdle('start', owned)
     if (this.#happens(0.3)) void this.send(owned)
     // A timer that the user forgot to stop.
     if (this.#happens(0.3)) {
@@ -217,9 +221,10 @@ export class FleetLife {
   async #finish(owned: Owned): Promise<string | undefined> {
     const { finishes } = this.#world.history
     const { name: entity, term } = owned
-    await this.#dawdle('finish')
+    await this.#dawdle('finish', owned)
     const { setting, hangsEnd } = this.#world
-    if (setting.hangs && hangsEnd && this.process.random() < setting.hangs) await this.#hang(entity, hangsEnd.promise)
+    if (setting.hangs && hangsEnd && this.process.random() < setting.hangs)
+      await this.#hang('finish', entity, hangsEnd.promise)
     const sending = this.#happens(0.7) ? this.send(owned) : undefined
     if (this.#happens(0.5)) await sending
     const note = this.#happens(0.7) ? `note ${finishes.length}` : undefined
@@ -228,14 +233,19 @@ export class FleetLife {
     return note
   }
 
-  async #hang(entity: string, end: Promise<void>): Promise<void> {
-    this.#world.counts.note('finish: hung')
-    this.#world.tell(`the finish of ${entity} hangs in ${this.name}`)
+  async #hang(hook: string, entity: string, end: Promise<void>): Promise<void> {
+    this.#world.counts.note(`${hook}: hung`)
+    this.#world.tell(`the ${hook} of ${entity} hangs in ${this.name}`)
     if (this.#happens(0.5)) await this.#pause(4_000)
     else await end.then(() => this.#pause(10))
   }
 
-  async #dawdle(hook: string): Promise<void> {
+  async #dawdle(hook: string, { name, signal }: Owned): Promise<void> {
+    const { hangsEnd } = this.#world
+    const vice = this.vices.draw(0.03)
+    // The library gives no hook up, so one that hung for ever would stop its entity for ever.
+    if (vice === 'computes' || vice === 'kills') await this.vices.indulge('hook', vice, signal)
+    else if (vice !== undefined && hangsEnd !== undefined) await this.#hang(hook, name, hangsEnd.promise)
     if (this.#happens(0.2)) await this.#pause(200)
     if (!this.#happens(0.08)) return
     this.#world.counts.note(`${hook}: threw`)
@@ -243,7 +253,9 @@ export class FleetLife {
     throw new UserError(`${hook} threw`)
   }
 
-  async #alone<T>({ name }: Ownership, hook: () => Promise<T>): Promise<T> {
+  async #alone<T>({ name }: Ownership, hook: () => Promise<T>): Promise<T | undefined> {
+    // The crowd of a flood or a siege has no partition in the topic to which hooks send.
+    if (!this.#world.entities.includes(name)) return undefined
     if (this.#inHook.has(name)) this.#world.history.violations.push(`${this.name} runs two hooks of ${name} at once`)
     this.#inHook.add(name)
     try {

@@ -64,8 +64,7 @@ export const lateMarkers: Fault = (world, ms) => {
 /** A process is frozen before it hears that an erasure is committed. It wakes with a call to forget that entity again. */
 const asleepInErasure: Fault = (world) => {
   const entity = oneOf(world, world.entities) ?? ''
-  const owner = world.ledger().ownerOf(world.rowOf(entity))
-  const life = world.living.find(({ client, process }) => client.memberId === owner && process.isRunning)
+  const life = world.ownerOf(entity)
   if (life === undefined) return undefined
   let eraser: bigint | undefined
   const when = ({ request }: ArrivedRequest): boolean => {

@@ -30,7 +30,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   counts.add(ledger.counts)
   counts.note('log: stamped by another clock', world.logs.clockChangesIn(fleetTopic, fleetPartition))
   const violations = [
-    ...violationsOfMessages(world),
+    ...violationsOfMessages(world, ledger),
     ...violationsOf(world, ledger),
     ...violationsOfState(world),
     ...violationsOfPartitions(world, ledger),

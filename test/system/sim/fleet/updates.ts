@@ -10,6 +10,7 @@ import { type Applied, truncated, type Version } from './codecs.js'
 import type { UpdateCall } from './history.js'
 import type { Post } from './messages/post.js'
 import { effectsTopic } from './names.js'
+import type { Vices } from './vices.js'
 import type { FleetWorld } from './world.js'
 
 type Entity = Updatable<Applied> & { readonly name: string; readonly term: bigint }
@@ -28,14 +29,16 @@ export class Updater {
   readonly #process: SimulatedProcess
   readonly #version: Version
   readonly #post: Post
+  readonly #vices: Vices
   /** By entity and term, the last call whose function has begun. */
   readonly #last = new Map<string, { readonly number: number; readonly turn: NamedTurn; isRunning: boolean }>()
 
-  constructor(world: FleetWorld, process: SimulatedProcess, version: Version, post: Post) {
+  constructor(world: FleetWorld, process: SimulatedProcess, version: Version, post: Post, vices: Vices) {
     this.#world = world
     this.#process = process
     this.#version = version
     this.#post = post
+    this.#vices = vices
   }
 
   /** Resolves with whether it was answered. Once the world is whole, it is a plain change. */
@@ -55,6 +58,7 @@ export class Updater {
     }
     const number = history.updates.push(call) - 1
     const pauseMs = this.#happens(0.03) ? 3_000 : this.#happens(0.2) ? 50 : 0
+    const vice = this.#vices.draw(0.015)
     const change = (state: Applied, turn: NamedTurn): number[] | Promise<number[]> => {
       const end = this.#begin(`${entity.name} ${entity.term}`, number, call, turn)
       const apply = (): number[] => {
@@ -70,6 +74,7 @@ export class Updater {
         if (kind === 'throw') throw new Declined(saw)
         return state.calls
       }
+      if (vice !== undefined) return this.#vices.indulge('update', vice, turn.signal).then(apply)
       return pauseMs === 0 ? apply() : sleep(this.#process, this.#process.random() * pauseMs).then(apply)
     }
     const answer = await entity.update(change, { id }).catch((error: unknown) => error as Error)

@@ -24,6 +24,7 @@ import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
 import { dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
+import type { Vice } from './vices.js'
 
 const ignore = (): void => undefined
 
@@ -82,7 +83,12 @@ export interface FleetSetting {
   readonly hasGrown?: boolean
   /** After the faults, more timers fall due at once than a member may receive. */
   readonly hasFlood?: boolean
+  /** Set in a hostile world, where functions have vices by chance. After the faults, many entities have this one. */
+  readonly siege?: Vice | undefined
 }
+
+/** Each odd seed has one. In the world of messages, the flood takes the place of the third. */
+const sieges: readonly Vice[] = ['hangs', 'obeys', 'hangs', 'throws', 'computes', 'kills', 'overruns', 'kills']
 
 /** What differs in a fleet that is owned by partition. Most of these worlds load an entity again just after its commit. */
 function byPartition(seed: number): Partial<FleetSetting> {
@@ -101,6 +107,7 @@ function byPartition(seed: number): Partial<FleetSetting> {
     cacheBytes: pick(0, undefined, undefined),
     lateIndexMs: pick(0, 50, 400),
     isNewcomerBlind: pick(false, false, false, false, true),
+    siege: seed % 2 === 1 ? sieges[(seed >> 1) % sieges.length] : undefined,
   }
 }
 
@@ -122,8 +129,6 @@ function withMessages(seed: number): Partial<FleetSetting> {
     hasGrown: pick(false, false, true),
     wallAheadMs: pick(0, 0, 5_000),
     hasFlood,
-    // The hooks know only the world's own entities.
-    ...(hasFlood && { hasHooks: false }),
   }
 }
 
@@ -150,6 +155,7 @@ export class FleetWorld {
     letters: [],
     receives: [],
     feeds: [],
+    refusals: [],
     discards: new Set(),
     transactionEnds: new Map(),
     violations: [],
@@ -166,9 +172,7 @@ export class FleetWorld {
   extraMarkerMs = 0
   /** While it is set, a long poll of the state topic brings about so many bytes. */
   pollBytes: number | undefined
-  /** The most calls of `receive` that ran at a time in one process. */
-  mostAwaiting = 0
-  /** Resolved and unset when the calls of `finish` that hang may return. */
+  /** Resolved and unset when the hooks that hang may return. */
   hangsEnd: Deferred<void> | undefined = deferred()
 
   constructor(seed: number, kind: FleetKind) {
@@ -282,6 +286,12 @@ export class FleetWorld {
   ledger(): Ledger {
     this.logs.gather()
     return new Ledger(this.logs.of(fleetTopic, fleetPartition))
+  }
+
+  /** The running process of the member that the log names. */
+  ownerOf(entity: string): FleetLife | undefined {
+    const member = this.ledger().ownerOf(this.rowOf(entity))
+    return this.living.find(({ client, process }) => client.memberId === member && process.isRunning)
   }
 
   compact(): void {

@@ -2,12 +2,13 @@
 import { sleep } from '../../../../../src/base/runtime.js'
 import { internalsOf } from '../../../../../src/client/internals.js'
 import type { FleetLife } from '../life.js'
+import { servesBystander, usualWithinMs } from '../siege.js'
 import type { FleetWorld } from '../world.js'
 import { discardWhere } from './discards.js'
 import { type LoggedMessage, pendingMessages } from './log.js'
 import { type ChosenLetter, sendAs } from './senders.js'
 
-/** So many entities of one member may receive at a time. */
+/** So many entities of one member may begin to receive within a second. */
 export const mostReceiving = 512
 const crowdSize = 530
 /** The pause after the first failure is at most 100 ms. */
@@ -81,19 +82,18 @@ export async function racesTimers(world: FleetWorld): Promise<boolean> {
   return true
 }
 
-/** More entities of one partition get a timer than may receive at a time. An update is answered before their receives end. */
+/** More entities of one partition get a timer than may receive at a time. Another entity is served before their receives end. */
 export async function servesInFlood(world: FleetWorld): Promise<boolean> {
   if (world.setting.hasFlood !== true) return true
   const crowd = Array.from({ length: crowdSize }, (_, index) => world.nameIn(0, world.entities.length + index))
-  const timer = { kind: 'quiet', afterMs: 50, pauseMs: 1_500 } as const
+  const timer = { kind: 'quiet', afterMs: 50, pauseMs: 4_500 } as const
   const owner = await sendAsFirst(
     world,
     crowd.map((entity) => ({ ...timer, entity })),
   )
   if (owner === undefined) return false
   while (owner.post.awaiting < mostReceiving) await sleep(world.clock, 50)
-  const isServed = (await sendAsFirst(world, [])) === owner && owner.post.awaiting >= mostReceiving
-  if (!isServed) world.history.violations.push('an update waited for the receives of other entities')
+  await servesBystander(world, 'a flood of slow receives', usualWithinMs)
   world.counts.note('flood: served')
   return true
 }

@@ -1,10 +1,11 @@
 /** Holds the messages in the raw state topic against their causes, the states of their entities, and the calls of `receive`. */
 import type { Applied } from '../codecs.js'
-import { committedIn, textOf } from '../ledger.js'
+import { committedIn, type Ledger, textOf } from '../ledger.js'
 import { effectsTopic } from '../names.js'
 import type { FleetWorld } from '../world.js'
+import { leftOverAttempts, overcounted } from './attempts.js'
 import { mostReceiving } from './calm.js'
-import { causeOfFeed, causeOfReceive } from './history.js'
+import { causeOfFeed, causeOfReceive, type Receive } from './history.js'
 import { type LoggedMessage, loggedMessages, recordsIn } from './log.js'
 
 /** Append times are whole ms. */
@@ -23,13 +24,14 @@ function groupsOf<T, Key>(items: readonly T[], keyOf: (item: T) => Key): Readonl
   return groups
 }
 
-export function violationsOfMessages(world: FleetWorld): readonly string[] {
+export function violationsOfMessages(world: FleetWorld, ledger: Ledger): readonly string[] {
   if (world.kind !== 'messages') return []
   const messages = loggedMessages(world)
   const effects = groupsOf(committedIn(world.logs.of(effectsTopic, 0)), ({ value }) => textOf(value))
   const timesOf = (effect: string): number => effects.get(effect)?.length ?? 0
   const byEntity = groupsOf(messages, ({ entity }) => entity)
   const ofState = world.entities.map((entity) => receivesIn(entity, byEntity.get(entity) ?? [], world))
+  const calls = groupsOf(world.history.receives, ({ letter }) => letter)
   count(messages, world)
   return [
     ...withoutCause(messages, timesOf, world),
@@ -37,8 +39,25 @@ export function violationsOfMessages(world: FleetWorld): readonly string[] {
     ...ofState.flatMap(({ violations }) => violations),
     ...wronglyCalled(messages, new Set(ofState.flatMap(({ stored }) => stored)), timesOf, world),
     ...[...byEntity.values()].flatMap((ofEntity) => outOfOrder(ofEntity, world)),
-    ...(world.mostAwaiting > mostReceiving ? [`${world.mostAwaiting} receives ran at a time in one process`] : []),
+    ...messages.flatMap((message) => overcounted(message, calls.get(message.letter.number) ?? [], world, ledger)),
+    ...leftOverAttempts(messages, world),
+    ...unbounded(messages, calls),
   ]
+}
+
+/** A slow `receive` keeps its slot for a second, and gets none before its message is committed. */
+function unbounded(
+  messages: readonly LoggedMessage[],
+  calls: ReadonlyMap<number, readonly Receive[]>,
+): readonly string[] {
+  const slotMs = 1_000
+  const early = messages.filter(
+    ({ letter, record }) =>
+      letter.pauseMs > slotMs && calls.get(letter.number)?.some(({ at }) => at < record.markedAt + slotMs) === true,
+  )
+  return [...groupsOf(early, ({ partition, record }) => `${partition} ${record.marker}`).values()]
+    .filter(({ length }) => length > mostReceiving)
+    .map(({ length }) => `${length} slow receives began within a second in one process`)
 }
 
 /** Each send of a committed write makes one message, in the partition of its entity. No other write makes any. */

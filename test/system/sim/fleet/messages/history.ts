@@ -1,4 +1,5 @@
 /** The history of sends and receives, which the checkers compare with the logs. */
+import type { Vice } from '../vices.js'
 
 /** The body of a message. `bad` throws until it is discarded, and `quiet` changes and sends nothing. */
 export interface Letter {
@@ -20,14 +21,21 @@ export interface SentLetter extends Letter {
   readonly cause: string
   /** How often that write sends the record of the message. */
   readonly copies: number
+  readonly vice?: Vice | undefined
+  /** So many calls of `receive`, from the first on, have the vice. */
+  readonly viceCalls?: number
 }
 
 /** A call of `receive`. */
 export interface Receive {
   readonly letter: number
   readonly entity: string
-  /** The true wall time. */
+  readonly attempt: number
+  /** True wall times. */
   readonly at: number
+  endedAt?: number
+  /** It threw an error of its own. */
+  hasThrown: boolean
 }
 
 export interface MessageHistory {
@@ -35,6 +43,8 @@ export interface MessageHistory {
   readonly receives: Receive[]
   /** The calls of `send` by a leader or a shard. */
   readonly feeds: { outcome: 'unknown' | 'acked' | 'refused' }[]
+  /** The true wall times at which a broker may have refused the records of updates. */
+  readonly refusals: number[]
   /** The keys of the messages whose discard was requested. */
   readonly discards: Set<string>
 }

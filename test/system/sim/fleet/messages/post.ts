@@ -1,14 +1,22 @@
 /** The users of messages in one process: its `receive`, and all that send. */
 import { sleep } from '../../../../../src/base/runtime.js'
-import type { NamedTurn, Ownership } from '../../../../../src/fleet/index.js'
+import type { NamedTurn, Ownership, ReceiveTurn } from '../../../../../src/fleet/index.js'
 import { type GuardedRecord, isCoordinationError } from '../../../../../src/index.js'
 import { aborted } from '../../../../support/aborted.js'
 import type { Applied } from '../codecs.js'
 import type { FleetLife } from '../life.js'
 import { effectsTopic, feedName } from '../names.js'
+import type { Vice } from '../vices.js'
 import type { FleetWorld } from '../world.js'
 import { discardWhere } from './discards.js'
-import { causeOfFeed, causeOfReceive, type Letter, type MessageHistory, type SentLetter } from './history.js'
+import {
+  causeOfFeed,
+  causeOfReceive,
+  type Letter,
+  type MessageHistory,
+  type Receive,
+  type SentLetter,
+} from './history.js'
 
 type Feeder = Pick<Ownership, 'send' | 'signal'>
 
@@ -26,25 +34,34 @@ export class Post {
   }
 
   /** This `receive` changes the state and sends before it throws, so a failure has something to undo. */
-  readonly receive = (state: Applied, letter: Letter, turn: NamedTurn): void | Promise<void> => {
+  readonly receive = (state: Applied, letter: Letter, turn: ReceiveTurn): void | Promise<void> => {
     const world = this.#world
     const { history, clock, counts } = world
-    const number = history.receives.push({ letter: letter.number, entity: turn.name, at: clock.wallNow() }) - 1
-    world.tell(`${this.#life.name}: receive ${number} of ${turn.name} gets letter ${letter.number}`)
+    const { process, vices, name } = this.#life
+    // The promises that were ready in a process that has just been killed still run.
+    if (process.isDead) return new Promise(() => undefined)
+    const { attempt } = turn
+    const now = (): number => clock.wallNow() + process.busyMs
+    const vice = this.#viceOf(letter)
+    const call: Receive = { letter: letter.number, entity: turn.name, attempt, at: now(), hasThrown: vice === 'throws' }
+    const number = history.receives.push(call) - 1
+    world.tell(`${name}: receive ${number} of ${turn.name} gets letter ${letter.number} in attempt ${attempt}`)
     const apply = (): void => {
+      call.endedAt = now()
       if (letter.kind === 'quiet') return
       state.receives = [...(state.receives ?? []), number]
       turn.send(effect(causeOfReceive(number)))
       this.sendIn(turn, causeOfReceive(number))
       if (letter.kind !== 'bad' && clock.wallNow() >= letter.failsUntil) return
       counts.note('receive: threw')
+      call.hasThrown = true
       throw new Error(`letter ${letter.number} fails`)
     }
+    if (vice !== undefined) return vices.indulge('receive', vice, turn.signal).then(apply)
     if (letter.pauseMs === 0) return apply()
     if (this.#happens(0.2)) discardWhere(world, (message) => message.letter.number === letter.number)
     this.awaiting += 1
-    world.mostAwaiting = Math.max(world.mostAwaiting, this.awaiting)
-    return sleep(this.#life.process, letter.pauseMs).then(() => {
+    return sleep(process, letter.pauseMs).then(() => {
       this.awaiting -= 1
       apply()
     })
@@ -103,7 +120,9 @@ export class Post {
   #draw(sender: string, cause: string): readonly GuardedRecord[] {
     const { entities, clock, setting } = this.#world
     const upTo = (most: number): number => Math.floor(this.#life.process.random() * most)
+    const vice = this.#life.vices.draw(0.02)
     return this.write({
+      ...(vice !== undefined && { vice, viceCalls: 1 + upTo(vice === 'kills' ? 3 : 1.3) }),
       sender,
       cause,
       entity: entities[upTo(entities.length)] ?? '',
@@ -113,6 +132,12 @@ export class Post {
       failsUntil: this.#happens(0.04) ? clock.wallNow() + upTo(1_000) : 0,
       pauseMs: this.#happens(0.12) ? 1 + upTo(this.#happens(0.9) ? 60 : 2_000) : 0,
     })
+  }
+
+  #viceOf({ number }: Letter): Vice | undefined {
+    const { letters, receives } = this.#world.history
+    const { vice, viceCalls = 0 } = letters[number] ?? {}
+    return vice && receives.filter(({ letter }) => letter === number).length < viceCalls ? vice : undefined
   }
 
   #happens(chance: number): boolean {

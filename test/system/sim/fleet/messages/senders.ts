@@ -4,7 +4,7 @@ import { effectsTopic } from '../names.js'
 import type { FleetWorld } from '../world.js'
 import type { SentLetter } from './history.js'
 
-export type ChosenLetter = Pick<SentLetter, 'entity' | 'kind' | 'afterMs' | 'pauseMs'>
+export type ChosenLetter = Pick<SentLetter, 'entity' | 'kind' | 'afterMs' | 'pauseMs' | 'vice' | 'viceCalls'>
 
 /** Sends with an update of `sender`. Resolves with its owner, or with undefined after an error. */
 export async function sendAs(
@@ -12,8 +12,7 @@ export async function sendAs(
   sender: string,
   letters: readonly ChosenLetter[],
 ): Promise<FleetLife | undefined> {
-  const member = world.ledger().ownerOf(world.rowOf(sender))
-  const owner = world.living.find(({ client, process }) => client.memberId === member && process.isRunning)
+  const owner = world.ownerOf(sender)
   const handle = await owner?.open(sender)
   if (owner === undefined || handle === undefined || handle instanceof Error) return undefined
   const update = handle.update((_, turn) => {
