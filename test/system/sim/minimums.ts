@@ -125,7 +125,20 @@ export const minimumsOfDurable: Minimums = {
   'codec: keep without a stored field': 15,
 }
 
+/** The seed's number decides on the siege. */
+const sieges: Minimums = {
+  'siege: hangs': 50,
+  'siege: obeys': 50,
+  'siege: overruns': 50,
+  'siege: throws': 50,
+  'siege: computes': 50,
+  'siege: kills': 100,
+}
+
 export const minimumsOfPartitions: Minimums = {
+  ...sieges,
+  'start: hung': 10,
+  'vice: hook computes': 10,
   'fault: indexes late': 80,
   'fault: markers late': 30,
   'fault: in doubt with late indexes': 60,
@@ -153,6 +166,8 @@ export const minimumsOfPartitions: Minimums = {
 }
 
 export const minimumsOfMessages: Minimums = {
+  ...sieges,
+  'attempt: above 1': 10_000,
   'fault: second read': 400,
   'fault: all members down': 30,
   'fault: in doubt with late indexes': 80,
