@@ -22,6 +22,10 @@ import type { FleetWorld } from './world.js'
 const restMs = 40_000
 const stepMs = 250
 const maxHops = 5
+/** Shorter than the first pause after a death. */
+const holdCheckMs = 10_000
+/** It has room for the pauses after the first three deaths. */
+const longestStepMs = 600_000
 
 type Steps = Readonly<Record<string, (world: FleetWorld) => boolean | Promise<boolean>>>
 
@@ -98,7 +102,8 @@ async function isReached(world: FleetWorld, step: () => boolean | Promise<boolea
   let limitMs = restMs
   for (let waitedMs = 0; !isDone && waitedMs < limitMs; waitedMs += stepMs) {
     await clock.advance(stepMs)
-    if (waitedMs === restMs / 2) limitMs += longestHoldMs(world)
+    const heldMs = waitedMs > 0 && waitedMs % holdCheckMs === 0 ? longestHoldMs(world) : 0
+    if (heldMs > 0) limitMs = Math.min(Math.max(limitMs, waitedMs + heldMs + restMs), longestStepMs)
   }
   return isDone
 }
