@@ -16,7 +16,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/names.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/stored-{messages,state}.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ format/fleet/{message-report,names}.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/discard.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,tls,tty}'
 
 const layers = {
@@ -68,7 +68,7 @@ const layers = {
   'fleet/entities/': `${sendsNoRequest} fleet/{log,placement,durable}/ fleet/member/{membership,traced-steps}.ts`,
   'fleet/shards/': `${sendsNoRequest} fleet/{log,placement,member,entities}/`,
   'fleet/shards/shards.ts': `${sendsNoRequest} fleet/{log,member,entities,shards}/ node:util`,
-  'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{gates,handle}.ts fleet/member/membership.ts`,
+  'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{handle,idle-list}.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages}.ts`,
