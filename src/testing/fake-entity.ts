@@ -91,7 +91,7 @@ export function fakeEntity<State = undefined, Stored = never>(
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const failures = new FailingCalls(systemRuntime, leadership.remainingMs())
   const { alert: warn } = diagnosticsTo(undefined)
-  const context = { runtime: systemRuntime, pace: new Pace(systemRuntime), failures, warn }
+  const context = { runtime: systemRuntime, pace: new Pace(systemRuntime, leadership.remainingMs()), failures, warn }
   const updates = settings && new EntityUpdates({ ...context, settings }, new FakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>

@@ -22,7 +22,8 @@ export class Durables {
   ) {
     const failures = new FailingCalls(runtime, membership.leaseMs)
     const hasSeenPromise = isAsyncFunction(settings.receive)
-    this.#context = { membership, store, runtime, settings, failures, warn, hasSeenPromise, pace: new Pace(runtime) }
+    const pace = new Pace(runtime, membership.leaseMs)
+    this.#context = { membership, store, runtime, settings, failures, warn, hasSeenPromise, pace }
   }
 
   get store(): StateStore {

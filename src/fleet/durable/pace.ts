@@ -1,14 +1,16 @@
 /**
  * Decides when the functions of a member's updates begin, so that they leave the event loop time to renew the lease.
  *
- * Functions begin only during the first `sliceMs` of a turn of the event loop. An async function may compute after an
+ * Functions begin only during the first *slice* of a turn of the event loop. An async function may compute after an
  * `await`, where nothing can stop it. So only a *window* of them may be pending at once. The window grows while they
  * really wait, and shrinks when they block the event loop.
  */
 import { Notifier } from '../../base/notifier.js'
-import { nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
+import { nextTurnOf, type Runtime } from '../../base/runtime.js'
 
-const sliceMs = 200
+const longestSliceMs = 200
+/** Each round trip of a renewal, and of the transaction before it, may have to wait for a slice. */
+const slicesPerLease = 40
 const firstWindow = 16
 /** A pending function keeps its place in the window until the end of the period in which it began. */
 const periodMs = 100
@@ -16,6 +18,7 @@ const busyMs = 1_000
 
 export class Pace {
   readonly #runtime: Runtime
+  readonly #sliceMs: number
   /** Callers' updates and messages take turns, so that a backlog of one kind does not stop the other. */
   readonly #queues = [new Set<() => void>(), new Set<() => void>()] as const
   readonly #roomMade = new Notifier()
@@ -25,8 +28,9 @@ export class Pace {
   #busyUntil = Number.NEGATIVE_INFINITY
   #isAdmitting = false
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, leaseMs: number) {
     this.#runtime = runtime
+    this.#sliceMs = Math.min(longestSliceMs, leaseMs / slicesPerLease)
   }
 
   /** Whether functions have used up a slice within the last second. */
@@ -64,13 +68,12 @@ export class Pace {
   async #admitQueued(): Promise<void> {
     const [updates, messages] = this.#queues
     this.#isAdmitting = true
-    let timer: Timer | undefined
     for (let queue = updates; updates.size + messages.size > 0; queue = queue === updates ? messages : updates) {
       for (;;) {
         if (this.#isSliceUsed()) await this.nextTurn()
         else if (this.#isWindowFull()) {
           const restMs = this.#period.endsAt - this.#runtime.monotonicNow()
-          timer = this.#runtime.setTimer(Math.max(1, restMs), () => this.#roomMade.notify())
+          const timer = this.#runtime.setTimer(Math.max(1, restMs), () => this.#roomMade.notify())
           await this.#roomMade.wait()
           timer.cancel()
         } else break
@@ -89,7 +92,7 @@ export class Pace {
     const over = nextTurnOf(this.#runtime).then(() => {
       this.#slice = undefined
     })
-    this.#slice = { endsAt: this.#runtime.monotonicNow() + sliceMs, over }
+    this.#slice = { endsAt: this.#runtime.monotonicNow() + this.#sliceMs, over }
     return this.#slice
   }
 
