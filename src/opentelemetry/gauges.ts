@@ -13,8 +13,18 @@ export interface GaugeMeter {
   /** Creates a gauge whose values come from callbacks. */
   createObservableGauge(
     name: string,
-    options: { description: string; unit: string },
-  ): { addCallback(callback: GaugeCallback): void; removeCallback(callback: GaugeCallback): void }
+    options: {
+      /** A sentence that tells people what the gauge measures. */
+      description: string
+      /** What one step of the value stands for, such as `s` for a second. */
+      unit: string
+    },
+  ): {
+    /** Lets the SDK call the function at each collection. */
+    addCallback(callback: GaugeCallback): void
+    /** Stops those calls. */
+    removeCallback(callback: GaugeCallback): void
+  }
 }
 
 /** Options of `observeMessages`. */
