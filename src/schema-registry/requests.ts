@@ -37,11 +37,17 @@ export async function requestSchema(
     failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
   }
   const wait = waitWithin<SchemaAnswer>(runtime, deadline, () => failure)
-  retry(runtime, untilAborted(over.signal), { check }, () => requestOnce(settings, url, over.signal)).then(
-    wait.resolve,
-    wait.reject,
-  )
-  return await wait.ended.finally(() => over.abort())
+  const ask = (): void => {
+    const step = (): Promise<SchemaAnswer> => requestOnce(settings, url, over.signal)
+    retry(runtime, untilAborted(over.signal), { check }, step).then(wait.resolve, wait.reject)
+  }
+  ask()
+  // One connection that has died in silence must not use up the deadline. Its request stays, because it may only be slow.
+  const second = runtime.setTimer(timeoutMs / 2, ask)
+  return await wait.ended.finally(() => {
+    second.cancel()
+    over.abort()
+  })
 }
 
 async function requestOnce(settings: RegistrySettings, url: string, signal: AbortSignal): Promise<SchemaAnswer> {

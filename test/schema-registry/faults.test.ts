@@ -1,5 +1,5 @@
 /** A registry that hangs, breaks off or refuses, and bad options. Sockets are real; the clock is the test's. */
-import { Agent } from 'node:http'
+import { Agent, type ServerResponse } from 'node:http'
 import { SchemaRegistry as PlainClient } from '@kafkajs/confluent-schema-registry'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
@@ -23,7 +23,7 @@ beforeEach(async () => {
   stub.register('numbers', 'int')
 })
 
-/** A registry on the test's clock, and a wait until it has set so many timers: one for a deadline, and one for each pause before a retry. */
+/** A registry on the test's clock, and a wait until it has set so many timers: two for a lookup, and one for each pause before a retry. */
 function timedRegistry() {
   const timers = vi.spyOn(clock, 'setTimer')
   const timersSet = (count: number) => vi.waitUntil(() => timers.mock.calls.length >= count, patiently)
@@ -88,9 +88,20 @@ test.each<[string, Fault]>([
   stub.fault = fault
   const { registry, timersSet } = timedRegistry()
   const decoded = registry.decode(ofSecondSchema)
-  await timersSet(2)
+  await timersSet(3)
   stub.fault = undefined
   await clock.advance(100)
+  expect(await decoded).toBe(7)
+})
+
+test.each(['first', 'second'])('a request without a response is sent again, and the %s may answer', async (which) => {
+  const held: ServerResponse[] = []
+  stub.fault = (response) => held.push(response)
+  const decoded = stub.client({ runtime: clock }).decode(ofSecondSchema)
+  await vi.waitUntil(() => held.length === 1, patiently)
+  await clock.advance(2_500)
+  await vi.waitUntil(() => held.length === 2, patiently)
+  held[which === 'first' ? 0 : 1]?.end(JSON.stringify({ schema: '"int"' }))
   expect(await decoded).toBe(7)
 })
 
@@ -101,7 +112,7 @@ test("retries neither change nor follow those of the package's other instances",
   stub.fault = answer(503)
   const { registry, timersSet } = timedRegistry()
   const failure = registry.codec('orders').catch((error: unknown) => error)
-  await timersSet(2)
+  await timersSet(3)
   expect(stub.requests).toHaveLength(1)
   await expect(plainClient().getSchema(1)).rejects.toMatchObject({ status: 503 })
   expect(stub.requests).toHaveLength(1 + 3)
