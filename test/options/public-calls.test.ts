@@ -213,6 +213,8 @@ test('the list has every call of the API reference that takes options', () => {
     .flatMap((page) => readFileSync(new URL(page, folder), 'utf8').split(/^##+ /m))
     .filter((section) => /^```ts\n[^`]*[( ](options|init|takeOver|match)\??: /m.test(section))
     .map((section) => section.slice(0, section.indexOf('\n')))
+    // OpenTelemetry implements this type, and the library calls it.
+    .filter((heading) => !heading.startsWith('GaugeMeter.'))
   expect(calls.map(({ heading }) => heading).sort()).toEqual(headings.sort())
 })
 

@@ -4,7 +4,7 @@
  * Nothing else would: the lease is renewed, the index looks current, and new messages just do not appear in it.
  */
 import type { Runtime } from '../../base/runtime.js'
-import { longPollMs } from '../../topics/read/long-poll.js'
+import { longPollMs } from '../../client/internals.js'
 import type { StateStore } from '../durable/state-store.js'
 
 export class StateSilence {
