@@ -27,6 +27,9 @@ export interface AttemptLogOptions {
   commit(entity: EntityName, records: Sendable): Promise<unknown>
 }
 
+/** The due time comes from another broker than `uncleanAt`, and that one's clock may be ahead. */
+const clockSlackMs = 1_000
+
 export class AttemptLog {
   readonly #options: AttemptLogOptions
   /** By id, for each message that may have a record. Announcements of this term are left out: this process lives. */
@@ -49,9 +52,9 @@ export class AttemptLog {
     return this.#known.has(id)
   }
 
-  /** Whether the message was due when the last owner died, so that it may be the cause. */
+  /** Whether the message may have been due when the last owner died, so that it may be the cause. */
   mayHaveKilled({ ref }: PendingMessage): boolean {
-    return ref.dueAt <= (this.#options.uncleanAt ?? Number.NEGATIVE_INFINITY)
+    return ref.dueAt <= (this.#options.uncleanAt ?? Number.NEGATIVE_INFINITY) + clockSlackMs
   }
 
   /** Undefined if there is nothing to read. Call it once the index has been read to an end in this term. */

@@ -32,6 +32,10 @@ describe('the simulation', () => {
     expect((await runFleetSeed(57473322, 'partition')).violations).toEqual([])
   })
 
+  test("finds a message that kills though its broker's clock is ahead", async () => {
+    expect((await runFleetSeed(118311723, 'messages')).violations).toEqual([])
+  })
+
   test('replays a seed of a fleet byte for byte', async () => {
     const [first, again] = [await runFleetSeed(7), await runFleetSeed(7)]
     expect(again.story).toEqual(first.story)
