@@ -39,7 +39,7 @@ const stepsByPartition: Steps = {
   'a newcomer joins from the compacted log': admitsNewcomer,
   'drains bring it all partitions, though a `finish` hangs or it cannot read ahead': movesAllToNewcomer,
   'all can read, drains are cancelled, and weights are equal': undoesRequests,
-  'the partitions are shared evenly': isSharedEvenly,
+  'the partitions are shared evenly': sharesEvenly,
   'the calls of `finish` that hang return, after their entities were asked for again': endsHangs,
   'every redirect ends at an owner that can write': servesAll,
   'entities with a vice stop no other': withstandsSiege,
@@ -56,7 +56,7 @@ const stepsOfMessages: Steps = {
   'every redirect ends at an owner that can write': servesAll,
   'the bad messages are discarded, and all others received': receivesAllAfterDiscards,
   'drains are cancelled, and weights are equal': undoesRequests,
-  'the partitions are shared evenly': isSharedEvenly,
+  'the partitions are shared evenly': sharesEvenly,
   'a timer falls due behind an open transaction': racesTimers,
   'a flood of timers falls due': servesInFlood,
   'all those timers are received': receivesAllButStuck,
@@ -141,7 +141,9 @@ async function admitsNewcomer(world: FleetWorld): Promise<boolean> {
 
 async function movesAllToNewcomer(world: FleetWorld): Promise<boolean> {
   const ledger = world.ledger()
-  const undrained = world.living.slice(0, -1).filter(({ client }) => ledger.rowOf(client.memberId)?.isDraining !== true)
+  const undrained = world.living.filter(
+    ({ client: { memberId } }) => memberId !== 'newcomer' && ledger.rowOf(memberId)?.isDraining !== true,
+  )
   await Promise.all(undrained.map((life) => life.operate('drain', (fleet) => fleet.drain(life.client.memberId))))
   return world.entities.every((entity) => ledger.ownerOf(world.rowOf(entity)) === 'newcomer')
 }
@@ -157,6 +159,11 @@ async function undoesRequests(world: FleetWorld): Promise<boolean> {
   })
   await Promise.all(undoings)
   return undoings.length === 0
+}
+
+/** A member that was between two sessions carries a request out late, and that one must be undone too. */
+async function sharesEvenly(world: FleetWorld): Promise<boolean> {
+  return (await undoesRequests(world)) && isSharedEvenly(world)
 }
 
 /** It awaits no answer, because an entity whose `finish` hangs gives none. */
