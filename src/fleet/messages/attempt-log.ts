@@ -54,7 +54,8 @@ export class AttemptLog {
 
   /** Whether the message may have been due when the last owner died, so that it may be the cause. */
   mayHaveKilled({ ref }: PendingMessage): boolean {
-    return ref.dueAt <= (this.#options.uncleanAt ?? Number.NEGATIVE_INFINITY) + clockSlackMs
+    const { uncleanAt, brokerNow } = this.#options
+    return uncleanAt !== undefined && Math.min(ref.dueAt, brokerNow()) <= uncleanAt + clockSlackMs
   }
 
   /** Undefined if there is nothing to read. Call it once the index has been read to an end in this term. */
