@@ -76,6 +76,8 @@ export class RoleRegistry {
     const now = this.#runtime.monotonicNow()
     for (const [role, { watchedAt, unchangedSince, view }] of this.#entries) {
       const isGone = !listed.has(role) && watchedAt < askedAt && view.status.state === 'vacant'
+      // A list leaves out a role that was given up, and so confirms that it is vacant.
+      if (isGone && view.isOutdated) this.#put(view.status, true, watchedAt)
       if (!isGone || now - unchangedSince < forgottenAfterMs) continue
       this.#entries.delete(role)
       this.#changed(role)

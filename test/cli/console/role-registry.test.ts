@@ -83,6 +83,16 @@ describe('the book of roles', () => {
     expect(changed).toEqual(['orders'])
   })
 
+  test('knows after a silence that a role which no list names is still vacant', async () => {
+    const { runtime, book, list, tell } = world()
+    tell({ state: 'vacant' })
+    book.noteSilence()
+    expect(book.view('orders')?.isOutdated).toBe(true)
+    await runtime.advance(1)
+    list()
+    expect(book.view('orders')?.isOutdated).toBe(false)
+  })
+
   test('finds a role that waits too long for a leader', async () => {
     const { runtime, book, list } = world()
     const codes = () => book.view('orders')?.findings.map(({ code }) => code)
