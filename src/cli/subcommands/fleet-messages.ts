@@ -75,7 +75,7 @@ export async function discardMessage(name: string, typed: string, id: string, fl
     output.print({ document: { fleet, request: 'discard', entity, id, outcome }, text: printable(texts[outcome]) })
     if (outcome === 'unknown') {
       printMessage(
-        "The outcome is not known: the entity may still receive the message. Read the owner's log before you make up for the message",
+        "The outcome is not known: the entity may still receive the message. Before you make up for the message, run the command again with a longer --wait-ms, or read the owner's log",
       )
     }
     return exitCodes.ok

@@ -7,7 +7,6 @@ import { encodeLoadRow, type LoadRow, utilisationOf } from '../../format/fleet/l
 import type { MessageReport } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { ClaimedEntities } from '../entities/claimed-entities.js'
-import { partitionsOwnedBy } from '../log/partitions.js'
 import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import { type EntityLoad, hottestOf, type LoadMove, loadElsewhere, noReturnMs, restMs } from '../placement/moves.js'
@@ -123,7 +122,7 @@ export class Balancer<State> {
   async #publishLoad(session: bigint, { axes, total, seconds }: Measurement): Promise<void> {
     const { member } = this.#options
     const [bytes, records] = [total.bytes / seconds, total.records / seconds]
-    const messages = this.#messageReport()
+    const messages = this.#options.messageReport()
     const published = member.log.view.loads.newest.get(member.member)
     if (this.#load >= minLoad || bytes >= minBytes) {
       const { stranded } = this.#plan
@@ -134,14 +133,6 @@ export class Balancer<State> {
       const isNew = published?.row === undefined || !isSameBytes(encodeLoadRow(published.row), encodeLoadRow(row))
       if (isNew) await member.publish(row)
     } else if (published !== undefined) await member.publish(undefined)
-  }
-
-  /** Undefined if the member has read all its partitions, and no message is pending in them. */
-  #messageReport(): MessageReport | undefined {
-    const { member, messageReport } = this.#options
-    const report = messageReport()
-    if (report === undefined || report.pending > 0) return report
-    return report.partitions < (partitionsOwnedBy(member.log.view, member.member) ?? 0) ? report : undefined
   }
 
   async #publishSaturation(): Promise<void> {

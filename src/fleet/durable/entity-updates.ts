@@ -496,8 +496,11 @@ export class EntityUpdates {
     const { names } = this.#storage
     const aborted = (message: string): Error =>
       coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
+    const [what, subject] = this.#current?.caller.delivery
+      ? ['`receive`', 'this attempt']
+      : ['The function of an update', 'it']
     const error = aborted(
-      `The function of an update of ${named(names)} has run for more than ${settings.timeoutMs} ms, so it was given up and has no effect; give turn.signal to what it awaits, or raise durable.timeoutMs`,
+      `${what} of ${named(names)} has run for more than ${settings.timeoutMs} ms, so ${subject} was given up and has no effect; give turn.signal to what it awaits, or raise durable.timeoutMs`,
     )
     this.#noteFailure(error, since)
     this.#cancelRing(this, new Set())

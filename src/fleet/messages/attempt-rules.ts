@@ -12,7 +12,7 @@ const firstHoldMs = 15_000
 const longestHoldMs = 4 * 3_600_000
 const firstAloneMs = 500
 const longestAloneMs = 30_000
-const deathText = 'the process ended or lost its lease while `receive` ran for this message alone'
+const deathText = 'the process ended or lost its lease while `receive` ran for this message and no other'
 /** MESSAGE_TOO_LARGE and RECORD_LIST_TOO_LARGE. */
 const tooLarge: ReadonlySet<unknown> = new Set([10, 18])
 

@@ -76,6 +76,8 @@ export class Mailbox implements SlotHolder {
   readonly #queue = new MessageQueue()
   /** The messages that are being received. */
   #batch: readonly PendingMessage[] = []
+  /** When the batch was taken, by the brokers' clock. */
+  #batchTakenAt = 0
   #batchSize = firstBatchSize
   #discards: readonly MessageKey[] = []
   #wait: Timer | undefined
@@ -90,6 +92,12 @@ export class Mailbox implements SlotHolder {
   /** Infinite if the mailbox has no message. */
   get earliestDueAt(): number {
     return Math.min(this.#batch[0]?.ref.dueAt ?? Number.POSITIVE_INFINITY, this.#queue.earliest.firstDueAt)
+  }
+
+  /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */
+  lagMsAt(now: number): number {
+    if (this.failure !== undefined) return 0
+    return (this.#batch.length > 0 ? this.#batchTakenAt : now) - this.earliestDueAt
   }
 
   add(ref: MessageRef): void {
@@ -179,6 +187,7 @@ export class Mailbox implements SlotHolder {
     slots.take(this)
     const taken = this.#takeBatch()
     this.#batch = taken
+    this.#batchTakenAt = this.#context.brokerNow()
     try {
       const loaded = await this.#load(taken)
       if (this.#isStopped) return undefined

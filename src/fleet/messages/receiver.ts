@@ -84,14 +84,12 @@ export class Receiver {
   /** What this member publishes for other processes. */
   get report(): MessageReport {
     const { pending, overdueMs, stuck } = this.stats
-    let earliest = Number.POSITIVE_INFINITY
+    const now = this.#options.membership.brokerNow()
+    let lagMs = 0
     for (const owned of this.#indexed) {
-      earliest = Math.min(earliest, owned.pending.earliestDueAt)
-      for (const { failure, earliestDueAt } of owned.mailboxes.values()) {
-        if (failure === undefined) earliest = Math.min(earliest, earliestDueAt)
-      }
+      lagMs = Math.max(lagMs, now - owned.pending.earliestDueAt)
+      for (const mailbox of owned.mailboxes.values()) lagMs = Math.max(lagMs, mailbox.lagMsAt(now))
     }
-    const lagMs = Math.max(0, this.#options.membership.brokerNow() - earliest)
     const stuckMessages = this.#stuck.slice(0, maxNamed).flatMap(({ entity, failure }) => {
       if (failure === undefined) return []
       return { entity, id: failure.id, attempts: failure.attempts.failures, error: failure.attempts.error ?? '' }

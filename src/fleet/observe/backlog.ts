@@ -4,7 +4,7 @@ import type { MemberStatus } from './status.js'
 
 /** The result of `Fleet.backlog`. */
 export interface Backlog extends MessageReport {
-  /** False if some partition was not counted, because it has no live owner or its owner is still reading it. */
+  /** False if some partition was not counted, because it has no live owner or its owner has not reported on it yet. */
   readonly isComplete: boolean
 }
 
@@ -12,9 +12,9 @@ export interface Backlog extends MessageReport {
 export function backlogOf(members: readonly MemberStatus[], partitionCount: number | undefined): Backlog {
   const alive = members.filter(({ state }) => state === 'live' || state === 'draining')
   const reports = alive.flatMap(({ messages }) => messages ?? [])
-  // A member without pending messages publishes no report, and a report may be older than a move.
+  // A report may be older than a move.
   const partitions = alive.reduce(
-    (sum, { partitions: owned = 0, messages }) => sum + Math.min(owned, messages?.partitions ?? owned),
+    (sum, { partitions: owned = 0, messages }) => sum + Math.min(owned, messages?.partitions ?? 0),
     0,
   )
   return {

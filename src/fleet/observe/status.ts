@@ -101,7 +101,7 @@ export interface MemberStatus {
   readonly isBarred?: true
   /**
    * The pending and the stuck messages in the member's partitions, as it has published them within the last 5 s. Absent
-   * if no message is pending there, or the member is not known to be alive.
+   * before its first report, if it takes no partitions, or if it is not known to be alive.
    */
   readonly messages?: MessageReport
 }

@@ -22,7 +22,7 @@ export interface MessageReport {
   readonly pending: number
   /** For how long the oldest due message has been due, in ms, or 0. */
   readonly overdueMs: number
-  /** As `overdueMs`, but without the entities whose next message has failed. It grows if senders outrun `receive`. */
+  /** As `overdueMs`, but a `receive` that fails or hangs does not raise it. It grows if senders outrun `receive`. */
   readonly lagMs: number
   /** The number of entities whose next message keeps failing. */
   readonly stuck: number

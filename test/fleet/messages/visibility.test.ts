@@ -109,6 +109,24 @@ describe('the backlog', () => {
     expect(await backlog()).toMatchObject({ pending: 0, lagMs: 0, isComplete: true })
   })
 
+  test('has no lag for a receive that hangs', async () => {
+    await send(await receiving('a', { receive: () => new Promise(() => undefined) }), [name])
+    await clock.advance(16_000)
+    const { overdueMs, lagMs } = await backlog()
+    expect([overdueMs > 10_000, lagMs < 1_000]).toEqual([true, true])
+  })
+
+  test('is never complete and empty while a new owner has not reported', async () => {
+    const a = await receiving('a')
+    await send(a, [name], 3_600_000)
+    await clock.settle(a.client.close())
+    await receiving('b')
+    await clock.advance(1_000)
+    expect(await backlog()).toMatchObject({ isComplete: false })
+    await clock.advance(5_000)
+    expect(await backlog()).toMatchObject({ pending: 1, isComplete: true })
+  })
+
   test('is incomplete without a member', async () => {
     expect(await backlog()).toMatchObject({ isComplete: false })
     const a = await receiving('a')
