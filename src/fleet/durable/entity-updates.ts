@@ -325,8 +325,8 @@ export class EntityUpdates {
       const commitsAlone = delivery?.commitsAlone === true
       while (commitsAlone ? this.#writes.isWriting : this.#writes.isFull) await this.#writes.progress()
       if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load(update)
-      // The function that has called an inner update may hold the place that this one would wait for.
-      const admitted = outers.has(update) ? undefined : pace.admit(delivery !== undefined)
+      const lender = borrowPlace(update)
+      const admitted = pace.admit(delivery !== undefined, lender !== undefined)
       if (admitted !== undefined) await admitted
       const { state } = this.#writes
       if (!this.#waiting.delete(update) || state === undefined) continue
@@ -336,6 +336,7 @@ export class EntityUpdates {
       const running = this.#run(update, state)
       if (running !== undefined) await this.#withinTime(running)
       this.#current = this.#currentCall = undefined
+      if (lender !== undefined) lender.hasLentPlace = false
       this.#isWritingAlone = commitsAlone && update.isApplied
       while (this.#isWritingAlone && this.#writes.isWriting) await this.#writes.progress()
       this.#isWritingAlone = false
@@ -541,6 +542,17 @@ export class EntityUpdates {
   #noteFailure(error: unknown, beganAt?: number): void {
     if (!isCallersDoing(error)) this.#context.failures.failed(this.#subject, error, beganAt)
   }
+}
+
+/**
+ * The function that has called an inner update may hold the place in the window that this one would wait for. So it lends
+ * that place, but to one update at a time, because it may have called hundreds. Returns the lender.
+ */
+function borrowPlace(update: Update): Update | undefined {
+  const outer = outers.get(update)?.outer
+  if (outer === undefined || outer.hasLentPlace) return undefined
+  outer.hasLentPlace = true
+  return outer
 }
 
 export function isAsyncFunction(given: object | undefined): boolean {

@@ -44,7 +44,8 @@ export class Pace {
   }
 
   /** Undefined if a function may begin now. Otherwise it must begin right when the promise resolves. */
-  admit(isMessage: boolean): Promise<void> | undefined {
+  admit(isMessage: boolean, hasPlace: boolean): Promise<void> | undefined {
+    if (hasPlace && !this.#isSliceUsed()) return undefined
     if (!this.#isAdmitting && !this.#isSliceUsed() && !this.#isWindowFull()) return undefined
     const admitted = new Promise<void>((resolve) => this.#queues[isMessage ? 1 : 0].add(resolve))
     if (!this.#isAdmitting) void this.#admitQueued()

@@ -44,6 +44,8 @@ export class Update {
   stateBytes = 0
   /** Set if its id was known, so that it resolves with the stored response. */
   isReplay = false
+  /** Set while an update that its function has called uses its place in the window of `Pace`. */
+  hasLentPlace = false
   /** Stops listening to the caller's signal. */
   unlink: (() => void) | undefined
   #resolve!: (answer: unknown) => void

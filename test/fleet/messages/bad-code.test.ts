@@ -146,6 +146,25 @@ describe('600 functions that compute for 40 ms after an await do not cost the le
     expect(a.warnings).toEqual([])
   })
 
+  const compute = (): void => void clock.leap(40)
+  test.each([
+    ['plain', compute],
+    ['async', () => Promise.resolve().then(compute)],
+  ])('%s updates that one receive calls', async (_, change) => {
+    const update = async (name: string): Promise<void> => {
+      await using entity = await a.fleet.open(name)
+      await entity.update(change)
+    }
+    const receive: Receive = async (state, body, turn) => {
+      await Promise.all(Array.from({ length: 600 }, (_, n) => update(`e${n}`)))
+      note(state, body, turn)
+    }
+    const a = await receiving('a', { receive, client, timeoutMs: 120_000 })
+    await clock.settle((await sender()).send(a.fleet.message('x', 1)))
+    await until(() => values().length + a.warnings.length > 0, 60_000)
+    expect([values(), a.warnings]).toEqual([['x:1'], []])
+  })
+
   test('decodes of an async codec', async () => {
     const decode = async (bytes: Buffer) => {
       await Promise.resolve()
