@@ -239,6 +239,8 @@ export class Mailbox implements SlotHolder {
   /** Leaves the messages that may still be pending in `#batch`. */
   async #receiveLoaded(loaded: readonly LoadedMessage[]): Promise<Wait | undefined> {
     const { attempts: log, slots, brokerNow } = this.#context
+    // All bodies of the batch stay in memory, also while the entity's `start` hangs.
+    this.bytes = loaded.reduce((sum, { value }) => sum + value.length, 0)
     const [first] = loaded
     if (first === undefined) return void this.#setFailure(undefined)
     const attempts = log.of(first)
@@ -306,7 +308,7 @@ export class Mailbox implements SlotHolder {
         stateTopic: store.topic,
         isStopped: () => this.#isStopped,
         began: (bytes) => {
-          this.bytes = bytes
+          this.bytes = Math.max(this.bytes, bytes)
           slots.noteBytes(bytes)
         },
       })

@@ -7,7 +7,7 @@ import type { Runtime, Timer } from '../../base/runtime.js'
 import { IdleList } from '../entities/idle-list.js'
 
 export interface SlotHolder {
-  /** The size of the state and the body with which it works, or 0 if that is not known yet. */
+  /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
   readonly bytes: number
   /** Called when it has got the slot for which it has queued. */
   resume(): void

@@ -8,7 +8,7 @@ import { note, notesAfter, type Receive, receiving, sender, statsOf } from './in
 
 useCluster(withOrders)
 
-const forEver = (): Promise<void> => new Promise(() => undefined)
+const forEver = (): Promise<never> => new Promise(() => undefined)
 const toMany = ({ fleet }: Pod, count: number, body: unknown) =>
   Array.from({ length: count }, (_, n) => fleet.message(`e${n}`, body))
 
@@ -64,6 +64,13 @@ describe('a receive that hangs', () => {
     await clock.settle(leader.send(toMany(a, 300, 0)))
     await clock.advance(10_000)
     expect(calls * 900_000).toBeLessThan(140 * 1024 * 1024)
+    expect(a.fleet.health().problem).toMatch(/have been receiving for over a second, so other messages wait/)
+  })
+
+  test('in `start` counts the bodies that wait for it', async () => {
+    const [a, leader] = [await receiving('a', { fleet: { start: forEver } }), await sender()]
+    await clock.settle(leader.send(toMany(a, 105, 'x'.repeat(990_000))))
+    await clock.advance(5_000)
     expect(a.fleet.health().problem).toMatch(/have been receiving for over a second, so other messages wait/)
   })
 })
