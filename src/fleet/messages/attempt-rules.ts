@@ -20,9 +20,12 @@ export function mustRunAlone({ unfinished, deaths }: Attempts): boolean {
   return unfinished > 0 || deaths > 0
 }
 
-/** After this long the other messages go on. It grows, so that a `receive` which kills its process late is found too. */
-export function aloneMsOf({ unfinished, deaths }: Attempts): number {
-  return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, deaths), longestAloneMs)
+/**
+ * After this long the other messages go on. It grows, so that a `receive` which kills its process late is found too. It
+ * falls back once the process has outlived an attempt, or a message that now only hangs would stop all others at each retry.
+ */
+export function aloneMsOf({ unfinished }: Attempts): number {
+  return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, 0), longestAloneMs)
 }
 
 export function announced(attempts: Attempts, aloneIn: string | undefined): Attempts {

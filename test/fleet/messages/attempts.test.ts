@@ -140,6 +140,22 @@ describe('a message that ends its process', () => {
     expect([pods.deaths.length, await attemptKeys()]).toEqual([5, []])
   })
 
+  test('and later only hangs delays the others by less than a second', async () => {
+    let hangs = 0
+    const pods = service((die) => (state, body, turn) => {
+      if (body === 'good') return note(state, body, turn)
+      if (pods.deaths.length < 3) return die()
+      hangs += 1
+      return new Promise(() => undefined)
+    })
+    await clock.advance(1_000)
+    const leader = await sender()
+    await clock.settle(leader.send(pods.current().fleet.message('x', 'bad')))
+    await until(() => hangs === 2, 90_000)
+    await clock.settle(leader.send(pods.current().fleet.message('y', 'good')))
+    expect(await notesAfter(900)).toEqual(['y:good'])
+  })
+
   test('by chance, three times in a row, is received after one pause', async () => {
     const pods = service((die) => (state, body, turn) => (pods.deaths.length < 3 ? die() : note(state, body, turn)))
     await clock.advance(1_000)
