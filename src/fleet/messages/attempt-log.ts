@@ -65,10 +65,10 @@ export class AttemptLog {
   }
 
   /** Commits that an attempt of each message begins. The messages belong to one entity. */
-  async announce(messages: readonly MessageKey[], isAlone: boolean): Promise<void> {
+  async announce(messages: readonly MessageKey[], isAlone: boolean, isBesideSlow = false): Promise<void> {
     for (const message of messages) this.#known.set(message.id, this.of(message))
     const aloneIn = isAlone ? this.#options.process : undefined
-    await this.#write(messages, (message) => announced(this.of(message), aloneIn))
+    await this.#write(messages, (message) => announced(this.of(message), aloneIn, isBesideSlow))
   }
 
   /** Never rejects. If the write fails, only this term knows the counts, and the stored ones are still lower bounds. */

@@ -28,14 +28,21 @@ export function aloneMsOf({ unfinished }: Attempts): number {
   return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, 0), longestAloneMs)
 }
 
-export function announced(attempts: Attempts, aloneIn: string | undefined): Attempts {
-  return { ...attempts, unfinished: attempts.unfinished + 1, aloneIn }
+export function announced(attempts: Attempts, aloneIn: string | undefined, isBesideSlow: boolean): Attempts {
+  return { ...attempts, unfinished: attempts.unfinished + 1, aloneIn, isBesideSlow: isBesideSlow || undefined }
 }
 
-/** `now` is the brokers' time. */
-export function afterDeath({ failures, caused, deaths, unfinished }: Attempts, now: number): Attempts {
+/**
+ * `now` is the brokers' time. A message that ran beside slow calls is held back too, because some call may always hang.
+ * But it is not certain to be the cause, so its `receive` must not be led to give it up.
+ */
+export function afterDeath(
+  { failures, caused: before, deaths, unfinished, isBesideSlow }: Attempts,
+  now: number,
+): Attempts {
+  const caused = isBesideSlow === true ? before : before + 1
   const retryAt = Math.ceil(now + Math.min(firstHoldMs * 4 ** deaths, longestHoldMs))
-  return { failures: failures + 1, caused: caused + 1, deaths: deaths + 1, unfinished, retryAt, error: deathText }
+  return { failures: failures + 1, caused, deaths: deaths + 1, unfinished, retryAt, error: deathText }
 }
 
 /** A failure that the message has not caused does not clear a suspect, because `receive` may not have run. */

@@ -271,7 +271,7 @@ export class Mailbox implements SlotHolder {
       if (suspects.length > 0) await log.announce(suspects, false)
       return await this.#receive(batch, attempts)
     }
-    await log.announce(batch, true)
+    await log.announce(batch, true, slots.hasSlowBeside(this))
     let shared: Promise<void> | undefined
     const timer = runtime.setTimer(aloneMsOf(attempts), () => {
       if (this.#isStopped) return

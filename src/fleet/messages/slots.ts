@@ -85,6 +85,11 @@ export class Slots {
     return this.#alone === holder
   }
 
+  /** Slow mailboxes have no slot, so they run on beside one that runs alone. */
+  hasSlowBeside(holder: SlotHolder): boolean {
+    return this.#slow.size > Number(this.#slow.has(holder))
+  }
+
   /** Whether the holder may begin a batch. If not, it must queue for its `turn`. */
   mayBegin(holder: SlotHolder): boolean {
     return this.#phase === undefined || this.#alone === holder

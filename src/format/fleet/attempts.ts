@@ -13,12 +13,14 @@ export interface Attempts {
   readonly failures: number
   /** The failures that the message has caused. `turn.attempt` is one more. */
   readonly caused: number
-  /** The caused failures in which the process ended while the message ran alone. */
+  /** The failures in which the process ended while the message ran alone. */
   readonly deaths: number
   /** The attempts in a row that were announced, and whose end was not recorded. */
   readonly unfinished: number
   /** Set while an announced attempt runs alone. It is the random name of the member's process. */
   readonly aloneIn?: string | undefined
+  /** Set with `aloneIn` if slow calls that began earlier still ran. A death may then be their doing. */
+  readonly isBesideSlow?: true | undefined
   /** After a death, no attempt begins before this time, in ms since 1970 on the brokers' clock. */
   readonly retryAt?: number | undefined
   /** The start of the message of the last failure's error. It may hold users' data. */
@@ -55,8 +57,10 @@ export function parseAttemptsKey(fleet: FleetName, key: Uint8Array): MessageKey 
   return mayBeAttemptsKey(key) ? messageNamedBy(fleet, key) : undefined
 }
 
-export function encodeAttempts({ failures, caused, deaths, unfinished, aloneIn, retryAt, error }: Attempts): string {
-  return JSON.stringify({ version: formatVersion, failures, caused, deaths, unfinished, aloneIn, retryAt, error })
+export function encodeAttempts(attempts: Attempts): string {
+  const { failures, caused, deaths, unfinished, aloneIn, isBesideSlow, retryAt, error } = attempts
+  const counts = { failures, caused, deaths, unfinished }
+  return JSON.stringify({ version: formatVersion, ...counts, aloneIn, isBesideSlow, retryAt, error })
 }
 
 /** @throws `FORMAT` */
@@ -76,6 +80,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
     deaths: count('deaths'),
     unfinished: count('unfinished'),
     aloneIn: text('aloneIn'),
+    ...(fields.isBesideSlow === true && { isBesideSlow: true }),
     retryAt: fields.retryAt === undefined ? undefined : count('retryAt'),
     error: error && errorTextOf(error),
   }

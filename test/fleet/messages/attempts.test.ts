@@ -1,5 +1,6 @@
 /** `turn.attempt`, and messages that end the process of their owner. */
 import { describe, expect, test } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import { warningsTo } from '../../support/logger.js'
@@ -118,6 +119,21 @@ describe('a message that ends its process', () => {
     expect([...(await notesAfter(5_000))].sort()).toEqual(good.map((name) => `${name}:good`).sort())
     expect(pods.current().fleet.health().problem).toMatch(/to 'killer' .* tried again in \d+ s/)
     expect([...attempts]).toEqual(['good 1'])
+  })
+
+  test('late does not raise the attempt of a good message that runs meanwhile', async () => {
+    const attempts = new Set<number>()
+    const pods = service((die) => async (state, body, turn) => {
+      if (body === 'good') attempts.add(turn.attempt)
+      await sleep(pods.current().process, body === 'good' ? 3_000 : 2_300)
+      return body === 'good' ? note(state, body, turn) : die()
+    })
+    await clock.advance(1_000)
+    const { fleet } = pods.current()
+    const [killer = '', good = ''] = namesIn(0, 2)
+    await clock.settle((await sender()).send([fleet.message(killer, 'kill'), fleet.message(good, 'good')]))
+    await until(() => values().length === 1, 90_000)
+    expect([...attempts]).toEqual([1])
   })
 
   test('is tried after growing pauses, and can be discarded during one', async () => {
