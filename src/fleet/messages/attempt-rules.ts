@@ -52,9 +52,11 @@ export function afterFailure(attempts: Attempts, error: unknown, isCaused: boole
   return { failures: failures + 1, deaths, ...counts, error: errorTextOf(thrownMessage(error)) }
 }
 
-/** Whether `receive` has passed on an error of the library that tells of an outage. */
+/** Whether `receive` has passed on an error of the library that tells of an outage, or of another call's failure. */
 export function isOfOutage(error: unknown): boolean {
   if (isCoordinationError(error, 'COMMIT_UNKNOWN')) return true
+  // An update that `receive` has awaited was aborted with a write that it shared. A timeout has no cause.
+  if (isCoordinationError(error, 'TRANSACTION_ABORTED')) return error.retriable !== false && error.cause !== undefined
   return (isCoordinationError(error, 'TRANSPORT') || isCoordinationError(error, 'REGISTRY')) && error.retriable
 }
 

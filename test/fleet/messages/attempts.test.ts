@@ -7,7 +7,7 @@ import { warningsTo } from '../../support/logger.js'
 import { clock, cluster, until, values, withOrders } from '../../support/memory.js'
 import { type ClientProcess, killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
 import { overwrite, stateTopic, stored, type Wallet } from '../durable/wallets.js'
-import { namesIn, partitions } from '../partitions/pods.js'
+import { add, namesIn, partitions } from '../partitions/pods.js'
 import { note, notesAfter, pendingKeys, type Receive, receiving, sender } from './inboxes.js'
 
 useProcesses(withOrders)
@@ -79,6 +79,20 @@ describe('turn.attempt', () => {
     await clock.settle((await sender()).send(pods.current().fleet.message('x', 1)))
     await until(() => values().length === 1, 120_000)
     expect(seen).toEqual([1, 1, 1, 1, 1, 1])
+  })
+
+  test("does not rise if an update that receive awaits is aborted with another entity's bad message", async () => {
+    const seen: number[] = []
+    const receive: Receive = async (state, body, turn) => {
+      if (body === 'bad') return turn.send({ topic: 'missing', messages: [{ value: '' }] })
+      seen.push(turn.attempt)
+      await add(a, 'y', 1)
+      note(state, body, turn)
+    }
+    const [a, leader] = [await receiving('a', { receive }), await sender()]
+    await clock.settle(leader.send([a.fleet.message('y', 'bad'), a.fleet.message('x', 'good')]))
+    await until(() => values().length === 1, 60_000)
+    expect(seen).toEqual([1, 1])
   })
 
   test('costs no write while nothing fails, also across a handover', async () => {
