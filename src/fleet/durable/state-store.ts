@@ -5,6 +5,7 @@ import { checkNewestLayout, ensureLayout, type Services, stateRunbook, stateTopi
 import type { FleetName } from '../../format/fleet/names.js'
 import { idsHeader, partitionsKey, placementKey } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import { retry } from '../../kafka/requests/retry.js'
 import { type Follower, retentionSetting } from '../../topics/read/follower.js'
 import { type FoundRecord, RecordLookup } from '../../topics/read/record-lookup.js'
 import type { DurableSettings } from './options.js'
@@ -34,12 +35,18 @@ export async function openStateStore(
   try {
     const layout = await ensureLayout(services.cluster, follower, { partitions, isByPartition }, deadline)
     const store = new StateStore(services, fleet, follower, layout.partitions, settings)
-    if (isByPartition) await withSignal(store.watchLayout(), deadline.signal)
+    // A load has a deadline of its own, but `join` outlasts an outage.
+    const watch = (): Promise<void> => withSignal(store.watchLayout(), deadline.signal)
+    if (isByPartition) await retry(services.runtime, deadline, { check: throwUnlessOutage }, watch)
     return store
   } catch (error) {
     follower.close()
     throw error
   }
+}
+
+function throwUnlessOutage(error: unknown): void {
+  if (!(isCoordinationError(error, 'TRANSPORT') && error.retriable)) throw error
 }
 
 export class StateStore {

@@ -4,7 +4,7 @@ import { clock, cluster, pause, until, useCluster, withOrders } from '../../supp
 import { type Pod, stateTopic } from '../durable/wallets.js'
 import { notesAfter, receiving, sender } from '../messages/inboxes.js'
 import { carryOut, never, operatorOf } from '../operate/operator.js'
-import { add, member, namesIn, owners } from './pods.js'
+import { add, member, namesIn, owners, partitionPod } from './pods.js'
 
 useCluster(withOrders)
 
@@ -95,3 +95,26 @@ describe("an owner's Fetches of the state topic", () => {
     expect([a.fleet.health().isHealthy, a.warnings]).toEqual([true, []])
   })
 })
+
+test.each(['Fetch', 'ListOffsets'] as const)(
+  'join outlasts an outage that begins at any %s of the state topic',
+  async (api) => {
+    await clock.settle((await member('first')).client.close())
+    for (let answered = 0; answered < 6; answered++) {
+      let seen = 0
+      const silence = cluster.rule(
+        {
+          times,
+          when: ({ request }) => request.api === api && request.topics[0]?.topic === stateTopic && seen++ >= answered,
+        },
+        { do: 'drop' },
+      )
+      const { fleet, client } = partitionPod(`a${answered}`)
+      const joined = fleet.join().catch((error: unknown) => error)
+      await clock.advance(90_000)
+      silence.remove()
+      expect(await clock.settle(joined)).toBeUndefined()
+      await clock.settle(client.close())
+    }
+  },
+)
