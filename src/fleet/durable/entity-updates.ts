@@ -329,7 +329,10 @@ export class EntityUpdates {
       const admitted = pace.admit(delivery !== undefined, lender !== undefined)
       if (admitted !== undefined) await admitted
       const { state } = this.#writes
-      if (!this.#waiting.delete(update) || state === undefined) continue
+      if (!this.#waiting.delete(update) || state === undefined) {
+        if (lender !== undefined) lender.hasLentPlace = false
+        continue
+      }
       characters += state.length + 500
       update.stateBytes = state.length
       this.#current = update
