@@ -181,17 +181,17 @@ function forStreams(streams: readonly string[], call: (stream: string) => Promis
 /** The fault counts only if the wallet's partition arrives at the chosen member. */
 function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: number, force: boolean): Injection {
   const shard = pick(partitionShards, keyPartition(Buffer.from(wallet), partitionShards.length))
-  const run = async (): Promise<void> => {
+  const run: Injection['run'] = async (aim) => {
     const { owner } = await fleet.describe(wallet)
     const taking = (await fleet.members()).filter(({ state }) => state === 'live' || state === 'unproven')
-    const to = pick(
-      taking.filter(({ memberId }) => memberId !== owner),
-      choice,
-    ).memberId
+    const others = taking.filter(({ memberId }) => memberId !== owner)
+    if (others.length === 0) throw new Error('No other member is alive')
+    const to = pick(others, choice).memberId
     if (force) members.find(({ memberId }) => memberId === owner)?.send({ do: 'hang', wallet, forMs: hangMs })
     await fleet.move(shard, { to, force })
     const hasArrived = await holdsWithin(moveMs, async () => (await fleet.describe(wallet)).owner === to)
     if (hasArrived) return
+    aim({ unfinished: { from: owner, to } })
     const [{ owner: present }, all] = await Promise.all([fleet.describe(wallet), fleet.members()])
     const states = all.map(({ memberId, state }) => `${memberId} is ${state}`).join(', ')
     throw new Error(

@@ -96,6 +96,7 @@ export class Pod implements AsyncDisposable {
     this.#endedBy = undefined
     void child.ended.then(({ code, signal }) => {
       if (code === killedByMessage) {
+        note({ event: 'killed', member: task.memberId })
         // A fault that was ending the process starts the next one itself.
         if (this.#endedBy === undefined) this.#child = this.#spawn()
         return

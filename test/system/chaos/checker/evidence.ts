@@ -70,6 +70,8 @@ export interface Target {
   readonly detail?: string
   /** When no pod ran. */
   readonly allDown?: { readonly from: number; readonly until: number }
+  /** The members of a move that was requested, and did not complete. */
+  readonly unfinished?: { readonly from: string | undefined; readonly to: string }
 }
 
 export type Note =
@@ -93,6 +95,7 @@ export type Note =
   | ({ readonly event: 'answered' } & Pick<Attempt, 'id' | 'attempt' | 'wallet'> & Answer)
   | ({ readonly event: 'sampled' } & Sample)
   | { readonly event: 'cleaned'; readonly topic: string; readonly removed: number }
+  | { readonly event: 'killed'; readonly member: string }
   | { readonly event: 'crashed'; readonly message: string }
   | { readonly event: 'logged'; readonly message: string }
 

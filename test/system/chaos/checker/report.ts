@@ -3,6 +3,7 @@ import { summarise } from '../../../tools/bench/statistics.js'
 import { entriesOf, groupBy } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded } from './history.js'
+import { unfinishedMoves } from './moves.js'
 import { missedStates } from './partition-rules.js'
 import { coverageOf, linearizable, rulesFor, type Violation } from './rules.js'
 
@@ -57,6 +58,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       'faults that could not be made',
       faults.flatMap(({ kind, failure }) => (failure === undefined ? [] : kind)),
     ),
+    ...unfinishedMoves(history).map(({ failure, causes }) => `  ${failure}; beside: ${causes.join(', ') || 'nothing'}`),
     ...(history.hasOnlyWallets ? [] : ofStreams),
     tally(
       'changes of term',

@@ -21,6 +21,7 @@ import {
   shardRow,
   stored,
   tokens,
+  unexplainedMove,
   watched,
 } from './sample-run.js'
 import { booking, exchange, served, state, unknown } from './sample-wallets.js'
@@ -120,6 +121,7 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['the cleaner removed no record', { ...partitionRun, journal }],
     ['before the last fault had ended', { ...partitionRun, healedAt: 0 }],
   ],
+  'moves complete': [['It stayed', { ...partitionRun, journal: [...partitionRun.journal, unexplainedMove] }]],
   'true watcher': [
     ['made up term 30 of a', noted(watched('role', 'a', 30))],
     ['went back from term 32 to 6', noted(watched('shard', 'a', 6))],

@@ -5,6 +5,7 @@ import { longestLeaseMs, topics } from '../workload.js'
 import { type Entry, entriesOf, groupBy, type LogRecord, neighbours, type RunOptions } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded, isOwnersToken, isVisible, termOf } from './history.js'
+import { unexplainedMoves } from './moves.js'
 import { partitionCoverage, uncompactedState, writesOfOthers } from './partition-rules.js'
 import {
   changedMoney,
@@ -39,6 +40,7 @@ const ofTerms: Rules = {
 const ofPartitions: Rules = {
   "state by its partition's owner": writesOfOthers,
   'state was compacted': uncompactedState,
+  'moves complete': unexplainedMoves,
 }
 
 const always: Rules = {
@@ -57,6 +59,7 @@ const ofTransfers: Rules = {
   'state matches ledger': wrongSums,
   'no crash': crashes,
   'state was compacted': uncompactedState,
+  'moves complete': unexplainedMoves,
   'enough work': trivialWork,
 }
 

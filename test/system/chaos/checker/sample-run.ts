@@ -196,3 +196,9 @@ export const partitionRun: Evidence = {
     { event: 'sampled', process: 'run', at: 1, removed: 1, idRecords: 0, idTombstones: 0 },
   ],
 }
+
+/** It lies long after all other faults of the samples. */
+export const unexplainedMove: Entry = {
+  ...{ event: 'fault', process: 'run', kind: 'move wallet', beganAt: 1_000_000, at: 1_010_000 },
+  ...{ unfinished: { from: 'a', to: 'b' }, failure: 'It stayed' },
+}

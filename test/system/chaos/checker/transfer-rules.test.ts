@@ -6,7 +6,7 @@ import type { Entry, Evidence, Followed } from './evidence.js'
 import { historyOf } from './history.js'
 import { reportOf } from './report.js'
 import { coverageOf, rulesFor, violationsOf } from './rules.js'
-import { sampleRun } from './sample-run.js'
+import { sampleRun, unexplainedMove } from './sample-run.js'
 import { fewestCredits } from './transfer-rules.js'
 
 const allDown = { from: 100, until: 101 + transfersIdMs }
@@ -125,6 +125,7 @@ const cases: Readonly<Record<string, readonly (readonly [string, Doctored])[]>> 
   'state matches ledger': [['a has balance 64 in version 4', stored(state('a', 64, 4))]],
   'no crash': [['a.0 ended', withOutage(outage, { event: 'crashed', process: 'run', at: 1, message: 'a.0 ended' })]],
   'state was compacted': [['the cleaner removed no record', { journal: [...faults, outage] }]],
+  'moves complete': [['It stayed', { journal: [...run.journal, unexplainedMove] }]],
   'enough work': [
     [`only ${fewestCredits - 1} transfers were credited`, replaced({ credit: [] })],
     ['the records of only 1 of 2 timers', replaced({ debitTimer: [] })],
