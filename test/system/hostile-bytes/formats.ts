@@ -7,7 +7,7 @@ import { routeField, routeText, trailOf, unreachableField } from '../../../src/f
 import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
-import { decodeLoadRow } from '../../../src/format/fleet/load.js'
+import { decodeLoadRow, encodeLoadRow } from '../../../src/format/fleet/load.js'
 import { decodeMemberRow } from '../../../src/format/fleet/member.js'
 import { decodeMessageValue, parseMessageKey } from '../../../src/format/fleet/message.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
@@ -37,6 +37,13 @@ const stateVectors = (list: string): readonly Buffer[] => state[list]?.map(({ te
 const byPartition: { members: { hex: string }[]; layouts: { text: string }[] } = JSON.parse(
   published('partitions-v0/vectors.json'),
 )
+const loadWithMessages = encodeLoadRow({
+  ...{ session: 7n, axes: { event_loop: 0, cpu: 0, sends: 0, custom: 0 }, bytes: 0, records: 0, hottest: [] },
+  messages: {
+    ...{ pending: 3, overdueMs: 900, lagMs: 20, stuck: 1, partitions: 4 },
+    stuckMessages: [{ entity: 'ann', id: '7Zk2pQ0aLx9RtB4w', attempts: 3, error: 'Broken' }],
+  },
+})
 const messages: { keys: { key: string }[]; values: { text: string }[]; attempts: { key: string; text: string }[] } =
   JSON.parse(published('messages-v0/vectors.json'))
 const durable = durableSettingsOf({ initial: () => ({}) })
@@ -74,7 +81,7 @@ export const decoders: readonly Decoder[] = [
     shapes: { 'unknown tags': memberWithUnknownTags },
   },
   format(decodeEntityRow, vectors('entities/')),
-  format(decodeLoadRow, vectors('loads/')),
+  format(decodeLoadRow, [...vectors('loads/'), Buffer.from(loadWithMessages)]),
   format(decodeRequestRow, vectors('requests/')),
   format(decodeStoreKey, [...vectors('lease-keys/'), ...vectors('node-keys/')]),
   format(decodeLeaseRow, vectors('store-leases/')),
