@@ -26,6 +26,7 @@ const ofTools = [
   'test/project/lint/*.process.test.ts',
   'test/support/frame-proxy.live.test.ts',
   'test/system/model/mutations.process.test.ts',
+  'test/system/sim/mutants.process.test.ts',
   'test/tools/{bench,brokers}/**/*.{live,process}.test.ts',
 ]
 /** The files of a group take turns, because they try the same promise in different ways. */
@@ -36,6 +37,11 @@ const takingTurns = [
   ['test/project/examples/tenants.live.test.ts', 'test/project/examples/billing.live.test.ts'],
 ]
 const deferred = [...ofTools, ...takingTurns.flatMap((group) => group.filter((file) => !byTurn(group).includes(file)))]
+/** The promises and the late writes, in two halves that take turns. */
+const onOldest = [
+  promises.filter((files) => files.startsWith('test/system/terms/')),
+  [...promises.filter((files) => /^test\/(roles|fleet)\//.test(files)), 'test/system/terms/late-writes.live.test.ts'],
+]
 const withProcesses = 'test/**/*.process.test.ts'
 const withKafka = 'test/**/*.live.test.ts'
 const measures = 'test/**/*.long.test.ts'
@@ -92,10 +98,7 @@ const config: ViteUserConfig = defineConfig({
         extends: true,
         test: {
           name: 'oldest',
-          include: [
-            ...promises.filter((files) => files.endsWith('.live.test.ts')),
-            'test/system/terms/late-writes.live.test.ts',
-          ],
+          include: byTurn(onOldest).flat(),
           env: { MANDATE_KAFKA_VERSION: oldestKafkaVersion },
           ...pooled,
         },

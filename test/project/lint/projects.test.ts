@@ -7,7 +7,8 @@ import { projectPath, projectRoot } from '../../support/project-root.js'
 
 test('each test file is in exactly one project besides `oldest`, and all promises are found', () => {
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
-  const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot })
+  const env = { ...process.env, MANDATE_TEST_TURN: 'all' }
+  const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot, env })
   const listed: { file: string; projectName: string }[] = JSON.parse(String(output))
   const files = ['test', 'examples'].flatMap((folder) =>
     readdirSync(projectPath(folder), { recursive: true })

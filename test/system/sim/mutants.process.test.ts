@@ -2,11 +2,10 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
-import { byTurn } from '../../support/turn.js'
 import { bundleSimulation, mutants, patchOf, runSimulation, worldOf } from './bundle.js'
 
 const seedsToFind = 2_000
-/** Found within some fifty seeds. They take turns. The rest is for the long form. */
+/** Found within some fifty seeds. The rest is for the long form. */
 const foundSoon: readonly string[] = [
   'aborted-records-read',
   'busy-leader-called-superseded',
@@ -56,7 +55,7 @@ describe('a known fault is found by the simulation', () => {
     expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
   })
 
-  test.each(isLongForm ? mutants : byTurn(foundSoon))(
+  test.each(isLongForm ? mutants : foundSoon)(
     '%s',
     async (name) => {
       const program = await bundleSimulation(name, patchOf(name))

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
 import { projectPath } from '../../support/project-root.js'
+import { byTurn } from '../../support/turn.js'
 import { bundleSimulation, runSimulation } from './bundle.js'
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
@@ -43,11 +44,9 @@ describe('the simulation', () => {
 
   const usualRuns = isLongForm ? 3_000 : 50
   test.each([
-    [usualRuns, 'fleet'],
-    [usualRuns, 'durable'],
     [isLongForm ? 1_500 : 50, 'partition'],
     [isLongForm ? 1_000 : 50, 'messages'],
-    [usualRuns, 'outage'],
+    ...byTurn(['fleet', 'durable', 'outage'] as const).map((world) => [usualRuns, world] as const),
   ] as const)(
     'finds nothing in %i seeds of the world %s',
     async (fleetRuns, world) => {
