@@ -119,7 +119,9 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       await old.fleet.leave()
 
       const owners = async () => (await old.fleet.history('acme')).map((term) => term.owner)
-      await eventually(async () => expect(await owners()).toEqual([old.memberId, owner.memberId]))
+      // The cleaner of the shared fleet topic may have removed the first owner's row.
+      const histories = [[old.memberId, owner.memberId], [owner.memberId]]
+      await eventually(async () => expect(histories).toContainEqual(await owners()))
       await eventually(async () => expect((await old.fleet.describe('acme')).owner).toBeUndefined())
       expect(await debit(owner, 'acme')).toBe(96)
       expect((await stateOf(name)).filter((record) => record.startsWith('acme'))).toEqual(
