@@ -348,3 +348,8 @@ const permanent: Readonly<Record<ErrorCode, boolean>> = {
 export function isPermanent(error: unknown): boolean {
   return isCoordinationError(error) && permanent[error.code]
 }
+
+/** Whether Kafka could not be reached, so that a later attempt may succeed. */
+export function isRetriableTransport(error: unknown): boolean {
+  return isCoordinationError(error, 'TRANSPORT') && error.retriable
+}

@@ -1,5 +1,10 @@
 /** Reads the records of entities from a fleet's state topic. Each partition is indexed when it is first needed. */
-import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import {
+  type CoordinationError,
+  coordinationError,
+  isCoordinationError,
+  isRetriableTransport,
+} from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { checkNewestLayout, ensureLayout, type Services, stateRunbook, stateTopicSpec } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
@@ -46,7 +51,7 @@ export async function openStateStore(
 }
 
 function throwUnlessOutage(error: unknown): void {
-  if (!(isCoordinationError(error, 'TRANSPORT') && error.retriable)) throw error
+  if (!isRetriableTransport(error)) throw error
 }
 
 export class StateStore {

@@ -5,7 +5,7 @@
  * begins. A message whose announced attempt has not ended is a suspect, and its next attempt runs alone. Only a death
  * during that attempt counts against the message.
  */
-import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { isCoordinationError, isRetriableTransport, thrownMessage } from '../../base/errors.js'
 import { type Attempts, errorTextOf } from '../../format/fleet/attempts.js'
 
 const firstHoldMs = 15_000
@@ -57,7 +57,7 @@ export function isOfOutage(error: unknown): boolean {
   if (isCoordinationError(error, 'COMMIT_UNKNOWN')) return true
   // An update that `receive` has awaited was aborted with a write that it shared. A timeout has no cause.
   if (isCoordinationError(error, 'TRANSACTION_ABORTED')) return error.retriable !== false && error.cause !== undefined
-  return (isCoordinationError(error, 'TRANSPORT') || isCoordinationError(error, 'REGISTRY')) && error.retriable
+  return isRetriableTransport(error) || (isCoordinationError(error, 'REGISTRY') && error.retriable)
 }
 
 /** Whether a write that held one message's records alone has failed because of them. */

@@ -4,7 +4,13 @@
  * A caller who aborts is answered promptly; what the campaign left with the broker is taken back in the background, and the next campaign for
  * that role waits for it. How a role is won is in `campaign.ts`.
  */
-import { type CoordinationError, coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
+import {
+  type CoordinationError,
+  coordinationError,
+  isCoordinationError,
+  isRetriableTransport,
+  thrownMessage,
+} from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep, waitAtMost } from '../../base/runtime.js'
 import { expiryOf } from '../../election/lease-entry.js'
@@ -212,7 +218,7 @@ export class Campaigns {
       try {
         return await this.#services.log({ expiresAt: Number.POSITIVE_INFINITY, signal })
       } catch (error) {
-        const mayPass = isCoordinationError(error, 'TRANSPORT') && error.retriable
+        const mayPass = isRetriableTransport(error)
         if (signal.aborted || onePass || !mayPass) throw error
         health.failed(error)
         this.#services.diagnostics.warn({ err: error }, 'the coordination topic could not be opened; trying again')
