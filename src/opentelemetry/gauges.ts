@@ -16,7 +16,7 @@ export interface GaugeMeter {
     options: {
       /** A sentence that tells people what the gauge measures. */
       description: string
-      /** What one step of the value stands for, such as `s` for a second. */
+      /** The unit of the gauge's value, such as `s` for seconds. */
       unit: string
     },
   ): {

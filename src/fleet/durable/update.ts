@@ -38,7 +38,7 @@ export class Update {
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false
-  /** What its function threw, or the error with which that was given up for its time. */
+  /** The error that the update's function threw, or the error of its timeout. */
   fault: { readonly error: unknown } | undefined
   /** The size of the encoded state that its function got. */
   stateBytes = 0

@@ -46,7 +46,7 @@ export interface MailboxContext extends Recipients {
   discardEnded(message: MessageKey, outcome: DiscardOutcome): void
 }
 
-/** It holds no error, because thousands of entities may fail. */
+/** A failure keeps only the text of its error, because thousands of entities may fail. */
 export interface MailboxFailure {
   readonly id: string
   readonly attempts: Attempts

@@ -81,7 +81,7 @@ export class Receiver {
     }
   }
 
-  /** What this member publishes for other processes. */
+  /** The figures of pending and stuck messages that this member publishes for other processes. */
   get report(): MessageReport {
     const { pending, overdueMs, stuck } = this.stats
     const now = this.#options.membership.brokerNow()

@@ -51,7 +51,7 @@ export class Slots {
     alone: new Set(),
   }
   #slowBytes = 0
-  /** It begins at the largest size of a state, because sizes are known only after a load. */
+  /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
   #meanBytes = 1_000_000
   #retries = { left: retriesPerSecond, at: 0 }
   #isTurnOfStuck = false

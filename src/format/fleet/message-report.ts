@@ -1,4 +1,4 @@
-/** What a member says in its load row about the messages of its partitions. `golden-vectors/fleet.md` describes it. */
+/** The report of pending and stuck messages in a member's load row. `golden-vectors/fleet.md` describes it. */
 import { type ByteReader, byteWriter, readInt64, utf8, writeInt64, writeString } from '../bytes.js'
 import { readName, readText } from '../names.js'
 import { errorTextOf } from './attempts.js'

@@ -149,7 +149,7 @@ async function findLeader(
   }
 }
 
-/** What each batch adds to the size of a request. */
+/** The bytes that each batch adds to a request. */
 function sizesOf({ connection }: Cluster, group: readonly Pending[]): Promise<readonly number[]> {
   return Promise.all(
     group.map(async ({ target: { topic, batch } }) => {

@@ -1,4 +1,4 @@
-/** What a process that is no member learns about stuck, late and misplaced messages. */
+/** Stuck, late and misplaced messages are visible to a process that is no member. */
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { internalsOf } from '../../../src/client/internals.js'

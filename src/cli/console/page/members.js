@@ -25,7 +25,7 @@ export function unservedIn(members) {
   return members.find((member) => isAlive(member) && member.unserved !== undefined)?.unserved
 }
 
-/** What the living members say about their messages. @param {readonly Member[]} members */
+/** Adds up the living members' reports of pending and stuck messages. @param {readonly Member[]} members */
 export function messagesIn(members) {
   const reports = members.filter(isAlive).flatMap(({ messages }) => messages ?? [])
   return {

@@ -197,7 +197,7 @@ export const partitionRun: Evidence = {
   ],
 }
 
-/** It lies long after all other faults of the samples. */
+/** An unfinished move that begins long after all other faults of the samples. */
 export const unexplainedMove: Entry = {
   ...{ event: 'fault', process: 'run', kind: 'move wallet', beganAt: 1_000_000, at: 1_010_000 },
   ...{ unfinished: { from: 'a', to: 'b' }, failure: 'It stayed' },

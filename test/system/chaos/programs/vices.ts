@@ -1,4 +1,4 @@
-/** What a hostile `receive` does before its work. Only the killer does so again when its message is retried. */
+/** The misbehaviours of a hostile `receive`. Only the killer does so again when its message is retried. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ReceiveTurn } from '../../../../src/fleet/index.js'
 import { aborted } from '../../../support/aborted.js'

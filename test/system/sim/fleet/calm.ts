@@ -24,7 +24,7 @@ const stepMs = 250
 const maxHops = 5
 /** Shorter than the first pause after a death. */
 const holdCheckMs = 10_000
-/** It has room for the pauses after the first three deaths. */
+/** The longest time for one step. It covers a message's pauses after its first three deaths. */
 const longestStepMs = 600_000
 
 type Steps = Readonly<Record<string, (world: FleetWorld) => boolean | Promise<boolean>>>
