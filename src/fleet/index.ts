@@ -15,10 +15,15 @@ export type { Leftover } from './cleanup/leftover-rows.js'
 export type {
   Change,
   DurableOptions,
+  EntityChange,
+  EntityTurn,
+  Migration,
   NamedChange,
+  NamedTimer,
   NamedTurn,
   ReceiveTurn,
   StateCodec,
+  TimerOptions,
   Turn,
   UpdateOptions,
 } from './durable/options.js'

@@ -3,6 +3,7 @@ import { type OptionChecks, optionChecker, toleratesAllButNull } from '../base/o
 import { aBoolean, aSignal, aString, ifOwn, msFromZero, rule, tolerated, unchecked } from '../base/option-rules.js'
 import { askTable } from '../client/internals.js'
 import type { AskOptions } from '../index.js'
+import { isDelay } from './durable/named-timers.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { MessageOptions } from './messages/message-record.js'
 import type { EntityFilter } from './observe/list.js'
@@ -38,9 +39,6 @@ interface FleetCalls {
   readonly leftovers: AskOptions & Pick<PruneOptions, 'contains'>
   readonly prune: AskOptions & PruneOptions
 }
-
-/** This limit lies below any `Date.now()`, so a point in time is not taken for a delay. */
-const longestAfterMs = 30 * 365.25 * 86_400_000
 
 const signal = ifOwn(aSignal)
 const flag = ifOwn(aBoolean)
@@ -80,7 +78,7 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
   message: optionChecker('fleet.message', {
     afterMs: rule(
       'a delay in ms, from 0 to 30 years; for a point in time, use Math.max(0, time - Date.now())',
-      (value) => typeof value === 'number' && value >= 0 && value <= longestAfterMs,
+      isDelay,
     ),
   }),
   messages: optionChecker('fleet.messages', askTable),

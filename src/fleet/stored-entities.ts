@@ -2,7 +2,11 @@
 import { leavable } from '../base/leavable.js'
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
 import type { ClientInternals } from '../client/internals.js'
-import { decodeState, encodedOf } from './durable/encoding.js'
+import { idsHeader, shapeIn } from '../format/fleet/state.js'
+import type { ReadMessage } from '../index.js'
+import { decodeState, type EntityNames, encodedOf, undecodable } from './durable/encoding.js'
+import type { DurableSettings } from './durable/options.js'
+import { currentState } from './durable/shapes.js'
 import { storedRecords } from './observe/stored-state.js'
 import type { FleetSettings } from './options.js'
 
@@ -18,7 +22,7 @@ export interface StoredOptions {
 export interface StoredEntity<Stored = unknown> {
   /** The name by which `Fleet.open` opens the entity. */
   readonly name: string
-  /** A committed state of the entity. It is a copy, so a change to it is not stored. */
+  /** A committed state of the entity, after `durable.migrations`. It is a copy, so a change to it is not stored. */
   readonly state: Stored
 }
 
@@ -28,7 +32,6 @@ export function storedEntities(
   { fleet, durable }: Pick<FleetSettings<unknown>, 'fleet' | 'durable'>,
   { prefix, signal: callers }: StoredOptions,
 ): AsyncIterableIterator<StoredEntity> {
-  const decoding = { codec: durable?.codec }
   const left = new AbortController()
   async function* entities(): AsyncGenerator<StoredEntity> {
     const { signal, unlink } = linkedSignal([callers, client.closing, left.signal])
@@ -36,7 +39,7 @@ export function storedEntities(
       for await (const records of storedRecords(client, fleet, { prefix, signal })) {
         for (const { entity, message } of records) {
           signal.throwIfAborted()
-          const state = decodeState(decoding, { fleet, entity }, encodedOf(decoding, message.value))
+          const state = stateOf(durable, { fleet, entity }, message)
           yield { name: entity, state: state instanceof Promise ? await withSignal(state, signal) : state }
         }
       }
@@ -47,4 +50,22 @@ export function storedEntities(
     }
   }
   return leavable(entities(), () => left.abort())
+}
+
+/** A process without the option `durable` gets JSON in the shape in which it is stored. */
+function stateOf(
+  durable: DurableSettings | undefined,
+  names: EntityNames,
+  { value, headers }: ReadMessage & { readonly value: Buffer },
+): object | Promise<object> {
+  if (durable === undefined) return decodeState({ codec: undefined }, names, encodedOf({ codec: undefined }, value))
+  const header = headers[idsHeader]
+  let shape = 0
+  try {
+    shape = shapeIn(Array.isArray(header) ? header.at(-1) : header)
+  } catch (error) {
+    // Without migrations no shape is in doubt.
+    if (durable.migrations.length > 0) throw undecodable(names, error, 'list of ids')
+  }
+  return currentState(durable, names, { encoded: encodedOf(durable, value), shape })
 }

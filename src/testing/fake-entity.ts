@@ -37,7 +37,7 @@ export interface FakeEntityOptions<State, Stored = never> {
   /**
    * Makes the fake durable, like the fleet's option of the same name. Let `initial` return the state with which the
    * test begins. Times such as `timeoutMs` pass in real time. A fake never calls `receive`: to test that function, call
-   * it within an `update`.
+   * it within an `update`. So named timers never fire; read them with `turn.timer` in a later update.
    */
   readonly durable?: DurableOptions<Stored, never> | undefined
   /** The name of the entity's fleet. Default `fleet`. */
@@ -92,7 +92,9 @@ export function fakeEntity<State = undefined, Stored = never>(
   const failures = new FailingCalls(systemRuntime, leadership.remainingMs())
   const { alert: warn } = diagnosticsTo(undefined)
   const context = { runtime: systemRuntime, pace: new Pace(systemRuntime, leadership.remainingMs()), failures, warn }
-  const updates = settings && new EntityUpdates({ ...context, settings }, new FakeStorage(fleet, name, leadership))
+  const updates =
+    settings &&
+    new EntityUpdates({ ...context, settings }, new FakeStorage(fleet, name, leadership, settings.migrations.length))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }

@@ -52,7 +52,7 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
     identity,
     channel,
     longestSilenceMs: segmentMs,
-    needs: view === ownViews.state ? { keysAndValueOf: '/received' } : undefined,
+    needs: view === ownViews.state ? { keysAndValuesOf: ['/received'] } : undefined,
   }
   const follower = new Follower(services.cluster, options)
   const inPartition = view.open(services, follower)

@@ -3,11 +3,21 @@ import { badValueError } from '../../base/config-errors.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { encodedValue } from '../../client/internals.js'
 import { utf8Text } from '../../format/bytes.js'
+import { encodeTimers, type StoredTimer } from '../../format/fleet/timers.js'
 import type { DurableSettings } from './options.js'
 import { matches, snapshotOf } from './snapshot.js'
 
 /** State is kept encoded. Each function gets a copy of its own, so that neither a throw nor an answer can change it. */
 export type Encoded = string | Uint8Array
+
+/** Two of these may have the same bytes and mean different states, so compare them by identity. */
+export interface ShapedState {
+  readonly encoded: Encoded
+  /** The number of migrations that its writer had. */
+  readonly shape: number
+  /** It was read from the topic, so another program may have encoded it. */
+  readonly isLoaded: boolean
+}
 
 export interface EntityNames {
   readonly fleet: string
@@ -31,6 +41,11 @@ const refusals = {
     ifNoJson: 'send text or a number',
     ifLarge: 'store the data elsewhere, and send its key',
   },
+  timers: {
+    subject: 'A named timer of',
+    ifNoJson: '',
+    ifLarge: 'keep the data in the state, and give the timers its key',
+  },
 }
 
 export function named({ fleet, entity }: EntityNames): string {
@@ -43,11 +58,22 @@ function encodeState({ codec }: DurableSettings, names: EntityNames, state: unkn
 }
 
 /** @throws what `initial` throws; as `encodeState` */
-export function encodeInitial(settings: DurableSettings, names: EntityNames): Encoded {
+export function encodeInitial(settings: DurableSettings, names: EntityNames): ShapedState {
   const state = settings.initial(names.entity)
   if (state instanceof Promise) state.catch(() => undefined)
-  else if (isObject(state)) return encodeState(settings, names, state)
+  else if (isObject(state)) return inOwnShape(settings, encodeState(settings, names, state))
   throw badValueError('durable.initial()', state, `an object or a list, and no promise, for ${named(names)}`)
+}
+
+function inOwnShape({ migrations }: DurableSettings, encoded: Encoded): ShapedState {
+  return { encoded, shape: migrations.length, isLoaded: false }
+}
+
+/** @throws `SCHEMA` if the timers do not fit into one record */
+export function checkTimersSize(names: EntityNames, timers: readonly StoredTimer[]): void {
+  // Their names take less than a fifth of the limit, even if each character is escaped.
+  const characters = timers.reduce((sum, { body }) => sum + body.length, 0)
+  if (4 * characters > maxBytes) withinLimit(names, 'timers', encodeTimers(timers))
 }
 
 /** @throws `SCHEMA` */
@@ -66,20 +92,23 @@ export function encodedOf({ codec }: Pick<DurableSettings, 'codec'>, value: Uint
 }
 
 /**
- * Call it before a function gets `state`, which was decoded from `before`. The result encodes what the function left,
- * and gives `before` itself if that is unchanged. Encoding it again could drop fields that this version does not know.
+ * Call it before a function gets `state`, which was decoded from `before` and migrated. The result encodes what the
+ * function left, and gives `before` itself if that is unchanged. Encoding it again could drop fields that this version
+ * does not know, and would keep an older version from loading it.
  *
  * The result throws as `encodeState`.
  */
 export function encoderOfChange(
   settings: DurableSettings,
   names: EntityNames,
-  { state, before, isLoaded }: { readonly state: object; readonly before: Encoded; readonly isLoaded: boolean },
-): () => Encoded {
+  state: object,
+  before: ShapedState,
+): () => ShapedState {
   // JSON that this process wrote encodes to the same text again.
-  const isStable = settings.codec === undefined && !isLoaded
+  const isStable = settings.codec === undefined && !before.isLoaded
   const snapshot = isStable ? undefined : snapshotOf(state)
-  let unchanged = before
+  const isMigrated = before.shape !== settings.migrations.length
+  let unchanged = isMigrated ? undefined : before.encoded
   try {
     if (!isStable && snapshot === undefined) unchanged = encodeState(settings, names, state)
   } catch {
@@ -88,7 +117,7 @@ export function encoderOfChange(
   return () => {
     if (snapshot !== undefined && matches(snapshot, state)) return before
     const after = encodeState(settings, names, state)
-    return isSame(after, unchanged) ? before : after
+    return unchanged !== undefined && isSame(after, unchanged) ? before : inOwnShape(settings, after)
   }
 }
 
@@ -142,7 +171,7 @@ function withinLimit<T extends Encoded>(names: EntityNames, root: keyof typeof r
   const bytes = 3 * encoded.length <= maxBytes ? 0 : Buffer.byteLength(encoded)
   if (bytes <= maxBytes) return encoded
   const { subject, ifLarge: remedy } = refusals[root]
-  const message = `${subject} ${named(names)} was refused: its ${root} has ${bytes} bytes, and the limit is ${maxBytes}; ${remedy}`
+  const message = `${subject} ${named(names)} was refused: ${root === 'timers' ? "the entity's timers would have" : `its ${root} has`} ${bytes} bytes, and the limit is ${maxBytes}; ${remedy}`
   throw coordinationError('SCHEMA', message, { ...names, path: root })
 }
 

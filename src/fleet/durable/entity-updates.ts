@@ -7,22 +7,17 @@ import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import { nextTurn, nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import type { UserWork } from '../../base/user-work.js'
-import {
-  decodeState,
-  type Encoded,
-  encodeAnswer,
-  encodedOf,
-  encodeInitial,
-  encoderOfChange,
-  isThenable,
-  named,
-} from './encoding.js'
+import { committedEntity } from './committed-entity.js'
+import { encodeAnswer, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
 import { EntityWrites, type UpdateOutcome } from './entity-writes.js'
-import { type Change, checkUpdate, type DurableSettings, type UpdateOptions } from './options.js'
+import { charactersOfTimers } from './named-timers.js'
+import { checkUpdate, type DurableSettings, type EntityChange, type UpdateOptions } from './options.js'
 import type { Pace } from './pace.js'
-import { type NewId, noIds, RememberedIds } from './remembered-ids.js'
+import type { NewId } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
+import { currentState } from './shapes.js'
 import type { EntityStorage } from './storage.js'
+import { UpdateTurn } from './turn.js'
 import { Update, type UpdateCaller } from './update.js'
 
 /** The context that the updates of all entities of one fleet share. */
@@ -40,9 +35,9 @@ export interface UpdatesContext {
 
 /** The state that a function got. */
 interface GivenState {
-  readonly before: Encoded
+  readonly before: ShapedState
   readonly decoded: object
-  encode(): Encoded
+  encode(): ShapedState
 }
 
 /** The update whose function has made a call. */
@@ -129,9 +124,10 @@ export class EntityUpdates {
     return this.#writes.committed?.ids.hasRecords === true
   }
 
-  /** Roughly the size of the state and the ids that are held in memory. */
+  /** Roughly the size of the state, the ids and the timers that are held in memory. */
   get bytes(): number {
-    return (this.#writes.state?.length ?? 0) + (this.#writes.committed?.ids.characters ?? 0)
+    const { state, committed, timers } = this.#writes
+    return (state?.encoded.length ?? 0) + (committed?.ids.characters ?? 0) + charactersOfTimers(timers)
   }
 
   /** Identifies the update whose function has not returned. */
@@ -140,7 +136,7 @@ export class EntityUpdates {
   }
 
   /** Rejects, and never throws. */
-  update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
+  update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     try {
       checkUpdate(change, options)
       this.#checkAdmission(options.signal)
@@ -340,8 +336,8 @@ export class EntityUpdates {
         if (lender !== undefined) lender.hasLentPlace = false
         continue
       }
-      characters += state.length + 500
-      update.stateBytes = state.length
+      characters += state.encoded.length + 500
+      update.stateBytes = state.encoded.length
       this.#current = update
       const running = this.#run(update, state)
       if (running !== undefined) await this.#withinTime(running)
@@ -358,10 +354,7 @@ export class EntityUpdates {
   async #load({ calledAt }: Pick<Update, 'calledAt'>): Promise<void> {
     const { settings } = this.#context
     try {
-      const loaded = await this.#storage.load(calledAt)
-      const state = loaded ? encodedOf(settings, loaded.value) : encodeInitial(settings, this.#storage.names)
-      const ids = new RememberedIds(loaded?.ids ?? noIds, settings.idMs)
-      this.#writes.committed = { state, ids, isLoaded: loaded !== undefined }
+      this.#writes.committed = committedEntity(settings, this.#storage.names, await this.#storage.load(calledAt))
     } catch (error) {
       this.#noteFailure(error)
       this.#failUnreturned(error)
@@ -369,12 +362,12 @@ export class EntityUpdates {
   }
 
   /** Returns a promise, which never rejects, only if the codec or the function does. */
-  #run(update: Update, before: Encoded): Promise<void> | undefined {
+  #run(update: Update, before: ShapedState): Promise<void> | undefined {
     const { endError } = update.caller
     if (endError !== undefined) return void update.reject(endError)
     if (update.id !== undefined && this.#answersById(update, update.id)) return undefined
     try {
-      const state = decodeState(this.#context.settings, this.#storage.names, before)
+      const state = currentState(this.#context.settings, this.#storage.names, before)
       if (!(state instanceof Promise)) return this.#call(update, before, state)
       return state.then(
         (decoded) => (update.isSettled ? undefined : this.#call(update, before, decoded)),
@@ -419,20 +412,21 @@ export class EntityUpdates {
     this.#failUnreturned(error)
   }
 
-  #call(update: Update, before: Encoded, state: object): Promise<void> | undefined {
+  #call(update: Update, before: ShapedState, state: object): Promise<void> | undefined {
     const threw = (error: unknown): void => this.#end(update, { kind: 'threw', result: error })
     const returned = (answer: unknown): void =>
       this.#end(update, this.#outcomeOf(update, { before, decoded: state, encode }, answer))
-    let encode: () => Encoded
+    let encode: () => ShapedState
     let answer: unknown
     const outer = onStack
     outers.delete(update)
     onStack = { entity: this, outer: update }
     this.#isCalling = true
     try {
-      const isLoaded = this.#writes.isAsLoaded
-      encode = encoderOfChange(this.#context.settings, this.#storage.names, { state, before, isLoaded })
-      answer = update.change(state, update.beginTurn(this.#storage))
+      const { settings, runtime } = this.#context
+      encode = encoderOfChange(settings, this.#storage.names, state, before)
+      update.beginTurn()
+      answer = update.change(state, new UpdateTurn(update, this.#storage, runtime, this.#writes.timers))
     } catch (error) {
       return void threw(error)
     } finally {
@@ -445,8 +439,9 @@ export class EntityUpdates {
   }
 
   #outcomeOf(update: Update, { before, decoded, encode }: GivenState, answer: unknown): UpdateOutcome {
-    const { id, digest, sends } = update
+    const { id, digest, sends, timers, forgets } = update
     const { names } = this.#storage
+    if (forgets) return { kind: 'wrote', result: answer }
     try {
       const state = encode()
       if (state === before) this.#warnOfNewState(update, decoded, answer)
@@ -454,7 +449,7 @@ export class EntityUpdates {
         return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer), digest } }
       }
       if (state !== before) return { kind: 'wrote', result: answer, state }
-      return { kind: sends.length > 0 ? 'wrote' : 'read', result: answer }
+      return { kind: sends.length > 0 || timers !== undefined ? 'wrote' : 'read', result: answer }
     } catch (error) {
       return { kind: 'threw', result: error }
     }

@@ -8,17 +8,13 @@ import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
 import { bytesOfSends, noStamp, type PreparedSend } from '../../client/internals.js'
-import { type Encoded, named } from './encoding.js'
-import { charactersOf, type NewId, type RememberedIds } from './remembered-ids.js'
-import type { EntityStorage, StateRecord } from './storage.js'
+import type { StoredTimer } from '../../format/fleet/timers.js'
+import { type CommittedEntity, planWrite } from './committed-entity.js'
+import { named, type ShapedState } from './encoding.js'
+import { noTimers } from './named-timers.js'
+import { charactersOf, type NewId } from './remembered-ids.js'
+import type { EntityStorage } from './storage.js'
 import type { Update } from './update.js'
-
-export interface CommittedState {
-  readonly state: Encoded
-  readonly ids: RememberedIds
-  /** The state is as it was read from the topic, so another program may have encoded it. */
-  readonly isLoaded: boolean
-}
 
 /** How the function of an update ended. */
 export interface UpdateOutcome {
@@ -26,7 +22,7 @@ export interface UpdateOutcome {
   /** The answer, or what the function threw. */
   readonly result: unknown
   /** Set if it changed, or has to be written for the sake of `id`. */
-  readonly state?: Encoded
+  readonly state?: ShapedState
   readonly id?: NewId
 }
 
@@ -44,8 +40,10 @@ export interface WritesOptions {
 interface Write {
   readonly parts: (Part & { readonly update: Update; readonly result: unknown })[]
   readonly sends: PreparedSend[]
-  state: Encoded | undefined
+  state: ShapedState | undefined
   ids: Map<string, NewId> | undefined
+  timers: readonly StoredTimer[] | undefined
+  forgets: boolean
   idCharacters: number
   bytes: number
   deletion?: Deferred<void>
@@ -57,8 +55,8 @@ const maxWriteBytes = 1024 * 1024
 const writesUntilRepeats = 100
 
 export class EntityWrites {
-  /** Undefined until it is loaded, and after a commit whose outcome is unknown. */
-  committed: CommittedState | undefined
+  /** Undefined until it is loaded, after a commit whose outcome is unknown, and after `turn.forget`. */
+  committed: CommittedEntity | undefined
   readonly #options: WritesOptions
   #inFlight: Write | undefined
   #next: Write | undefined
@@ -72,13 +70,13 @@ export class EntityWrites {
   }
 
   /** The state after all updates so far, committed or not. */
-  get state(): Encoded | undefined {
+  get state(): ShapedState | undefined {
     return this.#next?.state ?? this.#inFlight?.state ?? this.committed?.state
   }
 
-  /** Whether `state` has the bytes that were read from the topic. */
-  get isAsLoaded(): boolean {
-    return this.committed?.isLoaded === true && this.state === this.committed.state
+  /** The named timers after all updates so far, committed or not. */
+  get timers(): readonly StoredTimer[] {
+    return this.#next?.timers ?? this.#inFlight?.timers ?? this.committed?.timers ?? noTimers
   }
 
   /** How many updates wait for a commit. */
@@ -86,8 +84,10 @@ export class EntityWrites {
     return (this.#inFlight?.parts.length ?? 0) + (this.#next?.parts.length ?? 0)
   }
 
+  /** Whether the next function has to wait for a write. */
   get isFull(): boolean {
     const next = this.#next
+    if (this.#isForgetting) return true
     return next !== undefined && (next.bytes > maxWriteBytes || (this.#singleWrites > 0 && next.sends.length > 0))
   }
 
@@ -120,6 +120,10 @@ export class EntityWrites {
     const sends = kind === 'wrote' ? update.sends : []
     write.parts.push({ update, kind, result, sends })
     write.state = state ?? write.state
+    if (kind === 'wrote') {
+      write.timers = update.timers ?? write.timers
+      write.forgets = update.forgets
+    }
     for (const send of sends) write.sends.push(send)
     write.bytes += bytesOfSends(sends, noStamp)
     if (id !== undefined) {
@@ -138,7 +142,7 @@ export class EntityWrites {
   deleteExpiredIds(): Promise<void> | undefined {
     const { committed, state } = this
     committed?.ids.expire(this.#options.oldestCall())
-    if (committed?.ids.hasExpiredRecords !== true) return undefined
+    if (committed?.ids.hasExpiredRecords !== true || this.#isForgetting) return undefined
     const write = this.#nextWrite()
     write.state = state
     write.deletion ??= deferred()
@@ -154,8 +158,22 @@ export class EntityWrites {
     next?.deletion?.reject(error)
   }
 
+  /** Nothing may be written behind an erasure until it has settled, because that would rest on the deleted state. */
+  get #isForgetting(): boolean {
+    return this.#next?.forgets === true || this.#inFlight?.forgets === true
+  }
+
   #nextWrite(): Write {
-    this.#next ??= { parts: [], sends: [], state: undefined, ids: undefined, idCharacters: 0, bytes: 0 }
+    this.#next ??= {
+      parts: [],
+      sends: [],
+      state: undefined,
+      ids: undefined,
+      timers: undefined,
+      forgets: false,
+      idCharacters: 0,
+      bytes: 0,
+    }
     return this.#next
   }
 
@@ -192,24 +210,13 @@ export class EntityWrites {
     return this.#inFlight
   }
 
-  async #commit({ state, ids: added, sends }: Write): Promise<CommittedState> {
+  async #commit(write: Write): Promise<CommittedEntity | undefined> {
     const { storage, now, oldestCall } = this.#options
     const { committed } = this
     if (committed === undefined) throw new Error(`${named(storage.names)} writes before it is loaded`)
-    if (state === undefined) {
-      await storage.commit([], sends)
-      return committed
-    }
-    const idsWrite = committed.ids.write(added?.values() ?? [], {
-      now: now(),
-      oldestCall: oldestCall(),
-      clocks: storage.clocks(),
-    })
-    const records: StateRecord[] = idsWrite.records.map(([number, value]) => ({ number, value }))
-    records.push({ value: state, idsHeader: idsWrite.header })
-    await storage.commit(records, sends)
-    idsWrite.committed(now())
-    return { state, ids: committed.ids, isLoaded: committed.isLoaded && state === committed.state }
+    const plan = planWrite(committed, write, () => ({ now: now(), oldestCall: oldestCall(), clocks: storage.clocks() }))
+    await storage.commit(plan.records, write.sends)
+    return plan.committed(now())
   }
 
   #fail(write: Write, error: unknown): void {

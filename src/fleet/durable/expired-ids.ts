@@ -1,13 +1,12 @@
 /** Finds out which id records of an entity can be deleted. It reads the state topic, and needs no ownership. */
 import { isCoordinationError } from '../../base/errors.js'
-import type { EntityName } from '../../format/fleet/names.js'
-import { decodeIdsRecord, encodeIdsHeader, type IdsHeader, idsKey } from '../../format/fleet/state.js'
+import { decodeIdsRecord, type IdsHeader, idsHeaderFor } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { clocksOf, datesOf } from './id-dates.js'
 import { dated, datingOf, headerOf, type StorageContext } from './member-storage.js'
 import { maxTombstonesAtOnce, noIds, storedId } from './remembered-ids.js'
-import type { StatePlace } from './state-records.js'
+import { keyOf, type StatePlace } from './state-records.js'
 import type { StateRecord } from './storage.js'
 
 export interface ExpiryCandidate {
@@ -47,30 +46,25 @@ async function expiredOf(
   { record, header }: { readonly record: FoundRecord; readonly header: IdsHeader },
   deadline: Deadline,
 ): Promise<readonly StateRecord[]> {
-  const { partition, entity } = candidate.place
+  const { partition } = candidate.place
   const { first, next } = header
   const count = Math.min(next - first, maxTombstonesAtOnce)
   const numbers = Array.from({ length: count }, (_, index) => first + index)
   const last = numbers.findLast((number) => isOld(context, candidate, number))
   if (last === undefined) return []
   // The records before it were committed no later, so its date decides for all.
-  const found = await context.store.committed(partition, keyOf(entity, last), deadline)
+  const found = await context.store.committed(partition, keyOf(candidate.place, last), deadline)
   if (!found?.value) return []
   const now = datingOf(context)
   const isLive = (at: number): boolean => now.monotonic - at <= now.idMs
   if (isLive(datesOf(found, decodeIdsRecord(found.value).clocks, now)(0))) return []
   const ids = dated(header, record, now).flatMap((one) => (isLive(one.at) ? storedId(one, now.monotonic) : []))
-  const hasIds = last + 1 < next || ids.length > 0
-  const idsHeader = hasIds ? encodeIdsHeader({ first: last + 1, next, ids, clocks: clocksOf(now) }) : undefined
+  const idsHeader = idsHeaderFor({ first: last + 1, next, ids, clocks: clocksOf(now), shape: header.shape })
   const tombstones = numbers.slice(0, last + 1 - first).map((number) => ({ number, value: null }))
   return [...tombstones, { value: record.value, idsHeader }]
 }
 
 function isOld({ store }: StorageContext, { place, writtenBefore }: ExpiryCandidate, number: number): boolean {
-  const writtenAt = store.idRecordDatesOf(place.partition)?.get(keyOf(place.entity, number))
+  const writtenAt = store.idRecordDatesOf(place.partition)?.get(keyOf(place, number))
   return writtenAt !== undefined && writtenAt < writtenBefore
-}
-
-function keyOf(entity: EntityName, number: number): Uint8Array {
-  return Buffer.from(idsKey(entity, number))
 }

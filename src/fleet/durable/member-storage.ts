@@ -13,6 +13,7 @@ import {
   type StoredIds,
   type WriteClocks,
 } from '../../format/fleet/state.js'
+import { areVoid, decodeTimers } from '../../format/fleet/timers.js'
 import { headerValue } from '../../format/headers.js'
 import type { RecordPosition, Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
@@ -25,9 +26,9 @@ import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
 import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
 import type { SoleWriter } from './sole-writer.js'
-import { type StatePlace, statePlace, stateSend } from './state-records.js'
+import { erasureOf, keyOf, type StatePlace, statePlace, stateSend } from './state-records.js'
 import type { StateStore } from './state-store.js'
-import type { EntityStorage, LoadedEntity, StateRecord } from './storage.js'
+import type { EntityStorage, LoadedEntity, LoadedState, StateRecord } from './storage.js'
 
 export interface StorageContext {
   readonly membership: Membership
@@ -50,12 +51,20 @@ export class MemberStorage implements EntityStorage {
     this.#place = statePlace(store, term.name)
   }
 
-  load(calledAt: number): Promise<LoadedEntity | undefined> {
+  load(calledAt: number): Promise<LoadedEntity> {
     const atOnce = this.#loadFromMemory(calledAt)
-    if (atOnce !== undefined) return Promise.resolve(atOnce ?? undefined)
-    return this.#reading(async (record, deadline) =>
-      record?.value ? { value: record.value, ids: await this.#idsOf(record, calledAt, deadline) } : undefined,
-    )
+    if (atOnce !== undefined) return Promise.resolve(atOnce)
+    return this.#reading(async (record, deadline) => {
+      const state = record?.value ? await this.#stateOf(record, record.value, calledAt, deadline) : undefined
+      return { state, timers: this.#timersOf(await this.#timersRecord(deadline), state) }
+    })
+  }
+
+  timersNow(): number {
+    const { membership, settings } = this.#context
+    if (settings.isByPartition) return membership.brokerNow()
+    const message = `Named timers need placement: 'partition', and '${this.names.fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
+    throw coordinationError('CONFIG', message, { option: 'placement' })
   }
 
   clocks(): WriteClocks {
@@ -71,6 +80,8 @@ export class MemberStorage implements EntityStorage {
     const { membership, store, runtime } = this.#context
     if (store.ended !== undefined) return Promise.reject(store.ended)
     const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime)), ...sends]
+    const timersAt = state.findIndex(({ number }) => number === 'timers')
+    if (timersAt >= 0) store.expectTimers(this.#place.partition)
     const sent = uncharged(() => membership.sendPrepared(all, this.#term))
     const isOfMailbox = sends.some(({ isFromMailbox }) => isFromMailbox)
     const writer = state.length > 0 || isOfMailbox ? store.soleWriterOf(this.#place.partition) : undefined
@@ -78,6 +89,7 @@ export class MemberStorage implements EntityStorage {
     return sent.then(
       (positions) => {
         if (state.length > 0) writer.committed(keyText(this.#place.key), Number(positions[state.length - 1]?.offset))
+        if (timersAt >= 0) writer.committed(keyText(keyOf(this.#place, 'timers')), Number(positions[timersAt]?.offset))
         if (isOfMailbox) this.#markMailboxKeys(writer, sends, positions.slice(state.length))
       },
       (error: unknown) => {
@@ -90,21 +102,23 @@ export class MemberStorage implements EntityStorage {
   /** Commits tombstones for all records of the entity, even if they cannot be decoded. */
   async erase(): Promise<void> {
     const { membership } = this.#context
-    const record = await this.#reading(async (found) => found)
+    const [record, timers] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
     // The lease may have expired during the read, and the member may have joined anew.
     if (membership.termOf(this.#term.shard ?? this.#term.name) !== this.#term.term) {
       const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; retry the call`
       throw retriableError(message)
     }
-    const tombstones: StateRecord[] = record === undefined ? [] : [{ value: null }]
+    let header: IdsHeader | undefined
     try {
-      const { first, next } = (record && headerOf(record)) ?? noIds
-      for (let number = first; number < next; number++) tombstones.push({ number, value: null })
+      header = record && headerOf(record)
     } catch (error) {
       // No load reads id records that no header names.
       if (!isCoordinationError(error, 'FORMAT')) throw error
     }
-    await this.commit(tombstones, [])
+    await this.commit(
+      erasureOf(header ?? noIds, { hasState: record !== undefined, hasTimers: timers !== undefined }),
+      [],
+    )
   }
 
   /** A deleted message must not be received again while the index lacks its tombstone. */
@@ -118,18 +132,45 @@ export class MemberStorage implements EntityStorage {
     }
   }
 
-  /** Spares most loads their timer and their span. Null if the entity has no state; undefined if it has to be read. */
-  #loadFromMemory(calledAt: number): LoadedEntity | null | undefined {
-    const record = this.#context.store.inMemory(this.#place.partition, this.#place.key)
-    if (!record?.value) return record === null ? null : undefined
+  /** Spares most loads their timer and their span. Undefined if a record has to be read. */
+  #loadFromMemory(calledAt: number): LoadedEntity | undefined {
+    const { store } = this.#context
+    const { partition, key } = this.#place
+    const record = store.inMemory(partition, key)
+    const timers = this.#mayHaveTimers ? store.inMemory(partition, keyOf(this.#place, 'timers')) : null
+    if (record === undefined || timers === undefined) return undefined
     try {
-      const header = headerOf(record)
-      if (header === undefined) return { value: record.value, ids: noIds }
-      const ids = idsWithoutRecords(header, record, calledAt, datingOf(this.#context))
-      return ids && { value: record.value, ids }
+      const header = record?.value ? headerOf(record) : undefined
+      const ids = record && header ? idsWithoutRecords(header, record, calledAt, datingOf(this.#context)) : noIds
+      if (ids === undefined) return undefined
+      const state = record?.value ? { value: record.value, shape: header?.shape ?? 0, ids } : undefined
+      return { state, timers: this.#timersOf(timers, state) }
     } catch {
       // The other way of loading explains the error.
       return undefined
+    }
+  }
+
+  /** It is certain only once the entity's own record has been found. */
+  get #mayHaveTimers(): boolean {
+    const { store, settings } = this.#context
+    return settings.isByPartition && store.mayHaveTimers(this.#place.partition)
+  }
+
+  #timersRecord(deadline: Deadline): Promise<FoundRecord | undefined> | undefined {
+    if (!this.#mayHaveTimers) return undefined
+    return this.#context.store.newest(this.#place.partition, keyOf(this.#place, 'timers'), deadline)
+  }
+
+  /** @throws `SCHEMA` */
+  #timersOf(record: FoundRecord | null | undefined, state: LoadedState | undefined): LoadedEntity['timers'] {
+    if (!record?.value) return undefined
+    const mark = this.#context.store.messagesOf(this.#place.partition)?.marked.mark
+    try {
+      const timers = state === undefined ? [] : decodeTimers(record.value)
+      return areVoid(timers, { offset: Number(record.offset), hasState: state !== undefined, mark }) ? 'void' : timers
+    } catch (error) {
+      throw undecodable(this.names, error, 'list of named timers')
     }
   }
 
@@ -162,10 +203,14 @@ export class MemberStorage implements EntityStorage {
     return tracedStep(membership, this.#term, { step: 'load', isBackground: false }, () => uncharged(load))
   }
 
-  async #idsOf(record: FoundRecord, calledAt: number, deadline: Deadline): Promise<LoadedIds> {
-    const { store } = this.#context
+  async #stateOf(record: FoundRecord, value: Uint8Array, calledAt: number, deadline: Deadline): Promise<LoadedState> {
     const header = headerOf(record)
-    if (header === undefined) return noIds
+    const ids = header === undefined ? noIds : await this.#idsOf(header, record, calledAt, deadline)
+    return { value, shape: header?.shape ?? 0, ids }
+  }
+
+  async #idsOf(header: IdsHeader, record: FoundRecord, calledAt: number, deadline: Deadline): Promise<LoadedIds> {
+    const { store } = this.#context
     const { first, next } = header
     const now = datingOf(this.#context)
     const known = idsWithoutRecords(header, record, calledAt, now)

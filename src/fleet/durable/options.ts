@@ -14,6 +14,9 @@ export interface StateCodec<Stored> extends Codec<Stored> {
   decode(bytes: Buffer): Stored | null | Promise<Stored | null>
 }
 
+/** Takes the decoded state of one shape, and returns the state of the next shape. In TypeScript, give its parameter a type. */
+export type Migration = (state: never) => object
+
 /** Options that give each entity of a fleet a state that is stored in Kafka. Use the same values in all processes. */
 export interface DurableOptions<Stored, Body = unknown> {
   /**
@@ -22,14 +25,22 @@ export interface DurableOptions<Stored, Body = unknown> {
    */
   readonly initial: (name: string) => Stored
   /**
-   * Handles a message that was created by `Fleet.message`. It runs as an update of the entity `turn.name`, and needs
-   * `placement: 'partition'`.
+   * Brings stored state to the shape that this code expects. Each function takes the state of one shape, and returns that
+   * of the next. `initial` returns the newest shape. Add a function at the end for each change, and never remove one.
+   *
+   * A migration must be synchronous, and may run several times for one entity. Its result is stored with the entity's
+   * next change. A process with fewer migrations refuses that entity from then on. Default: none.
+   */
+  readonly migrations?: readonly Migration[] | undefined
+  /**
+   * Handles a message that was created by `Fleet.message`, or a timer that was set by `turn.setTimer`. It runs as an
+   * update of the entity `turn.name`, and needs `placement: 'partition'`.
    *
    * The new state, the records of `turn.send` and the deletion of the message are committed in one transaction.
    * `receive` may be called more than once for a message, but only one call takes effect. If it throws, it is called
    * again after a pause, and the entity's later messages wait.
    */
-  readonly receive?: ((state: Stored, body: Body, turn: ReceiveTurn) => void | PromiseLike<void>) | undefined
+  readonly receive?: ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void | PromiseLike<void>) | undefined
   /**
    * How the state is turned into bytes. Default: JSON. The default refuses values that JSON would not restore
    * unchanged.
@@ -73,14 +84,58 @@ export interface Turn {
   readonly signal: AbortSignal
 }
 
-/** The `turn` that `update` and `receive` pass to their functions. */
+/** A `Turn` that also has the name of its entity. */
 export interface NamedTurn extends Turn {
   /** The name of the entity that is being updated. */
   readonly name: string
 }
 
+/** When a named timer is due. Give exactly one of the two fields. */
+export type TimerOptions =
+  | {
+      /** A `Date`, or ms since 1970, on the brokers' clock. A time in the past is due at once. */
+      // biome-ignore lint/style/noRestrictedGlobals: it reads no clock
+      readonly at: Date | number
+      readonly afterMs?: undefined
+    }
+  | {
+      /** A delay in ms. It counts from the call of `setTimer`. */
+      readonly afterMs: number
+      readonly at?: undefined
+    }
+
+/** A named timer that is set. */
+export interface NamedTimer<Body = unknown> {
+  /** When the timer is due, in ms since 1970. */
+  readonly dueAt: number
+  /** A copy of the body that `receive` will get. */
+  readonly body: Body
+}
+
+/** The `turn` that `update` passes to its function. All that it does is committed with the state, or not at all. */
+export interface EntityTurn<Body = unknown> extends NamedTurn {
+  /**
+   * Sets the entity's timer of this name, and replaces an earlier one. When the timer is due, `receive` gets `body`. An
+   * entity may have 100 named timers. They need `placement: 'partition'`.
+   *
+   * @throws `CONFIG` for a bad name or time, or too many timers; `SCHEMA` if JSON cannot hold the body
+   */
+  setTimer(name: string, body: Body, when: TimerOptions): void
+  /** Cancels the entity's timer of this name, if it has one. Once that is committed, the timer is never received. */
+  cancelTimer(name: string): void
+  /** Returns the entity's timer of this name, or undefined. It sees the changes of this turn. */
+  timer(name: string): NamedTimer<Body> | undefined
+  /**
+   * Deletes the entity's state, ids and named timers. The records of `send` are still committed, and pending messages
+   * stay. Later updates start from `initial`.
+   *
+   * @throws `CONFIG` in an update with an `id`
+   */
+  forget(): void
+}
+
 /** The `turn` that `receive` gets. */
-export interface ReceiveTurn extends NamedTurn {
+export interface ReceiveTurn<Body = unknown> extends EntityTurn<Body> {
   /**
    * The number of this attempt to receive the message, from 1. It rises when the message has caused a failure, or when
    * the process has died while the message ran alone. An outage of Kafka does not raise it. It is stored in Kafka, and is
@@ -94,6 +149,9 @@ export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | Pro
 
 /** A `Change` that may also read `turn.name`. */
 export type NamedChange<Stored, Answer> = (state: Stored, turn: NamedTurn) => Answer | PromiseLike<Answer>
+
+/** A `Change` that may use all of `EntityTurn`. */
+export type EntityChange<Stored, Answer> = (state: Stored, turn: EntityTurn) => Answer | PromiseLike<Answer>
 
 /** Options of `update`. */
 export interface UpdateOptions {
@@ -119,7 +177,9 @@ export interface UpdateOptions {
 
 export interface DurableSettings {
   readonly initial: (name: string) => unknown
-  readonly receive: ((state: never, body: never, turn: ReceiveTurn) => unknown) | undefined
+  /** Its length is the shape in which this process stores state. */
+  readonly migrations: readonly Migration[]
+  readonly receive: ((state: never, body: never, turn: ReceiveTurn<never>) => unknown) | undefined
   readonly codec: StateCodec<unknown> | undefined
   readonly idMs: number
   readonly maxIds: number
@@ -137,6 +197,10 @@ const checkDurable = optionChecker<DurableOptions<unknown>>(
   'durable',
   {
     initial: required(ofType('function', 'a function, such as () => ({ balance: 0 })')),
+    migrations: rule(
+      'a list of functions, such as [(state) => ({ ...state, plan: "basic" })]',
+      (value) => Array.isArray(value) && [...value].every((one) => typeof one === 'function'),
+    ),
     receive: ofType('function', 'a function, such as (state, body, turn) => {}'),
     codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
     idMs: someMs,
@@ -164,7 +228,8 @@ export function durableSettingsOf<Stored, Body>(
   checkDurable(options)
   const { initial, receive, codec, idMs = 600_000, maxIds = 500_000, timeoutMs = 30_000, partitions } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
-  return { initial, receive, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+  const migrations = [...(options.migrations ?? [])]
+  return { initial, migrations, receive, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
 }
 
 /** @throws `CONFIG` */

@@ -1,14 +1,24 @@
 /**
  * The pending messages of one partition of a state topic, and the requests to discard some. It is a part of the
  * partition's index, which has their keys. Their bodies stay in Kafka.
+ *
+ * The named timers of an entity wait as one message, which is due with the earliest of them.
  */
 import { utf8 } from '../../format/bytes.js'
 import { parseAttemptsKey } from '../../format/fleet/attempts.js'
 import { covers, type Mark } from '../../format/fleet/mark.js'
 import { encodeMessageKey, type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import {
+  keyOfTimer,
+  mayBeTimersKey,
+  parseTimersKey,
+  timersOrUnknown,
+  unknownTimerId,
+} from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../topics/read/markers.js'
+import { AttemptedMessages } from './attempted-messages.js'
 import type { KeyOffsets } from './key-offsets.js'
 import { MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
 
@@ -66,10 +76,9 @@ export class PendingMessages {
   onChange: (() => void) | undefined
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
-  /** The ids of the messages that have a record of attempts. */
-  readonly #attempted = new Set<string>()
-  /** By id, those of them that may be gone. Release 0.4.0 deletes a message without its record of attempts. */
-  readonly #mayBeGone = new Map<string, MessageKey>()
+  readonly #attempted = new AttemptedMessages((message) => this.#offsetOf(message) !== undefined)
+  /** By the offset of a record of named timers, how many it holds. The usual count of 1 is left out. */
+  readonly #timerCounts = new Map<number, number>()
   /** By offset, the messages that have come back below the mark. */
   readonly #stopped = new Map<number, MessageRef>()
   readonly #options: PendingOptions
@@ -121,7 +130,7 @@ export class PendingMessages {
     this.#held.clear()
     this.#discards.clear()
     this.#attempted.clear()
-    this.#mayBeGone.clear()
+    this.#timerCounts.clear()
   }
 
   /** Call it when the index has taken a record whose key `mayBeMessageKey`, with the offset that the key had before. */
@@ -133,9 +142,9 @@ export class PendingMessages {
       const wasCounted = replaced !== undefined && !this.#stopped.delete(replaced)
       this.count += Number(!isDeleted) - Number(wasCounted)
       if (isDeleted) this.noteDeleted(Number(record.offset), Number(record.appendTime ?? -1))
-      if (isDeleted && this.hasAttempts(message.id)) this.#mayBeGone.set(message.id, message)
+      if (isDeleted) this.#attempted.noteDeleted(message)
       if (isDeleted) this.#dropSpareRefs()
-      else this.#queue.add({ ...timingOf(message, record), hash: this.#options.offsets().hashOf(key) })
+      else this.#queue.add({ ...timingOf(message, record), hash: this.hashOf(key) })
     } else if (isDeleted) this.#discards.delete(message.id)
     else this.#discards.set(message.id, message)
     if (!isDeleted) this.onChange?.()
@@ -145,15 +154,29 @@ export class PendingMessages {
   takeAttempts(key: Uint8Array, { value }: SettledRecord): void {
     const message = parseAttemptsKey(this.#options.fleet, key)
     if (message === undefined || !this.#belongsHere(message)) return
-    if (value === null) {
-      this.#attempted.delete(message.id)
-      this.#mayBeGone.delete(message.id)
-      return
-    }
-    this.#attempted.add(message.id)
-    if (this.#isIndexed(message)) return
-    this.#mayBeGone.set(message.id, message)
+    if (value === null) this.#attempted.delete(message)
+    else if (this.#attempted.add(message)) this.onChange?.()
+  }
+
+  /** As `take`, for a key that `mayBeTimersKey`. */
+  takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
+    const entity = parseTimersKey(this.#options.fleet, key)
+    if (entity === undefined || !this.#belongsHere({ entity })) return
+    const [offset, appendedAt] = [Number(record.offset), Number(record.appendTime ?? 0)]
+    const timers = record.value === null ? [] : timersOrUnknown(record.value, appendedAt)
+    this.count += timers.length - (replaced === undefined ? 0 : (this.#timerCounts.get(replaced) ?? 1))
+    if (replaced !== undefined) this.#timerCounts.delete(replaced)
+    if (record.value === null) this.noteDeleted(offset, appendedAt)
+    else if (timers.length !== 1) this.#timerCounts.set(offset, timers.length)
+    const dueAt = timers[0]?.dueAt
+    if (dueAt !== undefined) this.#queue.add({ isTimer: true, dueAt, offset, hash: this.hashOf(key) })
+    this.#attempted.noteTimers(entity, timers)
+    this.#dropSpareRefs()
     this.onChange?.()
+  }
+
+  hashOf(key: Uint8Array): number {
+    return this.#options.offsets().hashOf(key)
   }
 
   /** Makes the next mark reach this offset and this due time. */
@@ -163,16 +186,11 @@ export class PendingMessages {
   }
 
   hasAttempts(id: string): boolean {
-    return this.#attempted.size > 0 && this.#attempted.has(id)
+    return this.#attempted.has(id)
   }
 
-  /** Takes out a message that is gone, but whose record of attempts is left. */
   takeGone(): MessageKey | undefined {
-    for (const [id, message] of this.#mayBeGone) {
-      this.#mayBeGone.delete(id)
-      if (!this.#isIndexed(message)) return message
-    }
-    return undefined
+    return this.#attempted.takeGone()
   }
 
   /** Undefined if the index shows that the message is deleted, or the mark stops it. */
@@ -184,7 +202,10 @@ export class PendingMessages {
   stops(ref: MessageRef): boolean {
     if (this.#stopped.has(ref.offset)) return true
     if (!covers(this.marked.mark, ref)) return false
-    if (!this.#isPending(ref)) return true
+    const key = this.#options.offsets().keyWith(ref.hash, ref.offset)
+    if (key === undefined) return true
+    // The entity finds these timers void, and deletes them.
+    if (mayBeTimersKey(key)) return false
     this.#stopped.set(ref.offset, ref)
     this.count -= 1
     this.onChange?.()
@@ -206,7 +227,7 @@ export class PendingMessages {
   }
 
   isStopped(message: MessageKey): boolean {
-    return this.#stopped.has(this.#offsetOf(message) ?? -1)
+    return !message.isNamed && this.#stopped.has(this.#offsetOf(message) ?? -1)
   }
 
   /** As the index shows it, except that this member's own tombstones count at once. */
@@ -305,22 +326,21 @@ export class PendingMessages {
     return undefined
   }
 
-  #belongsHere({ entity }: MessageKey): boolean {
+  #belongsHere({ entity }: Pick<MessageKey, 'entity'>): boolean {
     return keyPartition(Buffer.from(entity), this.#options.partitionCount) === this.#options.partition
   }
 
   #messageAt(ref: MessageRef): PendingMessage | undefined {
     const key = this.#options.offsets().keyWith(ref.hash, ref.offset)
-    const message = key && parseMessageKey(this.#options.fleet, key)
+    if (key === undefined) return undefined
+    const entity = parseTimersKey(this.#options.fleet, key)
+    if (entity !== undefined) return { ...keyOfTimer(entity, unknownTimerId), ref, key }
+    const message = parseMessageKey(this.#options.fleet, key)
     return message && { afterMs: message.afterMs, id: message.id, entity: message.entity, ref, key }
   }
 
   #offsetOf(message: MessageKey): number | undefined {
     return this.#options.offsets().get(utf8(encodeMessageKey(message)))
-  }
-
-  #isIndexed(message: MessageKey): boolean {
-    return this.#offsetOf(message) !== undefined
   }
 
   #isPending({ hash, offset }: MessageRef): boolean {
@@ -335,8 +355,8 @@ export class PendingMessages {
 }
 
 /** The messages of one lane are received in order. */
-function laneOf({ afterMs, entity }: MessageKey): string {
-  return afterMs === 0 ? entity : `/${entity}`
+function laneOf({ afterMs, entity, isNamed }: MessageKey): string {
+  return afterMs === 0 && !isNamed ? entity : `/${entity}`
 }
 
 /** A state topic always has the broker's append times, because members refuse any other. */

@@ -4,7 +4,7 @@
  * The newest ids are in a header of the state's record. When they outgrow it, they move into an id record, which is never
  * written again. So a write costs what is new, however many ids there are.
  */
-import { encodeIdsHeader, encodeIdsRecord, type StoredId, type WriteClocks } from '../../format/fleet/state.js'
+import { encodeIdsRecord, idsHeaderFor, type StoredId, type WriteClocks } from '../../format/fleet/state.js'
 
 export interface NewId {
   readonly id: string
@@ -36,7 +36,7 @@ export interface LoadedIds {
 }
 
 export interface IdsWrite {
-  /** Undefined if the entity has no ids. */
+  /** Undefined if the entity has neither ids nor a shape. */
   readonly header: string | undefined
   /** Id records by their number. Null deletes one. */
   readonly records: readonly (readonly [number: number, value: string | null])[]
@@ -90,6 +90,11 @@ export class RememberedIds {
     return this.#first < this.#next - this.#records.length
   }
 
+  /** The numbers of the id records that the topic has. */
+  get numbers(): Pick<LoadedIds, 'first' | 'next'> {
+    return { first: this.#first, next: this.#next }
+  }
+
   find(id: string, calledAt: number): RememberedId | undefined {
     const found = this.#byId.get(id)
     return found === undefined || this.#isExpired(found, calledAt) ? undefined : found
@@ -110,8 +115,8 @@ export class RememberedIds {
     this.#newest = this.#newest.filter((one) => !isExpired(one))
   }
 
-  /** Plans the write that adds `added`. Nothing is remembered until it is committed. */
-  write(added: Iterable<NewId>, { now, oldestCall, clocks }: WriteTimes): IdsWrite {
+  /** Plans the write that adds `added` to a state of this shape. Nothing is remembered until it is committed. */
+  write(added: Iterable<NewId>, { now, oldestCall, clocks }: WriteTimes, shape = 0): IdsWrite {
     this.expire(oldestCall)
     const dated = Array.from(added, ({ id, answer, digest }) => ({ id, answer, digest, at: now }))
     const all = this.#newest.concat(dated)
@@ -125,9 +130,8 @@ export class RememberedIds {
       encodeIdsRecord({ ids: ids.map(stored), clocks }),
     ])
     for (let number = this.#first; number < first; number++) records.push([number, null])
-    const hasIds = first < next || newest.length > 0
     return {
-      header: hasIds ? encodeIdsHeader({ first, next, ids: newest.map(stored), clocks }) : undefined,
+      header: idsHeaderFor({ first, next, ids: newest.map(stored), clocks, shape }),
       records,
       committed: (at) => {
         this.#first = first

@@ -6,6 +6,7 @@ import { isMarkKey, markIn } from '../../format/fleet/mark.js'
 import { mayBeMessageKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { mayBeIdsKey, mayBeLayoutKey } from '../../format/fleet/state.js'
+import { mayBeTimersKey } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import type { Follower } from '../../topics/read/follower.js'
@@ -44,6 +45,8 @@ const offsetsOfMark = 2
 export class StateIndex {
   /** Set while this member owns the partition. */
   soleWriter: SoleWriter | undefined
+  /** Spares a fleet without named timers the search for them. It is never cleared. */
+  mayHaveTimers = false
   readonly messages: PendingMessages
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
@@ -185,6 +188,7 @@ export class StateIndex {
     for (const batches of follower.openTransactions(partition).values()) {
       for (const record of batches.flatMap(({ records }) => records)) {
         const text = record.key === null ? '' : keyText(record.key)
+        if (record.key !== null && mayBeTimersKey(record.key)) this.mayHaveTimers = true
         if (open.get(text)?.push(record) === undefined) open.set(text, [record])
       }
     }
@@ -219,6 +223,7 @@ export class StateIndex {
       else if (isMarkKey(key)) this.messages.marked = { mark: markIn(record, follower.topicId), offset }
       else values?.add(offset, record)
       if (mayBeAttemptsKey(key)) this.messages.takeAttempts(key, record)
+      else if (mayBeTimersKey(key)) this.#takeTimers(key, record, replaced)
     }
     if (this.#isComplete && this.messages.marked !== marked) this.messages.stopCovered()
     this.soleWriter?.indexedBelow(settledBelow)
@@ -227,6 +232,11 @@ export class StateIndex {
       if (offset >= settledBelow) break
       this.#tombstones.delete(key)
     }
+  }
+
+  #takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
+    this.mayHaveTimers = true
+    this.messages.takeTimers(key, record, replaced)
   }
 
   /** Returns the offset that the key had. */

@@ -2,8 +2,10 @@
 import type { PreparedSend } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { idsHeader, idsKey } from '../../format/fleet/state.js'
+import { timersKey } from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
+import type { LoadedIds } from './remembered-ids.js'
 import type { StateStore } from './state-store.js'
 import type { StateRecord } from './storage.js'
 
@@ -20,28 +22,41 @@ export function statePlace({ topic, partitionCount }: StateStore, entity: Entity
   return { topic, partition: keyPartition(key, partitionCount), entity, key }
 }
 
+export function keyOf({ entity, key }: StatePlace, number: StateRecord['number']): Uint8Array {
+  if (number === undefined) return key
+  return Buffer.from(number === 'timers' ? timersKey(entity) : idsKey(entity, number))
+}
+
+/** The tombstones that delete an entity. */
+export function erasureOf(
+  { first, next }: Pick<LoadedIds, 'first' | 'next'>,
+  { hasState, hasTimers }: { readonly hasState: boolean; readonly hasTimers: boolean },
+): readonly StateRecord[] {
+  const tombstones: StateRecord[] = hasState ? [{ value: null }] : []
+  if (hasTimers) tombstones.push({ number: 'timers', value: null })
+  for (let number = first; number < next; number++) tombstones.push({ number, value: null })
+  return tombstones
+}
+
 /** The records of `stateSend`, for a write that belongs to no term and so has no stamp. */
 export function producedRecords(
-  { entity, key }: StatePlace,
+  place: StatePlace,
   records: readonly StateRecord[],
   timestamp: bigint,
 ): readonly ProducedRecord[] {
   return records.map(({ number, value, idsHeader: ids }) => ({
-    key: number === undefined ? key : Buffer.from(idsKey(entity, number)),
+    key: keyOf(place, number),
     value: typeof value === 'string' ? Buffer.from(value) : value,
     headers: ids === undefined ? [] : [[idsHeader, Buffer.from(ids)] as const],
     timestamp,
   }))
 }
 
-export function stateSend(
-  { topic, partition, entity, key }: StatePlace,
-  records: readonly StateRecord[],
-  timestamp: bigint,
-): PreparedSend {
+export function stateSend(place: StatePlace, records: readonly StateRecord[], timestamp: bigint): PreparedSend {
+  const { topic, partition } = place
   const messages = records.map(({ number, value, idsHeader: ids }) => ({
     partition,
-    key: number === undefined ? key : Buffer.from(idsKey(entity, number)),
+    key: keyOf(place, number),
     value,
     headers: ids === undefined ? [] : [[idsHeader, ids] as const],
     timestamp,

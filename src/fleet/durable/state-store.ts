@@ -11,6 +11,7 @@ import { checkNewestLayout, ensureLayout, type Services, stateRunbook, stateTopi
 import { markKey } from '../../format/fleet/mark.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { idsHeader, partitionsKey, placementKey } from '../../format/fleet/state.js'
+import { timersKeyPrefix } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { retry } from '../../kafka/requests/retry.js'
 import { unwritablePartitions } from '../../kafka/requests/topic.js'
@@ -38,7 +39,7 @@ export async function openStateStore(
     spec,
     `state ${fleet}`,
     deadline,
-    cacheBytes > 0 ? { header: idsHeader } : { keysAndValueOf: markKey },
+    cacheBytes > 0 ? { header: idsHeader } : { keysAndValuesOf: [markKey, timersKeyPrefix] },
   )
   try {
     const layout = await ensureLayout(services.cluster, follower, { partitions, isByPartition }, deadline)
@@ -130,6 +131,17 @@ export class StateStore {
 
   messagesOf(partition: number): StateIndex['messages'] | undefined {
     return this.#indexes.get(partition)?.messages
+  }
+
+  /** False only if no entity of the partition had named timers at the last end that was read, or has got one here since. */
+  mayHaveTimers(partition: number): boolean {
+    return this.#indexes.get(partition)?.mayHaveTimers !== false
+  }
+
+  /** Call it before this member writes a record of named timers. */
+  expectTimers(partition: number): void {
+    const index = this.#indexes.get(partition)
+    if (index !== undefined) index.mayHaveTimers = true
   }
 
   isIndexed(partition: number): boolean {

@@ -1,19 +1,28 @@
 /** What the updates of an entity need from Kafka. A member of a fleet provides it, and so does `fakeEntity`. */
 import type { PreparedSend } from '../../client/internals.js'
 import type { WriteClocks } from '../../format/fleet/state.js'
+import type { StoredTimer } from '../../format/fleet/timers.js'
 import type { Sendable } from '../../index.js'
 import type { EntityNames } from './encoding.js'
 import type { LoadedIds } from './remembered-ids.js'
 
-export interface LoadedEntity {
+export interface LoadedState {
   readonly value: Uint8Array
+  readonly shape: number
   readonly ids: LoadedIds
+}
+
+export interface LoadedEntity {
+  /** Undefined if the entity has no state. */
+  readonly state: LoadedState | undefined
+  /** Undefined if the entity has no record of named timers. */
+  readonly timers: readonly StoredTimer[] | 'void' | undefined
 }
 
 /** A record for the entity's partition of the state topic. */
 export interface StateRecord {
-  /** The number of an id record. Undefined for the entity's own record. */
-  readonly number?: number
+  /** The number of an id record, or `timers` for the record of named timers. Undefined for the entity's own record. */
+  readonly number?: number | 'timers'
   readonly value: string | Uint8Array | null
   readonly idsHeader?: string | undefined
 }
@@ -22,12 +31,14 @@ export interface StateRecord {
 export interface EntityStorage {
   readonly names: EntityNames
   /**
-   * Reads what earlier terms and this one have committed. Undefined if the entity has no state. It may leave out ids
-   * that had expired at `calledAt`, in monotonic ms.
+   * Reads what earlier terms and this one have committed. It may leave out ids that had expired at `calledAt`, in
+   * monotonic ms.
    */
-  load(calledAt: number): Promise<LoadedEntity | undefined>
+  load(calledAt: number): Promise<LoadedEntity>
   /** The times that a write stores with its ids, so that a later owner can date them. */
   clocks(): WriteClocks | undefined
+  /** The brokers' time, in ms since 1970. @throws `CONFIG` if the entity cannot have named timers */
+  timersNow(): number
   /** Checks and copies records of the user. @throws `CONFIG` */
   prepare(records: Sendable): readonly PreparedSend[]
   /** Commits all records in one transaction, which begins after this call. Without any, it only checks the token. */

@@ -1,13 +1,10 @@
-/** One call of `update`, from the call until its caller has an answer. It is also the `turn` of its function. */
+/** One call of `update`, from the call until its caller has an answer. */
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
-import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import { isMessageRecord, type PreparedSend } from '../../client/internals.js'
+import type { PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
-import type { GuardedRecord, Sendable } from '../../index.js'
-import { named } from './encoding.js'
-import type { Change, ReceiveTurn, Turn, UpdateOptions } from './options.js'
-import type { EntityStorage } from './storage.js'
+import type { StoredTimer } from '../../format/fleet/timers.js'
+import type { EntityChange, UpdateOptions } from './options.js'
 
 /** The handle through which an update was called. */
 export interface UpdateCaller {
@@ -25,9 +22,9 @@ export interface DeliveryTerms {
 
 export class Update {
   /** The function as the caller gave it. */
-  readonly given: Change<unknown, unknown>
+  readonly given: EntityChange<unknown, unknown>
   /** The same, bound to the async context of the call. */
-  change: Change<unknown, unknown>
+  change: EntityChange<unknown, unknown>
   readonly id: string | undefined
   readonly digest: string | undefined
   readonly caller: UpdateCaller
@@ -35,6 +32,10 @@ export class Update {
   readonly calledAt: number
   readonly answer: Promise<unknown>
   readonly sends: PreparedSend[] = []
+  /** The entity's named timers, if the function has changed them. */
+  timers: readonly StoredTimer[] | undefined
+  /** Set if the function has called `turn.forget`. */
+  forgets = false
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false
@@ -73,20 +74,15 @@ export class Update {
     else this.#unlinkOuter = whenAborted(outer.signal, cancel)
   }
 
-  /** The second argument of the function. It takes records until `endTurn`. */
-  beginTurn(storage: EntityStorage): Turn {
+  get isTurnOpen(): boolean {
+    return this.#isTurnOpen
+  }
+
+  /** Call it before the function. Its turn takes calls until `endTurn`. */
+  beginTurn(): void {
     this.#isTurnOpen = true
     this.#unlinkOuter?.()
     this.#unlinkOuter = undefined
-    const send = (records: Sendable, ...rest: readonly unknown[]): void => {
-      if (rest.length > 0) checkNoMessageBeside(records, rest[0])
-      if (!this.#isTurnOpen) {
-        const message = `turn.send() was called after the function of an update of ${named(storage.names)} had ended; await all work inside the function`
-        throw coordinationError('CLOSED', message, { retriable: false })
-      }
-      for (const one of storage.prepare(records)) this.sends.push(one)
-    }
-    return new UpdateTurn(this, storage.names.entity, send)
   }
 
   /** From here on the caller's signal no longer cancels the update. */
@@ -126,43 +122,4 @@ export class Update {
     this.unlink?.()
     this.#unlinkOuter?.()
   }
-}
-
-/** `send` ignores a second argument, as `forEach` passes one. But a message would be lost there, and so would its delay. */
-function checkNoMessageBeside(records: Sendable, second: unknown): void {
-  if (typeof second !== 'object' || second === null) return
-  if (![records, second].flat().some((record) => record && isMessageRecord(record as GuardedRecord))) return
-  const message =
-    'turn.send() takes one argument; give it several messages as a list, and give afterMs to fleet.message()'
-  throw coordinationError('CONFIG', message, { option: 'records' })
-}
-
-/** A class, so that the signal is made only if the function asks for it. */
-class UpdateTurn implements ReceiveTurn {
-  readonly name: string
-  readonly send: Turn['send']
-  readonly #update: Update
-
-  constructor(update: Update, name: string, send: Turn['send']) {
-    this.name = name
-    this.#update = update
-    this.send = send
-  }
-
-  get signal(): AbortSignal {
-    return this.#update.signal
-  }
-
-  get attempt(): number {
-    return this.#update.caller.delivery?.attempt ?? 1
-  }
-
-  static updateOf(turn: Turn): Update {
-    return (turn as UpdateTurn).#update
-  }
-}
-
-/** How far the update of a turn has come. If it `isApplied`, later updates see its change, and fail if its commit does. */
-export function progressOf(turn: Turn): Readonly<Pick<Update, 'isApplied' | 'fault' | 'stateBytes'>> {
-  return UpdateTurn.updateOf(turn)
 }

@@ -5,7 +5,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
-import type { Change, NamedChange, UpdateOptions } from '../durable/options.js'
+import type { EntityChange, UpdateOptions } from '../durable/options.js'
 import type { DeliveryTerms, UpdateCaller } from '../durable/update.js'
 
 /**
@@ -65,7 +65,7 @@ export interface Updatable<Stored> {
    * `CONFIG` with the option `fingerprint` if the `id` is known with a different fingerprint; `TRANSACTION_ABORTED` or
    * a retriable `TRANSPORT`, after which you may retry.
    */
-  update<Answer>(change: NamedChange<Stored, Answer>, options?: UpdateOptions): Promise<Answer>
+  update<Answer>(change: EntityChange<Stored, Answer>, options?: UpdateOptions): Promise<Answer>
 }
 
 /**
@@ -81,7 +81,7 @@ export interface HandleTools {
   readonly name: string
   readonly term: bigint
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
-  update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
+  update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -130,11 +130,11 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     return this.#tools.send(records, options)
   }
 
-  async update<Answer>(change: NamedChange<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
+  async update<Answer>(change: EntityChange<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
     if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
     this.#updates += 1
     try {
-      return (await this.#tools.update(change as Change<never, Answer>, options, this)) as Answer
+      return (await this.#tools.update(change as EntityChange<never, Answer>, options, this)) as Answer
     } finally {
       this.#updates -= 1
       if (this.#updates === 0 && this.#closed !== undefined) this.end(this.#closed)

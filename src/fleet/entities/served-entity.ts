@@ -20,7 +20,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { Durables } from '../durable/durables.js'
 import type { EntityUpdates } from '../durable/entity-updates.js'
-import type { Change, UpdateOptions } from '../durable/options.js'
+import type { EntityChange, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
 import { cleanEnd, type LastTerm, lastTermIn } from '../log/last-term.js'
 import type { Membership } from '../member/membership.js'
@@ -435,7 +435,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return uncharged(() => sendOfEntity(membership, records, options, this))
   }
 
-  update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
+  update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     const { membership, durables } = this.#keeper
     if (durables === undefined) throw notDurableError(this.name)
     membership.traffic.workFor(this.name)

@@ -8,7 +8,7 @@ import type { Runtime } from '../../base/runtime.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
 import type { Sendable } from '../../index.js'
 import type { DurableSettings, ReceiveTurn, Turn } from '../durable/options.js'
-import { progressOf } from '../durable/update.js'
+import { UpdateTurn } from '../durable/turn.js'
 import type { Handle } from '../entities/handle.js'
 import { isOfOutage, isOfRecords } from './attempt-rules.js'
 
@@ -22,8 +22,10 @@ export interface BatchOptions {
 }
 
 export interface Delivery {
-  readonly value: Uint8Array
-  readonly deletion: Sendable
+  /** The value of a message's record, or the id of a named timer. */
+  readonly value: Uint8Array | string
+  /** The tombstones of the message's own records. A named timer may have none. */
+  readonly deletion: Sendable | undefined
 }
 
 export interface BatchResult {
@@ -42,6 +44,7 @@ export interface BatchFailure {
 
 /** A batch receives no further message after this long, because the entity's other updates wait for it. */
 const batchMs = 100
+const { progressOf } = UpdateTurn
 
 export async function receiveBatch(
   handle: Handle<unknown>,
@@ -59,9 +62,13 @@ export async function receiveBatch(
     if (!isInOrder || isLate || isStopped()) return undefined
     turns.push(turn)
     endsAt ??= runtime.monotonicNow() + batchMs
-    began(progressOf(turn).stateBytes + value.length)
-    turn.send(deletion)
-    return receive?.(state, decodeMessageValue(value) as never, turn)
+    const stored = typeof value === 'string' ? UpdateTurn.takeTimer(turn, value)?.body : value
+    began(progressOf(turn).stateBytes + (stored?.length ?? 0))
+    if (deletion !== undefined) turn.send(deletion)
+    // An earlier update has cancelled or replaced the timer.
+    if (stored === undefined) return undefined
+    const body: unknown = typeof stored === 'string' ? JSON.parse(stored) : decodeMessageValue(stored)
+    return receive?.(state, body as never, turn as ReceiveTurn<never>)
   }
   const results = await Promise.allSettled(
     deliveries.map((one, index) => handle.update((state, turn) => receiveOne(state, turn as ReceiveTurn, one, index))),

@@ -2,41 +2,22 @@
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { utf8 } from '../../format/bytes.js'
 import { type Attempts, encodeAttemptsKey, isStuck, noAttempts } from '../../format/fleet/attempts.js'
-import {
-  type DiscardOutcome,
-  discardOutcomeHeader,
-  encodeDiscardKey,
-  encodeMessageKey,
-  type MessageKey,
-} from '../../format/fleet/message.js'
+import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { GuardedMessage, Sendable } from '../../index.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { MessageQueue, type MessageRef, type RefVisitor } from '../durable/message-queue.js'
 import type { DurableSettings } from '../durable/options.js'
-import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
-import type { StateStore } from '../durable/state-store.js'
-import type { Handle } from '../entities/handle.js'
-import type { AttemptLog } from './attempt-log.js'
+import type { PendingMessage } from '../durable/pending-messages.js'
 import { afterFailure, aloneMsOf, mustRunAlone } from './attempt-rules.js'
 import { type BatchFailure, type BatchResult, receiveBatch } from './batch.js'
+import { discardMessage, type Recipients } from './discarding.js'
+import { type LoadedMessage, type LoadingContext, loadMessages } from './message-loading.js'
 import { mailboxRecords } from './message-record.js'
 import type { SlotHolder, SlotQueue, Slots } from './slots.js'
 
-/** How a mailbox reaches its entity. */
-export interface Recipients {
-  open(entity: EntityName): Promise<Handle<unknown>>
-  /** Commits records for the entity, without starting it or loading its state. */
-  commit(entity: EntityName, records: Sendable): Promise<unknown>
-}
-
 /** The context that the mailboxes of one partition share during one term. */
-export interface MailboxContext extends Recipients {
+export interface MailboxContext extends LoadingContext, Recipients {
   readonly runtime: Runtime
-  readonly store: StateStore
-  readonly partition: number
-  readonly pending: PendingMessages
-  readonly attempts: AttemptLog
   readonly slots: Slots
   readonly receive: DurableSettings['receive']
   brokerNow(): number
@@ -50,10 +31,6 @@ export interface MailboxContext extends Recipients {
 export interface MailboxFailure {
   readonly id: string
   readonly attempts: Attempts
-}
-
-interface LoadedMessage extends PendingMessage {
-  readonly value: Uint8Array
 }
 
 /** The mailbox goes on when it has got a slot from this queue, which it joins after the pause. */
@@ -161,24 +138,14 @@ export class Mailbox implements SlotHolder {
   async #deleteDiscarded(): Promise<Wait | undefined> {
     const [message] = this.#discards
     if (message === undefined) return undefined
-    const { store, partition, pending, attempts, commit, discardEnded } = this.#context
-    const keys = [encodeMessageKey(message), encodeDiscardKey(message), encodeAttemptsKey(message)] as const
+    const { attempts, discardEnded } = this.#context
     try {
-      const deadline = store.loadDeadline()
-      const [isPending, isRequested] = await Promise.all(
-        keys.slice(0, 2).map((key) => store.newest(partition, utf8(key), deadline)),
-      )
-      if (this.#isStopped) return undefined
-      const outcome: DiscardOutcome = pending.isStopped(message) ? 'stopped' : isPending ? 'discarded' : 'too-late'
-      const tombstones: GuardedMessage[] = keys.map((key) => ({ key, value: null }))
-      tombstones[1] = { key: keys[1], value: null, headers: { [discardOutcomeHeader]: outcome } }
-      // Without a request, only a record of attempts is left over.
-      const records = isRequested ? tombstones : isPending ? [] : tombstones.slice(2)
-      if (records.length > 0) await commit(this.entity, mailboxRecords(store.topic, partition, records))
+      const outcome = await discardMessage(this.#context, message, () => this.#isStopped)
       this.#discards = this.#discards.slice(1)
-      if (isRequested) discardEnded(message, outcome)
-      if (records.length > 0) attempts.forget(message.id)
-      if (records.length > 0 && message.id === this.failure?.id) this.#setFailure(undefined)
+      if (outcome === 'pending') return undefined
+      if (outcome !== 'gone') discardEnded(message, outcome)
+      attempts.forget(message.id)
+      if (message.id === this.failure?.id) this.#setFailure(undefined)
       return undefined
     } catch (error) {
       const before = this.failure?.id === message.id ? this.failure.attempts : noAttempts
@@ -190,14 +157,13 @@ export class Mailbox implements SlotHolder {
     const { slots } = this.#context
     if (!slots.mayBegin(this)) return { queue: 'turn' }
     slots.take(this)
-    const taken = this.#takeBatch()
+    const size = this.failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
+    const taken = this.#takeBatch(size)
     this.#batch = taken
     this.#batchTakenAt = this.#context.brokerNow()
     try {
-      const loaded = await this.#load(taken)
-      if (this.#isStopped) return undefined
-      this.#batch = loaded
-      return await this.#receiveLoaded(loaded)
+      const loaded = await this.#load(taken, size)
+      return this.#isStopped ? undefined : await this.#receiveLoaded(loaded)
     } catch (error) {
       return await this.#afterFailure({ error, isOfFirst: false, isCaused: false })
     } finally {
@@ -206,9 +172,8 @@ export class Mailbox implements SlotHolder {
     }
   }
 
-  #takeBatch(): readonly PendingMessage[] {
-    const { pending, slots } = this.#context
-    const size = this.failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
+  #takeBatch(size: number): readonly PendingMessage[] {
+    const { pending } = this.#context
     const batch: PendingMessage[] = []
     while (batch.length < size) {
       const ref = this.#queue.earliest.take()
@@ -221,23 +186,18 @@ export class Mailbox implements SlotHolder {
 
   #requeue(messages: readonly PendingMessage[]): void {
     this.#batch = []
-    for (const { ref } of messages) this.#queue.add(ref)
+    for (const ref of new Set(messages.map((message) => message.ref))) this.#queue.add(ref)
   }
 
-  /** Returns the messages that are still pending, with their values. It loads their attempts too. */
-  async #load(batch: readonly PendingMessage[]): Promise<readonly LoadedMessage[]> {
-    const { store, partition, pending, attempts } = this.#context
-    const deadline = store.loadDeadline()
-    // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
-    const records = await Promise.all(batch.map(({ key }) => store.newest(partition, key, deadline)))
-    const loaded: LoadedMessage[] = []
-    for (const [index, { afterMs, id, entity, ref, key }] of batch.entries()) {
-      const value = records[index]?.value
-      // The read of `newest` may also have brought the last mark of an earlier owner.
-      if (value && !pending.stops(ref)) loaded.push({ afterMs, id, entity, ref, key, value })
-      else attempts.forget(id)
-    }
-    const loading = this.#isStopped ? undefined : attempts.load(loaded)
+  /** Returns at most `size` messages that are still pending, with their values. It loads their attempts too. */
+  async #load(batch: readonly PendingMessage[], size: number): Promise<readonly LoadedMessage[]> {
+    const { attempts } = this.#context
+    const all = await loadMessages(this.#context, this.entity, batch)
+    if (this.#isStopped) return []
+    const loaded = all.slice(0, size)
+    this.#requeue(all.slice(size).filter(({ ref }) => !loaded.some((one) => one.ref === ref)))
+    this.#batch = loaded
+    const loading = attempts.load(loaded)
     if (loading !== undefined) await loading
     return loaded
   }
@@ -246,7 +206,7 @@ export class Mailbox implements SlotHolder {
   async #receiveLoaded(loaded: readonly LoadedMessage[]): Promise<Wait | undefined> {
     const { attempts: log, slots, brokerNow } = this.#context
     // All bodies of the batch stay in memory, also while the entity's `start` hangs.
-    this.bytes = loaded.reduce((sum, { value }) => sum + value.length, 0)
+    this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
     const [first] = loaded
     if (first === undefined) return void this.#setFailure(undefined)
     const attempts = log.of(first)
@@ -303,9 +263,10 @@ export class Mailbox implements SlotHolder {
     const deliveries = batch.map((message) => {
       // The term may end before the index has the tombstone.
       pending.noteDeleted(message.ref.offset, message.ref.dueAt)
-      const tombstones = [{ key: message.key, value: null }]
+      const tombstones = message.isNamed ? [] : [{ key: message.key, value: null }]
       if (attempts.mayHaveRecord(message)) tombstones.push({ key: utf8(encodeAttemptsKey(message)), value: null })
-      return { value: message.value, deletion: mailboxRecords(store.topic, partition, tombstones) }
+      const deletion = tombstones.length > 0 ? mailboxRecords(store.topic, partition, tombstones) : undefined
+      return { value: message.value ?? message.id, deletion }
     })
     try {
       // The handle may belong to a later term of the partition, which has a mailbox of its own.

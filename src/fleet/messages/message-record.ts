@@ -12,7 +12,7 @@ import type { DurableSettings } from '../durable/options.js'
 export interface MessageOptions {
   /**
    * Makes the message a timer: it is received no earlier than this many ms after the broker has appended it. It cannot be
-   * cancelled. Default 0.
+   * cancelled, unlike a timer of `turn.setTimer`. Default 0.
    */
   readonly afterMs?: number | undefined
 }

@@ -5,7 +5,7 @@
  */
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn } from './document.js'
-import { type MessageKey, messageNamedBy } from './message.js'
+import { type MessageKey, messageNamedBy, messagePath } from './message.js'
 import type { FleetName } from './names.js'
 
 export interface Attempts {
@@ -43,8 +43,8 @@ export function errorTextOf(message: string): string {
   return [...message.slice(0, 2 * maxErrorCharacters)].slice(0, maxErrorCharacters).join('')
 }
 
-export function encodeAttemptsKey({ afterMs, id, entity }: MessageKey): string {
-  return `/a/${afterMs}/${id}/${entity}`
+export function encodeAttemptsKey(message: MessageKey): string {
+  return `/a/${messagePath(message)}`
 }
 
 /** A quick test for keys that `parseAttemptsKey` may accept. */

@@ -14,6 +14,8 @@ export interface MessageKey {
   /** Random. It is empty in a record that has not been sent yet. */
   readonly id: string
   readonly entity: EntityName
+  /** Set for a named timer. It has no record of its own, and its `afterMs` means nothing. */
+  readonly isNamed?: true | undefined
 }
 
 /** A hundred years. */
@@ -28,8 +30,17 @@ export function encodeMessageKey({ afterMs, id, entity }: MessageKey): string {
 }
 
 /** The key of the request to discard this message. */
-export function encodeDiscardKey({ afterMs, id, entity }: MessageKey): string {
-  return `/d/${afterMs}/${id}/${entity}`
+export function encodeDiscardKey(message: MessageKey): string {
+  return `/d/${messagePath(message)}`
+}
+
+/** The part of a key that says to which message the record belongs. */
+export function messagePath({ afterMs, id, entity, isNamed }: MessageKey): string {
+  return `${isNamed ? 't' : afterMs}/${id}/${entity}`
+}
+
+export function isMessageId(id: unknown): id is string {
+  return typeof id === 'string' && /^[\w-]{1,64}$/.test(id)
 }
 
 /** The value of a request to discard. Readers only ask whether its key has a value. */
@@ -52,16 +63,21 @@ export function parseMessageKey(
   key: Uint8Array,
 ): (MessageKey & { readonly isDiscard: boolean }) | undefined {
   const named = mayBeMessageKey(key) ? messageNamedBy(fleet, key) : undefined
-  return named && { afterMs: named.afterMs, id: named.id, entity: named.entity, isDiscard: key[1] === 0x64 }
+  const isDiscard = key[1] === 0x64
+  if (named?.isNamed) return { ...named, isDiscard }
+  return named && { afterMs: named.afterMs, id: named.id, entity: named.entity, isDiscard }
 }
 
 /** The message to which a key of any kind belongs: the message's own, or that of a record about it. */
 export function messageNamedBy(fleet: FleetName, key: Uint8Array): MessageKey | undefined {
-  const [, after, id = '', name] = /^\/[a-z]\/(0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
+  const [, after, id = '', name] =
+    /^\/[a-z]\/(t|0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
   const afterMs = Number(after)
   if (name === undefined || afterMs > longestAfterMs) return undefined
   try {
-    return { afterMs, id, entity: parseEntityName(fleet, name) }
+    const entity = parseEntityName(fleet, name)
+    if (after !== 't') return { afterMs, id, entity }
+    return key[1] === 0x6d ? undefined : { afterMs: 0, id, entity, isNamed: true }
   } catch {
     return undefined
   }
@@ -74,12 +90,23 @@ export function isUnsentMessageKey(key: Uint8Array | null): key is Uint8Array {
   return idAt > 0 && key[idAt] === slash
 }
 
-/** Gives an id to a key that has none. The id has only letters and digits, so that no command line takes it for a flag. */
+/** An id has only letters and digits, so that no command line takes it for a flag. */
+export function messageIdOf(random: Uint8Array): string {
+  let id = ''
+  for (const byte of random) id += String.fromCharCode(idCharacterOf(byte))
+  return id
+}
+
+function idCharacterOf(byte: number): number {
+  return idCharacters[byte % idCharacters.length] ?? 0
+}
+
+/** Gives an id to a key that has none. */
 export function withMessageId(key: Uint8Array, random: Uint8Array): Uint8Array {
   const at = entityAt(key) - 1
   const whole = new Uint8Array(key.length + random.length)
   whole.set(key.subarray(0, at))
-  for (const [index, byte] of random.entries()) whole[at + index] = idCharacters[byte % idCharacters.length] ?? 0
+  for (const [index, byte] of random.entries()) whole[at + index] = idCharacterOf(byte)
   whole.set(key.subarray(at), at + random.length)
   return whole
 }

@@ -6,13 +6,13 @@
  */
 import { createHash } from 'node:crypto'
 import { coordinationError } from '../../base/errors.js'
-import { maxInt32, utf8Text } from '../bytes.js'
+import { maxInt32, utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { type Document, documentIn, integerIn, isWithin } from './document.js'
 import { type EntityName, type FleetName, parseEntityName } from './names.js'
 import { fleetTopic } from './topic.js'
 
-/** The header of an entity's record that holds its newest ids, and the numbers of its id records. */
+/** The header of an entity's record that holds its shape, its newest ids, and the numbers of its id records. */
 export const idsHeader = 'mandate-ids'
 /** The key, in partition 0, of the partition count by which keys were placed. */
 export const partitionsKey = '/partitions'
@@ -65,7 +65,13 @@ export interface StoredIds {
 export interface IdsHeader extends StoredIds {
   readonly first: number
   readonly next: number
+  /** The number of migrations that the writer of the state had. Absent for 0. */
+  readonly shape?: number | undefined
 }
+
+/** Release 0.4.0 refuses this version. It would drop a field or a header that it does not know, and with it the shape. */
+const shapedVersion = 1
+const unshapedStart = utf8(`{"version":${formatVersion},`)
 
 /** Limits the work of a load. An entity with the most ids allowed has fewer id records. */
 const maxIdRecords = 10_000_000
@@ -127,19 +133,34 @@ export function mayBeLayoutKey(key: Uint8Array): boolean {
   return key[0] === 0x2f && key[1] === 0x70
 }
 
-export function encodeIdsHeader({ first, next, ids, clocks }: IdsHeader): string {
-  return `{"version":${formatVersion},"first":${first},"next":${next},${idsText(ids, clocks)}}`
+export function encodeIdsHeader({ first, next, ids, clocks, shape = 0 }: IdsHeader): string {
+  const version = shape === 0 ? formatVersion : `${shapedVersion},"shape":${shape}`
+  return `{"version":${version},"first":${first},"next":${next},${idsText(ids, clocks)}}`
+}
+
+/** The header that a state's record needs. Undefined if the state has neither ids nor a shape. */
+export function idsHeaderFor(header: IdsHeader): string | undefined {
+  const { first, next, ids, shape } = header
+  if (first < next || ids.length > 0) return encodeIdsHeader(header)
+  return shape ? encodeIdsHeader({ first, next, ids, shape }) : undefined
+}
+
+/** The shape of a state with this header. It decodes no header that begins with version 0. @throws `FORMAT` */
+export function shapeIn(header: Uint8Array | null | undefined): number {
+  if (!header || unshapedStart.every((byte, index) => header[index] === byte)) return 0
+  return decodeIdsHeader(header).shape ?? 0
 }
 
 /** @throws `FORMAT` */
 export function decodeIdsHeader(bytes: Uint8Array): IdsHeader {
-  const document = documentIn('ids-header', bytes)
+  const document = documentIn('ids-header', bytes, shapedVersion)
   const first = integerIn(document, 'first', 0, Number.MAX_SAFE_INTEGER - maxIdRecords)
   return {
     first,
     next: integerIn(document, 'next', first, first + maxIdRecords),
     ids: idsIn(document),
     ...clocksIn(document),
+    ...(document.fields.version === shapedVersion && { shape: integerIn(document, 'shape', 1, maxInt32) }),
   }
 }
 

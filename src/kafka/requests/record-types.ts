@@ -67,11 +67,12 @@ export interface FetchedRecord {
 /**
  * What the sender of a Fetch needs of the records, so that the rest need not be decoded. It may get more.
  *
- * `keysAndValueOf`: each record without headers, and with an empty value unless it is a tombstone or has that ASCII key.
+ * `keysAndValuesOf`: each record without headers, and with an empty value unless it is a tombstone or its key begins with
+ * one of those ASCII texts.
  * A `header`: each record, with no other header. A list: the records at those rising offsets.
  */
 export type RecordSelection = RecordParts | readonly bigint[]
-export type RecordParts = { readonly keysAndValueOf: string } | { readonly header: string }
+export type RecordParts = { readonly keysAndValuesOf: readonly string[] } | { readonly header: string }
 
 /** The size of a transaction marker in the log. It grows by a few bytes when the cleaner gives it a delete horizon. */
 export const shortestMarkerBytes = 78

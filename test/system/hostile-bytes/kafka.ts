@@ -150,9 +150,9 @@ export const decoders: readonly Decoder[] = [
       headers: (size) => batchOf(1, value, size / 2),
     },
   },
-  ...([{ keysAndValueOf: '/received' }, { header: 'mandate-ids' }, [0n, 2n]] as const).map(
+  ...([{ keysAndValuesOf: ['/received', '/t/'] }, { header: 'mandate-ids' }, [0n, 2n]] as const).map(
     (needs): Decoder => ({
-      name: `batches of which ${'header' in needs ? 'values and one header' : 'keysAndValueOf' in needs ? 'keys' : needs} are needed`,
+      name: `batches of which ${'header' in needs ? 'values and one header' : 'keysAndValuesOf' in needs ? 'keys' : needs} are needed`,
       samples: recorded('uncompressed', 'gzip'),
       decode: (bytes) => decodeBatches(bytes, { bytes: 0 }, needs),
       isOwnError,

@@ -427,7 +427,7 @@ function readRecord(
   const end = readRecordEnd(reader)
   reader.skipVarlong()
   if (wanted === undefined) return readRecordContent(reader, baseOffset, end, countEntries)
-  if ('keysAndValueOf' in wanted) return readRecordKey(reader, baseOffset, end, wanted.keysAndValueOf)
+  if ('keysAndValuesOf' in wanted) return readRecordKey(reader, baseOffset, end, wanted.keysAndValuesOf)
   return 'header' in wanted
     ? readRecordWith(reader, baseOffset, end, wanted.header)
     : readRecordAt(reader, baseOffset, end, wanted, countEntries)

@@ -25,13 +25,23 @@ const anyValue = new Uint8Array(0)
 const noHeaders: readonly RecordHeader[] = []
 
 /** As `readRecordContent`, but skips the headers, and the value unless the record has this ASCII key. */
-export function readRecordKey(reader: Reader, baseOffset: bigint, end: number, wholeKey: string): FetchedRecord {
+export function readRecordKey(
+  reader: Reader,
+  baseOffset: bigint,
+  end: number,
+  starts: readonly string[],
+): FetchedRecord {
   const offset = baseOffset + BigInt(reader.varint())
   const key = readBytes(reader)
-  const isWhole = key?.length === wholeKey.length && key.every((byte, index) => byte === wholeKey.charCodeAt(index))
+  const isWhole = key !== null && starts.some((start) => beginsWith(key, start))
   const value = isWhole ? readBytes(reader) : reader.varint() === -1 ? null : anyValue
   reader.skip(end - reader.offset)
   return { offset, key, value, headers: noHeaders }
+}
+
+function beginsWith(key: Uint8Array, start: string): boolean {
+  for (let index = 0; index < start.length; index++) if (key[index] !== start.charCodeAt(index)) return false
+  return true
 }
 
 /** As `readRecordContent`, but keeps only the last header of this ASCII name. */

@@ -1,0 +1,67 @@
+/** Knows which messages of one partition have a record of attempts, so that no such record outlasts its message. No I/O. */
+import type { MessageKey } from '../../format/fleet/message.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { StoredTimer } from '../../format/fleet/timers.js'
+
+export class AttemptedMessages {
+  readonly #ids = new Set<string>()
+  /** The named timers among them. */
+  readonly #timers = new Map<EntityName, readonly MessageKey[]>()
+  /** By id, those that may be gone. A cancelled timer leaves its record, and so does a message that 0.4.0 has received. */
+  readonly #mayBeGone = new Map<string, MessageKey>()
+  readonly #isIndexed: (message: MessageKey) => boolean
+
+  /** The index does not know the ids of named timers, so `isIndexed` is not asked about them. */
+  constructor(isIndexed: (message: MessageKey) => boolean) {
+    this.#isIndexed = isIndexed
+  }
+
+  has(id: string): boolean {
+    return this.#ids.size > 0 && this.#ids.has(id)
+  }
+
+  /** Returns whether the message may be gone. */
+  add(message: MessageKey): boolean {
+    const { id, entity, isNamed } = message
+    const isKnown = this.#ids.has(id)
+    this.#ids.add(id)
+    if (isNamed ? isKnown : this.#isIndexed(message)) return false
+    if (isNamed) this.#timers.set(entity, [...(this.#timers.get(entity) ?? []), message])
+    this.#mayBeGone.set(id, message)
+    return true
+  }
+
+  delete({ id, entity }: MessageKey): void {
+    this.#ids.delete(id)
+    this.#mayBeGone.delete(id)
+    const timers = this.#timers.get(entity)?.filter((timer) => timer.id !== id) ?? []
+    if (timers.length === 0) this.#timers.delete(entity)
+    else this.#timers.set(entity, timers)
+  }
+
+  noteDeleted(message: MessageKey): void {
+    if (this.has(message.id)) this.#mayBeGone.set(message.id, message)
+  }
+
+  /** Call it with the named timers that an entity has now. */
+  noteTimers(entity: EntityName, timers: readonly Pick<StoredTimer, 'id'>[]): void {
+    for (const attempted of this.#timers.get(entity) ?? []) {
+      if (!timers.some(({ id }) => id === attempted.id)) this.noteDeleted(attempted)
+    }
+  }
+
+  /** Takes out a message that seems to be gone, but whose record of attempts is left. */
+  takeGone(): MessageKey | undefined {
+    for (const [id, message] of this.#mayBeGone) {
+      this.#mayBeGone.delete(id)
+      if (message.isNamed || !this.#isIndexed(message)) return message
+    }
+    return undefined
+  }
+
+  clear(): void {
+    this.#ids.clear()
+    this.#timers.clear()
+    this.#mayBeGone.clear()
+  }
+}

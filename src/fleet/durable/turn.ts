@@ -1,0 +1,130 @@
+/** The second argument of an update's function. It collects what is to be committed with the state. */
+import { coordinationError } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
+import { isMessageRecord } from '../../client/internals.js'
+import { messageIdOf } from '../../format/fleet/message.js'
+import { type StoredTimer, timerIdBytes } from '../../format/fleet/timers.js'
+import type { GuardedRecord, Sendable } from '../../index.js'
+import { encodeBody, named } from './encoding.js'
+import { checkTimerName, dueAtOf, noTimers, withoutTimer, withTimer } from './named-timers.js'
+import type { NamedTimer, ReceiveTurn, TimerOptions, Turn } from './options.js'
+import type { EntityStorage } from './storage.js'
+import type { Update } from './update.js'
+
+/**
+ * A class, so that the signal is made only if the function asks for it. Each method is bound when it is read, because a
+ * function may destructure its turn.
+ */
+export class UpdateTurn implements ReceiveTurn {
+  readonly name: string
+  readonly send: Turn['send']
+  readonly #update: Update
+  readonly #storage: EntityStorage
+  readonly #runtime: Runtime
+  readonly #timersBefore: readonly StoredTimer[]
+
+  constructor(update: Update, storage: EntityStorage, runtime: Runtime, timers: readonly StoredTimer[]) {
+    this.name = storage.names.entity
+    this.#update = update
+    this.#storage = storage
+    this.#runtime = runtime
+    this.#timersBefore = timers
+    this.send = (records: Sendable, ...rest: readonly unknown[]): void => {
+      if (rest.length > 0) checkNoMessageBeside(records, rest[0])
+      this.#checkOpen('send')
+      for (const one of storage.prepare(records)) update.sends.push(one)
+    }
+  }
+
+  get signal(): AbortSignal {
+    return this.#update.signal
+  }
+
+  get attempt(): number {
+    return this.#update.caller.delivery?.attempt ?? 1
+  }
+
+  get setTimer(): ReceiveTurn['setTimer'] {
+    return (name, body, when) => this.#setTimer(name, body, when)
+  }
+
+  get cancelTimer(): ReceiveTurn['cancelTimer'] {
+    return (name) => {
+      this.#checkTimerCall('cancelTimer', name)
+      const timers = withoutTimer(this.#timers, name)
+      if (timers !== this.#timers) this.#update.timers = timers
+    }
+  }
+
+  get timer(): ReceiveTurn['timer'] {
+    return (name): NamedTimer | undefined => {
+      this.#checkTimerCall('timer', name)
+      const found = this.#timers.find((timer) => timer.name === name)
+      return found && { dueAt: found.dueAt, body: JSON.parse(found.body) }
+    }
+  }
+
+  get forget(): ReceiveTurn['forget'] {
+    return () => {
+      this.#checkOpen('forget')
+      if (this.#update.id !== undefined) {
+        const message = `turn.forget() of ${named(this.#storage.names)} was called in an update with an id. It would delete that id, so a retry would run the update again; leave out the id`
+        throw coordinationError('CONFIG', message, { option: 'id' })
+      }
+      this.#update.forgets = true
+      this.#update.timers = noTimers
+    }
+  }
+
+  /** How far the update of a turn has come. If it `isApplied`, later updates see its change, and fail if its commit does. */
+  static progressOf(turn: Turn): Readonly<Pick<Update, 'isApplied' | 'fault' | 'stateBytes'>> {
+    return (turn as UpdateTurn).#update
+  }
+
+  /**
+   * Removes the named timer with this id, and returns it. Undefined if it was cancelled or replaced meanwhile. The record
+   * of the timers is written in either case, so that a void one does not stay due.
+   */
+  static takeTimer(given: Turn, id: string): StoredTimer | undefined {
+    const turn = given as UpdateTurn
+    const timers = turn.#timers
+    turn.#update.timers = timers.filter((timer) => timer.id !== id)
+    return timers.find((timer) => timer.id === id)
+  }
+
+  get #timers(): readonly StoredTimer[] {
+    return this.#update.timers ?? this.#timersBefore
+  }
+
+  #setTimer(name: string, body: unknown, when: TimerOptions): void {
+    const { names } = this.#storage
+    this.#checkTimerCall('setTimer', name)
+    const dueAt = dueAtOf(when, this.#storage.timersNow())
+    if (this.#update.forgets) {
+      const message = `turn.setTimer() of ${named(names)} was called after turn.forget(), which deletes all named timers; send the entity a message with afterMs instead`
+      throw coordinationError('CONFIG', message, { option: 'setTimer' })
+    }
+    const id = messageIdOf(this.#runtime.randomBytes(timerIdBytes))
+    this.#update.timers = withTimer(names, this.#timers, { dueAt, name, id, body: encodeBody(names, body) })
+  }
+
+  #checkTimerCall(method: string, name: string): void {
+    this.#checkOpen(method)
+    checkTimerName(name)
+  }
+
+  #checkOpen(method: string): void {
+    if (this.#update.isTurnOpen) return
+    const message = `turn.${method}() was called after the function of an update of ${named(this.#storage.names)} had ended; await all work inside the function`
+    throw coordinationError('CLOSED', message, { retriable: false })
+  }
+}
+
+/** `send` ignores a second argument, as `forEach` passes one. But a message would be lost there, and so would its delay. */
+function checkNoMessageBeside(records: Sendable, second: unknown): void {
+  if (typeof second !== 'object' || second === null) return
+  if (![records, second].flat().some((record) => record && isMessageRecord(record as GuardedRecord))) return
+  const message =
+    'turn.send() takes one argument; give it several messages as a list, and give afterMs to fleet.message()'
+  throw coordinationError('CONFIG', message, { option: 'records' })
+}

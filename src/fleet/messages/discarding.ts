@@ -1,0 +1,88 @@
+/** Carries out a request to discard a message, and deletes a record of attempts that has outlasted its message. */
+import { utf8 } from '../../format/bytes.js'
+import { encodeAttemptsKey } from '../../format/fleet/attempts.js'
+import {
+  type DiscardOutcome,
+  discardOutcomeHeader,
+  encodeDiscardKey,
+  encodeMessageKey,
+  type MessageKey,
+} from '../../format/fleet/message.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { GuardedMessage, Sendable } from '../../index.js'
+import { UpdateTurn } from '../durable/turn.js'
+import type { Handle } from '../entities/handle.js'
+import { type LoadingContext, namedTimersOf } from './message-loading.js'
+import { mailboxRecords } from './message-record.js'
+
+/** How a mailbox reaches its entity. */
+export interface Recipients {
+  open(entity: EntityName): Promise<Handle<unknown>>
+  /** Commits records for the entity, without starting it or loading its state. */
+  commit(entity: EntityName, records: Sendable): Promise<unknown>
+}
+
+type DiscardContext = LoadingContext & Recipients
+
+/**
+ * Call it while no update receives the message. Returns the outcome if there was a request. Without one, the result says
+ * whether the message is still `pending`, or is `gone` with its record of attempts.
+ */
+export async function discardMessage(
+  context: DiscardContext,
+  message: MessageKey,
+  isStopped: () => boolean,
+): Promise<DiscardOutcome | 'pending' | 'gone'> {
+  const { store, partition, pending, commit } = context
+  const { entity, id, isNamed } = message
+  const deadline = store.loadDeadline()
+  const has = async (key: string): Promise<boolean> =>
+    (await store.newest(partition, utf8(key), deadline)) !== undefined
+  const [isPending, isRequested] = await Promise.all([
+    isNamed
+      ? namedTimersOf(context, entity, deadline).then(({ timers }) => timers.some((timer) => timer.id === id))
+      : has(encodeMessageKey(message)),
+    has(encodeDiscardKey(message)),
+  ])
+  if (isStopped() || (isPending && !isRequested)) return 'pending'
+  if (isPending && isNamed) return await cancelTimer(context, message, isStopped)
+  // The receipt of a named timer deletes its attempts too, and may come before this check.
+  if (isNamed && !isRequested && !(await has(encodeAttemptsKey(message)))) return 'gone'
+  const outcome = pending.isStopped(message) ? 'stopped' : isPending ? 'discarded' : 'too-late'
+  await commit(entity, tombstonesOf(context, message, isRequested ? outcome : undefined))
+  return isRequested ? outcome : 'gone'
+}
+
+/** The entity may hold its timers in memory, so only one of its updates may change them. */
+async function cancelTimer(
+  context: DiscardContext,
+  timer: MessageKey,
+  isStopped: () => boolean,
+): Promise<DiscardOutcome | 'pending'> {
+  const handle = await context.open(timer.entity)
+  try {
+    if (isStopped()) return 'pending'
+    return await handle.update((_, turn) => {
+      const outcome = UpdateTurn.takeTimer(turn, timer.id) === undefined ? 'too-late' : 'discarded'
+      turn.send(tombstonesOf(context, timer, outcome))
+      return outcome
+    })
+  } finally {
+    await handle.close()
+  }
+}
+
+/** Without an outcome there was no request, and only a record of attempts is left over. */
+function tombstonesOf(
+  { store, partition }: DiscardContext,
+  message: MessageKey,
+  outcome: DiscardOutcome | undefined,
+): Sendable {
+  const tombstones: GuardedMessage[] = []
+  if (outcome !== undefined) {
+    if (!message.isNamed) tombstones.push({ key: encodeMessageKey(message), value: null })
+    tombstones.push({ key: encodeDiscardKey(message), value: null, headers: { [discardOutcomeHeader]: outcome } })
+  }
+  tombstones.push({ key: encodeAttemptsKey(message), value: null })
+  return mailboxRecords(store.topic, partition, tombstones)
+}

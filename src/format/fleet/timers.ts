@@ -1,0 +1,119 @@
+/**
+ * The named timers of one entity. `golden-vectors/timers.md` describes them.
+ *
+ * They share one record in the entity's partition. It stays, empty, until the entity is forgotten, so that a replica
+ * which misses a tombstone cannot bring a cancelled timer back.
+ */
+import { utf8Text } from '../bytes.js'
+import { formatVersion } from '../version.js'
+import { documentIn, isWithin } from './document.js'
+import { covers, type Mark } from './mark.js'
+import { isMessageId, type MessageKey } from './message.js'
+import { type EntityName, type FleetName, parseEntityName } from './names.js'
+
+export interface StoredTimer {
+  /** In ms since 1970, on the brokers' clock. */
+  readonly dueAt: number
+  readonly name: string
+  /** Random. A timer that replaces another has a new one. */
+  readonly id: string
+  /** JSON. */
+  readonly body: string
+}
+
+export const timersKeyPrefix = '/t/'
+export const maxTimers = 100
+export const maxTimerNameLength = 255
+export const timerIdBytes = 8
+/** The latest time that a `Date` can hold. */
+const latestDueAt = 8_640_000_000_000_000
+/** Stands for the timers of a record that has not been read, or cannot be decoded. */
+export const unknownTimerId = 'unknown'
+
+export function timersKey(entity: EntityName): string {
+  return timersKeyPrefix + entity
+}
+
+/** A quick test for keys that `parseTimersKey` may accept. */
+export function mayBeTimersKey(key: Uint8Array): boolean {
+  return key[0] === 0x2f && key[1] === 0x74 && key[2] === 0x2f
+}
+
+/** The entity's name in a key that `mayBeTimersKey`, by which the record is placed. */
+export function entityBytesOfTimers(key: Uint8Array): Uint8Array {
+  return key.subarray(timersKeyPrefix.length)
+}
+
+/** Undefined for any key that `timersKey` does not make. */
+export function parseTimersKey(fleet: FleetName, key: Uint8Array): EntityName | undefined {
+  try {
+    return mayBeTimersKey(key) ? parseEntityName(fleet, utf8Text(entityBytesOfTimers(key)) ?? '') : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Names a timer in the keys of its attempts and of a request to discard it. */
+export function keyOfTimer(entity: EntityName, id: string): MessageKey {
+  return { afterMs: 0, id, entity, isNamed: true }
+}
+
+/** `timers` are in the order of their times. */
+export function encodeTimers(timers: readonly StoredTimer[]): string {
+  let text = ''
+  for (const { dueAt, name, id, body } of timers) {
+    text += `${text === '' ? '' : ','}[${dueAt},${JSON.stringify(name)},"${id}",${body}]`
+  }
+  return `{"version":${formatVersion},"timers":[${text}]}`
+}
+
+/** @throws `FORMAT` */
+export function decodeTimers(bytes: Uint8Array): readonly StoredTimer[] {
+  const { fields, refusal } = documentIn('timers', bytes)
+  return timersIn(fields.timers, (why) => refusal('timers', why))
+}
+
+/** A record that cannot be decoded counts as one timer that is due since its append. It then fails, and is reported. */
+export function timersOrUnknown(bytes: Uint8Array, appendedAt: number): readonly StoredTimer[] {
+  try {
+    return decodeTimers(bytes)
+  } catch {
+    return [{ dueAt: appendedAt, name: '', id: unknownTimerId, body: 'null' }]
+  }
+}
+
+/** Checks the decoded JSON list of a record. @throws the result of `refusal` */
+export function timersIn(list: unknown, refusal: (why: string) => Error): readonly StoredTimer[] {
+  if (!Array.isArray(list) || list.length > maxTimers) throw refusal(`it is no list of at most ${maxTimers} timers`)
+  const timers: StoredTimer[] = []
+  for (const entry of list) {
+    const [dueAt, name, id, body]: readonly unknown[] = Array.isArray(entry) ? entry : []
+    if (!isWithin(dueAt, 0, latestDueAt) || !isTimerName(name) || !isMessageId(id) || body === undefined) {
+      throw refusal('an entry is no list of a time, a name, an id and a body')
+    }
+    if (timers.some((other) => other.dueAt > dueAt || other.name === name || other.id === id)) {
+      throw refusal('the timers are not in the order of their times, or two have the same name or id')
+    }
+    try {
+      timers.push({ dueAt, name, id, body: JSON.stringify(body) })
+    } catch {
+      throw refusal('a body is nested too deeply')
+    }
+  }
+  return timers
+}
+
+export function isTimerName(name: unknown): name is string {
+  return typeof name === 'string' && name !== '' && name.length <= maxTimerNameLength
+}
+
+/**
+ * Whether the timers of the record at `offset` do not count. Release 0.4.0 forgets an entity without its timers. And a
+ * record that the mark covers was deleted, and has come back from a stale replica.
+ */
+export function areVoid(
+  [first]: readonly StoredTimer[],
+  { offset, hasState, mark }: { readonly offset: number; readonly hasState: boolean; readonly mark: Mark | undefined },
+): boolean {
+  return !hasState || (first !== undefined && covers(mark, { offset, dueAt: first.dueAt }))
+}
