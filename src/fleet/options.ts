@@ -100,7 +100,8 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
    */
   readonly version?: string | undefined
   /**
-   * How the owner of an entity is chosen. Use the same value in all processes. Default `load`.
+   * How the owner of an entity is chosen. Use the same value in all processes. Default `partition` if
+   * `durable.receive` is set, and otherwise `load`.
    *
    * `partition` needs `durable`, and suits many entities that are mostly idle. Once a durable fleet's state topic is in
    * use, the fleet cannot switch to or from `partition`: `join` then rejects with `TOPIC`.
@@ -174,8 +175,9 @@ const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
 export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State, Stored, Body>): FleetSettings<State> {
   checkOptions(options)
-  const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
+  const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version } = options
   const { load, cost, maxBytesPerSecond = Number.POSITIVE_INFINITY, maxHandles = Number.POSITIVE_INFINITY } = options
+  const { placement = options.durable?.receive === undefined ? 'load' : 'partition' } = options
   const fleet = parseFleetName(name)
   const { memberId, topic } = internalsOf(client).services.settings
   memberRole(fleet, memberId)
@@ -194,7 +196,7 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     idleMs,
     drainGraceMs: options.drainGraceMs ?? 30_000,
     forgetAfterMs: options.forgetAfterMs,
-    placement: placement ?? 'load',
+    placement,
     hasStart: start !== undefined,
     hasFinish: finish !== undefined,
     capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },

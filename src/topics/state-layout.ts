@@ -146,11 +146,13 @@ async function store(cluster: Cluster, topic: string, all: readonly LayoutRecord
 /** It advises a deletion only for a topic that has never held state. */
 function otherPlacementError(topic: string, stored: StateLayout, isUnused: boolean): Error {
   const found = wayOf(stored)
-  const [wanted, change, flag] = stored.isByPartition ? ['entity', 'set', 'without'] : ['partition', 'remove', 'with']
+  const [wanted, change, flag] = stored.isByPartition
+    ? ['entity', "set placement: 'partition'", 'without']
+    : ['partition', "remove placement: 'partition' and durable.receive, which implies it", 'with']
   const wayOut = isUnused
     ? `as it holds no state yet, stop its members, delete it, and let a member create it again, or \`mandate init\` ${flag} --placement partition`
     : 'copy the state to a new fleet as in docs/guides/durable.md#change-the-way-of-owning'
-  const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${change} placement: 'partition', or ${wayOut}`
+  const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${change}, or ${wayOut}`
   return coordinationError('TOPIC', message, { topic, setting: 'placement', found, wanted })
 }
 

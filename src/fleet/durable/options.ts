@@ -34,7 +34,7 @@ export interface DurableOptions<Stored, Body = unknown> {
   readonly migrations?: readonly Migration[] | undefined
   /**
    * Handles a message that was created by `Fleet.message`, or a timer that was set by `turn.setTimer`. It runs as an
-   * update of the entity `turn.name`, and needs `placement: 'partition'`.
+   * update of the entity `turn.name`. It needs `placement: 'partition'`, which it makes the default.
    *
    * The new state, the records of `turn.send` and the deletion of the message are committed in one transaction.
    * `receive` may be called more than once for a message, but only one call takes effect. If it throws, it is called

@@ -1,6 +1,7 @@
 /** Messages and timers from `send` to `receive`. */
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
+import { fleetSettingsOf } from '../../../src/fleet/options.js'
 import {
   clock,
   cluster,
@@ -234,5 +235,30 @@ describe('a sender is refused, and nothing is written', () => {
     const { fleet } = await joined('a')
     expect(() => fleet.message('x', 1)).toThrow(expect.objectContaining({ code: 'CONFIG', option: 'placement' }))
     await expect(joined('b', { receive: note })).rejects.toMatchObject({ code: 'CONFIG', option: 'placement' })
+  })
+})
+
+describe('`receive` without `placement`', () => {
+  test('owns the state by partition, with the defaults of that placement', async () => {
+    const durable = { initial: () => ({ balance: 0 }), receive: note }
+    const options = { client: newClient(), name: 'wallets', durable }
+    expect(fleetSettingsOf(options)).toEqual({
+      ...fleetSettingsOf({ ...options, placement: 'partition' }),
+      ...{ hooks: expect.anything(), capacity: expect.anything() },
+    })
+    const fleet = new Fleet(options)
+    await clock.settle(fleet.join())
+    await clock.settle((await sender()).send(fleet.message('x', 1)))
+    expect(await notesAfter(1_000)).toEqual(['x:1'])
+    expect(await clock.settle(fleet.members())).toMatchObject([{ partitions: 32 }])
+  })
+
+  test('is named as the cause if the state topic is owned by entity', async () => {
+    await joined('a')
+    await expect(joined('b', { receive: note, fleet: { placement: undefined } })).rejects.toMatchObject({
+      code: 'TOPIC',
+      setting: 'placement',
+      message: expect.stringContaining('durable.receive, which implies it'),
+    })
   })
 })
