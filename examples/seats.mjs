@@ -2,7 +2,6 @@
 //
 //   KAFKA_BROKERS=localhost:9092 PORT=3000 HOLD_MS=10000 node examples/seats.mjs
 //   curl -X POST localhost:3000/seats/14c/hold/ann    # or .../buy/ann; GET /seats/14c gives the status
-import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import express from 'express'
 import { CoordinationClient, gracefulShutdown, httpErrorOf, isCoordinationError } from 'mandate'
@@ -11,22 +10,21 @@ import { Fleet } from 'mandate/fleet'
 const { KAFKA_BROKERS = 'localhost:9092', POD_NAME, POD_IP = '127.0.0.1', PORT = 3000, HOLD_MS = 600_000 } = process.env
 const logger = { ...console, debug() {} } // It gets the errors of `receive`.
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
-const durable = { initial: () => ({ status: 'free' }), receive: expire }
+// The only timer is the end of a hold. A seat that is forgotten is free again.
+const durable = { initial: () => ({ status: 'free' }), receive: (_seat, _body, turn) => turn.forget() }
 const seats = new Fleet({ client, name: 'seats', address: `http://${POD_IP}:${PORT}`, placement: 'partition', durable })
 
 function hold(seat, turn, customer) {
   if (seat.status === 'sold' || (seat.status === 'held' && seat.customer !== customer)) return false
-  Object.assign(seat, { status: 'held', customer, holdId: randomUUID() })
-  turn.send(seats.message(turn.name, { holdId: seat.holdId }, { afterMs: Number(HOLD_MS) }))
+  Object.assign(seat, { status: 'held', customer })
+  turn.setTimer('expire', null, { afterMs: Number(HOLD_MS) }) // Replaces the timer of an earlier hold.
   return true
 }
-function buy(seat, _turn, customer) {
-  if (seat.customer === customer) Object.assign(seat, { status: 'sold', holdId: undefined })
-  return seat.customer === customer
-}
-// A timer cannot be cancelled. It names its hold, and so does nothing to a seat that was bought or held anew.
-function expire(seat, { holdId }) {
-  if (seat.holdId === holdId) Object.assign(seat, { status: 'free', customer: undefined, holdId: undefined })
+function buy(seat, turn, customer) {
+  if (seat.customer !== customer) return false
+  seat.status = 'sold'
+  turn.cancelTimer('expire')
+  return true
 }
 
 const route = (change) => async (request, response) => {

@@ -12,8 +12,7 @@ const hourMs = 3_600_000
 test('a hold expires after a crash, unless the seat was bought or held anew', async () => {
   let aheadMs = 0
   const runtime: Runtime = { ...systemRuntime, wallNow: () => systemRuntime.wallNow() + aheadMs }
-  const cluster = new MemoryCluster({ runtime })
-  await using broker = await startDevBroker({ cluster })
+  await using broker = await startDevBroker({ cluster: new MemoryCluster({ runtime }) })
   const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
   const ask = async (method: string, path: string): Promise<string> => {
     const response = await fetch(`http://${host}:${port}/seats/${path}`, { method })
@@ -32,30 +31,29 @@ test('a hold expires after a crash, unless the seat was bought or held anew', as
     onTestFinished(() => program.end())
     return program
   }
-  const timersReceived = (): number =>
-    cluster
-      .committed('__coordination_fleet-seats')
-      .filter(({ key, value }) => String(key).startsWith('/m/') && value === null).length
 
   const first = start()
-  for (const seat of ['left', 'bought', 'renewed']) expect(await answer(`${seat}/hold/ann`)).toBe('200 held')
+  for (const seat of ['bought', 'renewed', 'left']) expect(await answer(`${seat}/hold/ann`)).toBe('200 held')
   expect(await answer('left/hold/bob')).toBe('409 held')
   expect(await answer('left/buy/bob')).toBe('409 held')
   expect(await answer('unheld/buy/bob')).toBe('409 free')
   expect(await answer('%2Fbad/hold/bob')).toMatch(/^400 /)
   expect([await answer('bought/buy/ann'), await answer('bought/buy/ann')]).toEqual(['200 sold', '200 sold'])
   expect(await answer('bought/hold/ann')).toBe('409 sold')
-  aheadMs = 2 * hourMs
-  expect(await answer('renewed/hold/ann')).toBe('200 held')
   await first.end()
 
-  aheadMs = 4 * hourMs
+  aheadMs = 2 * hourMs
   const second = start()
-  await eventually(() => timersReceived() >= 3)
+  expect(await answer('renewed/hold/ann')).toBe('200 held')
+  await second.end()
+
+  aheadMs = 4 * hourMs
+  const third = start()
+  await eventually(async () => (await answer('left', 'GET')) === '200 free')
   const statuses = await Promise.all(['left', 'bought', 'renewed'].map((seat) => answer(seat, 'GET')))
   expect(statuses).toEqual(['200 free', '200 sold', '200 held'])
   expect(await answer('left/buy/ann')).toBe('409 free')
   expect(await answer('left/hold/bob')).toBe('200 held')
-  second.signal('SIGTERM')
-  expect(await second.ended, second.output).toBe(0)
+  third.signal('SIGTERM')
+  expect(await third.ended, third.output).toBe(0)
 })
