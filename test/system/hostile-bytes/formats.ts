@@ -16,6 +16,7 @@ import { decodeRequestRow } from '../../../src/format/fleet/request.js'
 import { decodeIdsHeader, decodeIdsRecord, decodeLayout, parseIdsKey } from '../../../src/format/fleet/state.js'
 import { decodeStoreKey } from '../../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../../src/format/fleet/store-rows.js'
+import { decodeTimers, parseTimersKey } from '../../../src/format/fleet/timers.js'
 import { decodeIncarnation } from '../../../src/format/headers.js'
 import { decodeKey } from '../../../src/format/key.js'
 import { decodeLease } from '../../../src/format/lease.js'
@@ -47,6 +48,9 @@ const loadWithMessages = encodeLoadRow({
 })
 const messages: Record<'keys' | 'values' | 'attempts' | 'marks', { key: string; text: string }[]> = JSON.parse(
   published('messages-v0/vectors.json'),
+)
+const timers: Record<'keys' | 'values' | 'shapes', { key: string; text: string }[]> = JSON.parse(
+  published('timers-v0/vectors.json'),
 )
 const durable = durableSettingsOf({ initial: () => ({}) })
 
@@ -128,7 +132,16 @@ export const decoders: readonly Decoder[] = [
     decodeMark,
     messages.marks.map(({ text }) => Buffer.from(text)),
   ),
-  format(decodeIdsHeader, stateVectors('headers')),
+  format(
+    decodeTimers,
+    timers.values.map(({ text }) => Buffer.from(text)),
+  ),
+  {
+    name: 'key of timers',
+    samples: timers.keys.map(({ key }) => Buffer.from(key)),
+    decode: (bytes) => parseTimersKey(parseFleetName('accounts'), bytes),
+  },
+  format(decodeIdsHeader, [...stateVectors('headers'), ...timers.shapes.map(({ text }) => Buffer.from(text))]),
   {
     ...format(decodeIdsRecord, stateVectors('records')),
     shapes: { ids: (size) => Buffer.from(`{"version":0,"ids":[${repeated(size, (id) => `["${id}",1,2],`)}["",0]]}`) },
