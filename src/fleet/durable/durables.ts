@@ -8,6 +8,7 @@ import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext } from './member-storage.js'
 import type { DurableSettings } from './options.js'
 import { Pace } from './pace.js'
+import { ShapeRefusals } from './shapes.js'
 import type { StateStore } from './state-store.js'
 
 export class Durables {
@@ -28,6 +29,7 @@ export class Durables {
       runtime,
       settings,
       failures,
+      shapeRefusals: new ShapeRefusals(runtime),
       warn: diagnostics.alert,
       hasSeenPromise,
       pace,
@@ -49,7 +51,8 @@ export class Durables {
   }
 
   get problem(): string | undefined {
-    return this.#context.store.ended?.message ?? this.#context.failures.problem
+    const { store, shapeRefusals, failures } = this.#context
+    return store.ended?.message ?? shapeRefusals?.problem ?? failures.problem
   }
 
   /** The result is valid for that term only, because another owner may change the state before the next. */

@@ -1,6 +1,6 @@
 /** Runs the updates of one entity, one at a time and in call order, each on the state that the one before it left. */
 
-import { coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { noteNoEffect } from '../../base/http-errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
@@ -15,7 +15,7 @@ import { checkUpdate, type DurableSettings, type EntityChange, type UpdateOption
 import type { Pace } from './pace.js'
 import type { NewId } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
-import { currentState } from './shapes.js'
+import { currentState, type ShapeRefusals } from './shapes.js'
 import type { EntityStorage } from './storage.js'
 import { UpdateTurn } from './turn.js'
 import { Update, type UpdateCaller } from './update.js'
@@ -25,6 +25,7 @@ export interface UpdatesContext {
   readonly settings: DurableSettings
   readonly runtime: Runtime
   readonly failures: FailingCalls
+  readonly shapeRefusals?: ShapeRefusals
   readonly pace: Pace
   readonly userWork?: UserWork
   warn(fields: { readonly fleet: string }, message: string): void
@@ -406,6 +407,9 @@ export class EntityUpdates {
   }
 
   #failToDecode(error: unknown): void {
+    const { settings, shapeRefusals, warn } = this.#context
+    const isOfShape = this.#writes.state?.shape !== settings.migrations.length && isCoordinationError(error, 'SCHEMA')
+    if (isOfShape && shapeRefusals?.note(error.message)) warn(this.#storage.names, error.message)
     // The next update reads the record again, because somebody may have repaired it.
     if (!this.#writes.isWriting) this.#writes.committed = undefined
     this.#noteFailure(error)

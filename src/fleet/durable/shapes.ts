@@ -1,7 +1,35 @@
 /** Decodes stored state, and brings it to the shape that this process works on. */
 import { coordinationError, thrownMessage } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
 import { decodeState, type EntityNames, isThenable, named, type ShapedState } from './encoding.js'
 import type { DurableSettings, Migration } from './options.js'
+
+const refusalMemoryMs = 60_000
+
+/**
+ * Remembers the last state that could not be brought to this process's shape. After a rollback each of many entities
+ * may fail only once, between the successes of others, so no run of failures would show it.
+ */
+export class ShapeRefusals {
+  readonly #runtime: Runtime
+  #last: { readonly message: string; readonly at: number } | undefined
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
+  }
+
+  get problem(): string | undefined {
+    const last = this.#last
+    return last !== undefined && this.#runtime.monotonicNow() - last.at < refusalMemoryMs ? last.message : undefined
+  }
+
+  /** Returns whether the refusal is the first for a while. */
+  note(message: string): boolean {
+    const isFirst = this.problem === undefined
+    this.#last = { message, at: this.#runtime.monotonicNow() }
+    return isFirst
+  }
+}
 
 /** Returns a promise only if the codec does. @throws `SCHEMA`; as `decodeState` */
 export function currentState(
