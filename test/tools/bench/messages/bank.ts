@@ -30,6 +30,7 @@ export async function bankOn(
     placement: 'partition',
     durable: {
       initial: newAccount,
+      cacheBytes: stage.cacheBytes,
       receive(state, { amount, to }, turn) {
         state.balance += to === undefined ? amount : -amount
         if (to !== undefined) return turn.send(fleet.message(to, { amount }))

@@ -4,6 +4,7 @@ import { backlogMeasures } from './backlog.js'
 import { badEntityMeasures } from './bad-entities.js'
 import { creditMeasure } from './credit.js'
 import { latenessMeasure } from './lateness.js'
+import { namedTimerMeasures } from './named-timers.js'
 import { transferMeasure } from './transfers.js'
 
 export const messageMeasures: readonly Measure[] = [
@@ -12,4 +13,5 @@ export const messageMeasures: readonly Measure[] = [
   latenessMeasure,
   ...backlogMeasures,
   ...badEntityMeasures,
+  ...namedTimerMeasures,
 ]
