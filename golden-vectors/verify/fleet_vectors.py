@@ -167,6 +167,7 @@ MEMBER_TAGS = [
     ("tags", None),
     ("ready_partitions", ready_partitions_field),
     ("read_progress", number_field(0, "int32")),
+    ("shape", number_field(0, "int32")),
 ]
 ENTITY_TAGS = [
     ("last_member", name_field),
@@ -226,6 +227,7 @@ def encode_member(fields):
         None,
         b"".join(struct.pack(">h", each) for each in fields.get("ready_partitions", ())) or None,
         None if fields.get("read_progress") is None else struct.pack(">i", fields["read_progress"]),
+        struct.pack(">i", fields["shape"]) if fields.get("shape") else None,
     )
 
 

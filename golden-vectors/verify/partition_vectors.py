@@ -181,19 +181,37 @@ def rewritten():
 
 
 def malformed():
-    for name, content, offset in (
-        ("negative", ready_bytes(-1), 18),
-        ("twice", ready_bytes(3, 3), 20),
-        ("falling", ready_bytes(0, 3, 2), 22),
-        ("half a number", ready_bytes(3) + b"\0", 20),
+    parts = {11: "member.ready_partitions", 13: "member.shape"}
+    for name, tag, content, offset in (
+        ("negative", 11, ready_bytes(-1), 18),
+        ("twice", 11, ready_bytes(3, 3), 20),
+        ("falling", 11, ready_bytes(0, 3, 2), 22),
+        ("half a number", 11, ready_bytes(3) + b"\0", 20),
+        ("a negative shape", 13, b"\xff\xff\xff\xff", 18),
+        ("a short shape", 13, b"\0\1", 18),
+        ("a long shape", 13, b"\0\0\0\1\0", 22),
     ):
-        data, part = member_bytes((11, content)), "member.ready_partitions"
+        data, part = member_bytes((tag, content)), parts[tag]
         try:
             found = decode_member(data)
         except Refused as refusal:
             found = refusal.part, refusal.offset
         expect(name, found, (part, offset))
         yield {"name": name, "hex": data.hex(), "part": part, "offset": offset}
+
+
+def shapes():
+    for name, content, shape in (
+        ("none", None, 0),
+        ("written as 0", b"\0\0\0\0", 0),
+        ("one migration", b"\0\0\0\1", 1),
+        ("byte order", b"\0\0\1\2", 258),
+        ("the greatest", b"\x7f\xff\xff\xff", 2**31 - 1),
+    ):
+        data = member_bytes() if content is None else member_bytes((13, content))
+        wanted = data if shape else member_bytes()
+        expect(name, (decode_member(data).get("shape", 0), encode_member(decode_member(data))), (shape, wanted))
+        yield {"name": name, "hex": data.hex(), "shape": shape, "rewritten": wanted.hex()}
 
 
 def owners():
@@ -234,5 +252,5 @@ def render(vectors):
 
 
 if __name__ == "__main__":
-    lists = (marks, layouts, invalid, logs, shards, members, rewritten, malformed, owners)
+    lists = (marks, layouts, invalid, logs, shards, members, rewritten, malformed, shapes, owners)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

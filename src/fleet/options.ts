@@ -96,7 +96,7 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
   readonly location?: string | undefined
   /**
    * Your program's version, in at most 512 bytes. During a deploy, entities prefer members of the version that joined
-   * last, so that they need not move twice. Default none.
+   * last, so that they need not move twice. The number of `durable.migrations` outranks it. Default none.
    */
   readonly version?: string | undefined
   /**
@@ -201,7 +201,7 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     hasFinish: finish !== undefined,
     capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },
     cost,
-    facts: { ...flags, address, location, weight, programVersion: version },
+    facts: { ...flags, address, location, weight, programVersion: version, shape: durable?.migrations.length },
   }
 }
 

@@ -35,6 +35,7 @@ import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
 import { PartitionedEntities } from './partitions/partitioned-entities.js'
 import { problemOfPartitions, refusalOfJoin } from './partitions/problems.js'
+import { ofNewestShape } from './placement/newest-shape.js'
 import { joinedIn } from './placement/placement.js'
 import { isAtCeiling } from './placement/saturation.js'
 import { CallHealth } from './routing/call-health.js'
@@ -460,6 +461,8 @@ function problemOfCapacity(log: FleetLog): string | undefined {
   if (joined.length === 0) return undefined
   const alive = joined.filter(({ member }) => !isSeenExpired(log, member))
   if (alive.length === 0) return 'Nobody serves the entities: the lease of every member that could has expired'
-  const isFull = alive.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))
-  return isFull ? 'Nobody takes new entities: every member is full; add members' : undefined
+  const newest = ofNewestShape(alive)
+  if (!newest.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))) return undefined
+  const who = newest.length < alive.length ? 'every member of the newest shape' : 'every member'
+  return `Nobody takes new entities: ${who} is full; add members`
 }

@@ -22,6 +22,7 @@ const vectors: {
   shards: (Named & { partitions: number; shard: string; key: string })[]
   members: { name: string; session: string; shardSets: [string, number][]; readyPartitions: number[]; hex: string }[]
   rewritten: { name: string; hex: string; rewritten: string }[]
+  shapes: { name: string; hex: string; shape: number; rewritten: string }[]
   malformed: { name: string; hex: string; part: string; offset: number }[]
   owners: (Named & { records: Records; row: string; owner: string | null; term: string | null })[]
 } = JSON.parse(readFileSync(projectPath('golden-vectors', 'partitions-v0', 'vectors.json'), 'utf8'))
@@ -71,6 +72,12 @@ test.each([
 
 test.each(vectors.rewritten)('the rewritten row: $name', ({ hex, rewritten }) => {
   expect(hexOf(encodeMemberRow(decodeMemberRow(bytesOf(hex))))).toBe(rewritten)
+})
+
+test.each(vectors.shapes)('the shape of a member: $name', ({ hex, shape, rewritten }) => {
+  const row = decodeMemberRow(bytesOf(hex))
+  expect(row.shape).toBe(shape === 0 ? undefined : shape)
+  expect(hexOf(encodeMemberRow({ ...row, shape }))).toBe(rewritten)
 })
 
 test.each(vectors.malformed)('the malformed row: $name', ({ hex, part, offset }) => {

@@ -12,7 +12,8 @@ export function membersTable(members: readonly MemberStatus[]): string {
   const table = tableText({
     columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'BYTES/S', 'HEARD'],
     rows: members.map((member) => {
-      const { memberId, state, load, weight, address, version, location, heardAt } = member
+      const { memberId, state, load, weight, address, location, heardAt } = member
+      const version = versionText(member)
       const heard = heardAt && `${Math.max(0, Math.round((now - heardAt) / 1_000))} s ago`
       const isAlive = state === 'live' || state === 'draining'
       const percent = isAlive ? `${Math.round(load * 100)} %${member.isSaturated ? ', saturated' : ''}` : undefined
@@ -34,6 +35,11 @@ export function ownedText({ owned, partitions }: MemberStatus): string {
   if (partitions === undefined) return String(owned)
   const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
   return counted(partitions, 'partition') + (owned > partitions ? `, ${counted(owned - partitions, 'shard')}` : '')
+}
+
+function versionText({ version, shape }: MemberStatus): string | undefined {
+  if (shape === undefined) return version
+  return version === undefined ? `shape ${shape}` : `${version}, shape ${shape}`
 }
 
 function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatus): readonly string[] {

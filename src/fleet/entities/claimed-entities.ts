@@ -2,7 +2,15 @@
 import { type EntityName, isShard, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { isTurnedDown } from '../log/last-term.js'
-import { type ClaimPolicy, type PlacementCandidate, type PlacementContext, placed } from '../placement/placement.js'
+import type { Membership } from '../member/membership.js'
+import { leastShapeAfter, shapeOf } from '../placement/newest-shape.js'
+import {
+  type ClaimPolicy,
+  joinedIn,
+  type PlacementCandidate,
+  type PlacementContext,
+  placed,
+} from '../placement/placement.js'
 import { Entities, type EntitiesOptions } from './entities.js'
 import { IdleList } from './idle-list.js'
 import type { HandoffOptions, LastDeadlines, Move } from './served-entities.js'
@@ -20,6 +28,7 @@ export class ClaimedEntities<State> extends Entities<State> {
     const turnedDown = new IdleList<EntityName>(options.runtime, leftOutMs, () => undefined)
     super(options, {
       includes: (name) => !isShard(name),
+      mustKeep: () => isVacancyUnsafe(options.membership),
       ended: (served) => {
         if (served.isTurnedDown && !served.isLost) turnedDown.add(served.name)
       },
@@ -92,8 +101,9 @@ export class ClaimedEntities<State> extends Entities<State> {
   async endAll(signal: AbortSignal, graceMs: number, last?: LastDeadlines): Promise<void> {
     this.stopSweep()
     const next = this.successors()
+    const { membership } = this.options
     await this.served.leave(
-      (entity, wasInUse) => (wasInUse ? next(entity) : undefined),
+      (entity, wasInUse) => (wasInUse || isVacancyUnsafe(membership) ? next(entity) : undefined),
       signal,
       graceMs,
       undefined,
@@ -153,7 +163,17 @@ export class ClaimedEntities<State> extends Entities<State> {
 
   #amongOthers(): PlacementContext {
     const { membership, runtime } = this.options
-    const isOut = (member: MemberId): boolean => membership.receivingSessionOf(member) === undefined
+    const leastShape = leastShapeAfter(membership.facts)
+    const isOut = (member: MemberId): boolean =>
+      membership.receivingSessionOf(member) === undefined || shapeOf(membership.log.view, member) < leastShape
     return { policy: this.#placement, asked: membership.member, isOut, wallNow: runtime.wallNow() }
   }
+}
+
+/**
+ * Whether a member that cannot load this member's entities might claim them. Release 0.4.0 knows no shapes and claims any
+ * vacant entity, and its rows look like those of shape 0.
+ */
+function isVacancyUnsafe({ facts, log }: Membership): boolean {
+  return Boolean(facts.shape) && joinedIn(log.view, { isOut: () => false }).some(({ row }) => !row.shape)
 }

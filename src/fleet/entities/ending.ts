@@ -5,6 +5,8 @@ import type { MemberId } from '../../format/names.js'
 import { type LastTerm, rowAfter, vacantRow } from '../log/last-term.js'
 import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
+import { newestShapeOf, shapeOf } from '../placement/newest-shape.js'
+import { joinedIn } from '../placement/placement.js'
 import type { Barrier, Throttle } from './pacing.js'
 
 /** Describes how this member gives up an entity: to another member if `handoff` is set, otherwise to nobody. */
@@ -40,18 +42,25 @@ interface EndedTerm {
  * asked to move the entity to a member that can receive it, that member becomes the owner instead of `handoff.to()`.
  */
 export function lastRowOf(
-  membership: Pick<Membership, 'log' | 'receivingSessionOf'>,
+  membership: Membership,
   { name, ending, last, turnedDown }: EndedTerm,
   since: bigint,
 ): EntityRow | undefined {
   if (ending?.isForgotten === true) return undefined
   const handoff = ending?.handoff
   const asked = requestedMove(membership.log.view, name)?.to
-  const isAsked = asked !== undefined && membership.receivingSessionOf(asked) !== undefined
+  const isAsked = asked !== undefined && canReceive(membership, asked)
   const member = isAsked ? asked : handoff?.to()
   const session = member && membership.receivingSessionOf(member)
   if (member !== undefined && session !== undefined) {
     return { owner: { member, session }, reason: isAsked ? 'operator' : handoff?.reason, ...rowAfter(last, since) }
   }
   return turnedDown === undefined ? vacantRow(last, since) : { reason: turnedDown, ...rowAfter(last, since) }
+}
+
+/** A request may be older than the join of a newer shape, or come from a release that knows no shapes. */
+function canReceive(membership: Membership, member: MemberId): boolean {
+  const { view } = membership.log
+  const taking = joinedIn(view, { isOut: (other) => membership.isExpired(other) })
+  return membership.receivingSessionOf(member) !== undefined && shapeOf(view, member) >= newestShapeOf(taking)
 }

@@ -44,7 +44,10 @@ export abstract class Entities<State> {
   protected readonly served: ServedEntities<State>
   #sweeper: IdSweeper | undefined
 
-  constructor(options: EntitiesOptions<State>, rows: Pick<ServedEntitiesOptions<State>, 'includes' | 'ended'>) {
+  constructor(
+    options: EntitiesOptions<State>,
+    rows: Pick<ServedEntitiesOptions<State>, 'includes' | 'ended' | 'mustKeep'>,
+  ) {
     const { hooks, lingering } = options
     this.options = options
     this.served = new ServedEntities({

@@ -30,6 +30,8 @@ export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   /** Whether this object manages the named entity. A member has one such object for shards and one for the rest. */
   includes(name: EntityName): boolean
   ended?(served: ServedEntity<State>): void
+  /** Whether entities must stay with this member for now, although they are due for release. */
+  mustKeep?(): boolean
 }
 
 export interface Move {
@@ -66,6 +68,8 @@ const noticePartOfGrace = 1 / 20
 const scannedInTurn = 50_000
 /** A fleet with millions of entities would otherwise keep all that were used within `idleMs`. */
 const maxCheapIdle = 10_000
+/** How often `mustKeep` is asked again for an entity that it has kept. */
+const keptMs = 10_000
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
@@ -83,6 +87,7 @@ export class ServedEntities<State> {
   readonly #endings: EndingGate
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #cheapIdle: IdleList<ServedEntity<State>>
+  readonly #kept: IdleList<ServedEntity<State>>
   readonly #idleStates: IdleStates
   readonly #starts: Throttle
   readonly #finishes: Throttle
@@ -96,8 +101,15 @@ export class ServedEntities<State> {
     this.#options = options
     this.#slices = new Slices(runtime)
     this.#endings = new EndingGate(this.#slices)
-    this.#idle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
-    this.#cheapIdle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
+    const release = (served: ServedEntity<State>): void => {
+      if (options.mustKeep?.() === true) {
+        this.#idleStates.add(served)
+        this.#kept.add(served)
+      } else served.end(unused)
+    }
+    this.#idle = new IdleList(runtime, idleMs, release, this.#endings)
+    this.#cheapIdle = new IdleList(runtime, idleMs, release, this.#endings)
+    this.#kept = new IdleList(runtime, keptMs, release, this.#endings)
     this.#idleStates = new IdleStates(runtime, options.durables?.settings.cacheBytes ?? 0)
     this.#starts = new Throttle(runtime, this.#slices)
     this.#finishes = new Throttle(runtime, this.#endings)
@@ -109,6 +121,7 @@ export class ServedEntities<State> {
       used: (served) => {
         this.#idle.delete(served)
         this.#cheapIdle.delete(served)
+        this.#kept.delete(served)
         this.#idleStates.delete(served)
       },
       unused: (served) => {
@@ -117,6 +130,7 @@ export class ServedEntities<State> {
         this.#cheapIdle.add(served)
         this.#cheapIdle.limitTo(maxCheapIdle)
       },
+      release,
       over: (served) => this.#remove(served),
     }
     this.#unlisten = [
@@ -295,6 +309,7 @@ export class ServedEntities<State> {
     this.#endings.setShut(false)
     this.#idle.clear()
     this.#cheapIdle.clear()
+    this.#kept.clear()
     this.#idleStates.clear()
     this.#starts.clear()
     this.#finishes.clear()
@@ -313,6 +328,7 @@ export class ServedEntities<State> {
   async #writeLastNotes({ forFinish, forMembership }: LastDeadlines): Promise<void> {
     this.#endings.setShut(true)
     this.#idle.clear()
+    this.#kept.clear()
     for (const { rows } of this.#handoffs) rows.lift()
     const finishing = [...this.existing(({ hasCalledFinish, isLost }) => hasCalledFinish && !isLost)]
     await withSignal(Promise.all(finishing.map(({ over }) => over)), forFinish).catch(() => undefined)

@@ -75,6 +75,8 @@ export interface TermKeeper<State> extends EntityContext<State> {
   readonly idleStates: Pick<IdleStates, 'add'>
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
+  /** Like `unused`, but skips the idle time. */
+  release(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
 }
 
@@ -487,7 +489,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     if (this.#handles.size > 0) return
     this.#handles = undefined
     if (this.isEnding) this.#quiet?.resolve()
-    else if (this.#exclusive !== undefined) this.end(unused)
+    else if (this.#exclusive !== undefined) this.#keeper.release(this)
     else this.#keeper.unused(this)
   }
 

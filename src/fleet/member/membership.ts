@@ -51,6 +51,8 @@ export interface Membership {
   readonly diagnostics: Observed
   readonly leaseMs: number
   readonly traffic: Traffic
+  /** The fields of the member's row, with changes that the log may not show yet. */
+  readonly facts: MemberFacts
   /** The id of the current membership, which owns the entities. Undefined before joining or with a lost lease. */
   readonly session: bigint | undefined
   /** Why the membership has ended for good. Undefined until then. */

@@ -62,6 +62,10 @@ export interface MemberStatus {
   /** The version of the member's program, if it has set the option `version`. */
   readonly version?: string
   /**
+   * The shape in which the member stores durable state: the number of its `durable.migrations`. Absent if it has none.
+   */
+  readonly shape?: number
+  /**
    * The member's share of the entities, relative to other members: its option `weight`, or the value from `setWeight`.
    */
   readonly weight: number
@@ -156,6 +160,7 @@ export function memberStatus(
     ...(row?.address !== undefined && { address: row.address }),
     ...(row?.location !== undefined && { location: row.location }),
     ...(row?.programVersion !== undefined && { version: row.programVersion }),
+    ...(row?.shape !== undefined && { shape: row.shape }),
     weight: row?.weight ?? 1,
     owned: session === undefined ? 0 : (view.owned.get(session) ?? 0),
     ...(partitions !== undefined && { partitions }),

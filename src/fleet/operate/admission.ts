@@ -8,6 +8,7 @@ import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { partitionOfRow, partitionsOwnedBy, takesPartitions } from '../log/partitions.js'
 import { isBarLiftable, isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
+import { shapeOf } from '../placement/newest-shape.js'
 
 /** A request to append. Without `row` it is a tombstone, which cancels the earlier request. */
 export type Request = RequestKey & { readonly row?: RequestRow }
@@ -38,7 +39,7 @@ export function admitWeight(view: FleetView, member: MemberId, weight: number): 
   return [{ kind: 'weight', member, row: { subject: runningSession(view, member), weight } }]
 }
 
-/** `entity` is the name of a row. `isLive` is asked only to choose the target of a partition. */
+/** `entity` is the name of a row. `isLive` matters only to choose the target of a partition, and among shapes. */
 export function admitMove(
   view: FleetView,
   entity: EntityName,
@@ -56,10 +57,17 @@ export function admitMove(
     throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; ${next}`)
   }
   const targets = targetsIn(view).filter((member) => !isPartition || takesPartitions(view, member))
+  const newestShape = Math.max(0, ...targets.filter(isLive).map((member) => shapeOf(view, member)))
+  const isOlder = (member: MemberId): boolean => shapeOf(view, member) < newestShape
   let target = to
   if (to === undefined) {
-    const others = targets.filter((member) => member !== owner.member && (!isPartition || isLive(member)))
-    if (others.length === 0 && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
+    const others = targets.filter(
+      (member) => member !== owner.member && !isOlder(member) && (!isPartition || isLive(member)),
+    )
+    if (others.length === 0 && !isForced) {
+      const ofShape = targets.some(isOlder) ? ` of shape ${newestShape}` : ''
+      throw refusal('to', `No other member${ofShape} can take '${entity}'; start one first`)
+    }
     // The owner of an entity chooses by itself. The plan of partitions follows only a request that names its target.
     if (isPartition) target = withMostRoom(view, others)
   } else if (!targets.includes(to)) {
@@ -71,6 +79,12 @@ export function admitMove(
   } else if (to === owner.member) {
     if (requestedMove(view, entity) === undefined) return []
     throw refusal('to', `'${entity}' is on its way from '${to}'; move it back when it has arrived`)
+  } else if (isOlder(to)) {
+    const remedy = `name a member of shape ${newestShape}, or drain those first`
+    throw refusal(
+      'to',
+      `'${to}' has shape ${shapeOf(view, to)}, and could not load '${entity}' once a member of shape ${newestShape} has changed it; ${remedy}`,
+    )
   }
   return [{ kind: 'move', entity, row: { subject: owner.term, to: target, isForced } }]
 }

@@ -94,7 +94,8 @@ export class Operator {
       const row = rowNameOf(log.view, entity)
       const partition = partitionOfRow(row)
       const isToChoose = partition !== undefined && move.to === undefined
-      const members = isToChoose ? await describeMembers(this.#client, this.#source, deadline) : []
+      const hasShapes = [...log.view.members.newest.values()].some((newest) => newest.row?.shape !== undefined)
+      const members = isToChoose || hasShapes ? await describeMembers(this.#client, this.#source, deadline) : []
       const live = new Set(members.filter(({ state }) => state === 'live').map(({ memberId }) => memberId))
       const requests = admitMove(log.view, row, move, (member) => live.has(member))
       await this.#append(log, requests, deadline)

@@ -16,6 +16,8 @@ import { isBarred, isToDrain, mayKeepServing, requestedMove, requestedWeight } f
 import { workWithoutSuccessor } from '../log/successors.js'
 import type { Member } from '../member/member.js'
 import type { Membership } from '../member/membership.js'
+import { ofNewestShape } from '../placement/newest-shape.js'
+import { joinedIn } from '../placement/placement.js'
 import { type WarnOfLapse, watchLapsedMoves } from './lapsed-moves.js'
 
 export interface ReconcilerOptions {
@@ -250,11 +252,7 @@ function longestStall(
  * such member, so that the last member of a fleet can still drain.
  */
 function areOthersSaturated(membership: Pick<Membership, 'log' | 'receivingSessionOf'>): boolean {
-  let hasOthers = false
-  for (const [member, { row }] of membership.log.view.members.newest) {
-    if (row?.isJoined !== true || membership.receivingSessionOf(member) === undefined) continue
-    if (!row.isSaturated) return false
-    hasOthers = true
-  }
-  return hasOthers
+  const isOut = (member: MemberId): boolean => membership.receivingSessionOf(member) === undefined
+  const others = ofNewestShape(joinedIn(membership.log.view, { isOut }))
+  return others.length > 0 && others.every(({ row }) => row.isSaturated)
 }

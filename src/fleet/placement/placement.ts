@@ -9,6 +9,7 @@ import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf, sessionOf } from '../log/fleet-view.js'
+import { ofNewestShape } from './newest-shape.js'
 import { hashOf, rendezvousScore } from './rendezvous.js'
 import { isAtCeiling } from './saturation.js'
 
@@ -107,7 +108,7 @@ export function joinedIn(
 }
 
 function eligibleIn(view: FleetView, context: PlacementContext): readonly PlacementCandidate[] {
-  const joined = joinedIn(view, context)
+  const joined = ofNewestShape(joinedIn(view, context))
   const unsaturated = joined.filter(({ row }) => !row.isSaturated)
   if (unsaturated.length > 0) return unsaturated
   const withRoom = joined.filter(({ member }) => !isAtCeiling(loadOf(view, member)))

@@ -2,6 +2,7 @@
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf } from '../log/fleet-view.js'
+import { ofNewestShape } from './newest-shape.js'
 import { joinedIn, longestDeployMs, minByteGap, minGap } from './placement.js'
 import { relievedBelow, tickMs } from './saturation.js'
 
@@ -61,10 +62,12 @@ export function surveyOf(view: FleetView, wallNow: number, isOut: (member: Membe
   const sumOf = (field: Measure | 'weight'): number => all.reduce((sum, one) => sum + one[field], 0)
   const means = { bytes: sumOf('bytes') / sumOf('weight'), entities: sumOf('entities') / sumOf('weight') }
   const newest = joined.at(-1)
-  const isMixed = joined.some(({ row }) => row.programVersion !== newest?.row.programVersion)
+  const receivers = new Set(ofNewestShape(joined).map(({ member }) => member))
+  const isMixed =
+    receivers.size < joined.length || joined.some(({ row }) => row.programVersion !== newest?.row.programVersion)
   const sidesOf = (motive: Motive): LoadSurvey['sides'][Motive] => ({
     sources: all.filter((one) => !one.isStranded && shouldGive(motive, one, means)),
-    targets: all.filter((one) => !one.isSaturated && canTake(motive, one, means)),
+    targets: all.filter((one) => receivers.has(one.member) && !one.isSaturated && canTake(motive, one, means)),
   })
   return {
     wallNow,

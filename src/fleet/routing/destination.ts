@@ -5,6 +5,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { rowNameOf, takesPartitions } from '../log/partitions.js'
+import { leastShapeAfter, shapeOf } from '../placement/newest-shape.js'
 import type { Placement } from '../placement/placement.js'
 import type { RecentPlacements } from '../placement/recent-placements.js'
 import { originOf, type Trail } from './trail.js'
@@ -71,7 +72,9 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Me
   const { self, trail, tried, wallNow } = context
   // Any member that takes partitions can hold a request until the partition has an owner, and then pass it on.
   const policy = view.partitions !== undefined || context.policy === 'partition' ? 'here' : context.policy
-  const isForeign = (member: MemberId): boolean => view.partitions !== undefined && !takesPartitions(view, member)
+  const leastShape = leastShapeAfter(view.members.newest.get(self)?.row)
+  const isUnable = (member: MemberId): boolean =>
+    shapeOf(view, member) < leastShape || (view.partitions !== undefined && !takesPartitions(view, member))
   const isReported = (member: MemberId): boolean =>
     member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)
   const target = context.placements.place(view, entity, {
@@ -80,7 +83,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Me
     // `isNamed` makes this process take the unowned entity itself if it can. It does so if the previous process chose
     // it, or if an attempt has already failed, because trying yet another member would keep the client waiting longer.
     isNamed: trail.named === sessionOf(view, self) || tried.length > 0,
-    isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member) || isForeign(member),
+    isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member) || isUnable(member),
     wallNow,
   })
   if (target === undefined) return unserved('no member can take it')

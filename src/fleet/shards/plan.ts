@@ -5,6 +5,7 @@ import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { requestedMove } from '../log/requests.js'
+import { ofNewestShape } from '../placement/newest-shape.js'
 
 /** A member that serves the set of shards, according to its row. */
 export interface Participant {
@@ -27,6 +28,8 @@ export interface PlanContext {
   isOut(member: MemberId): boolean
   /** Whether a member joined recently. If so, shards prefer members of the program version that joined last. */
   readonly isJoinRecent: boolean
+  /** Whether the shards are partitions of the state topic, whose owners must be able to load that state. */
+  readonly holdsState: boolean
 }
 
 /** The members that serve the set, in the order in which they joined. */
@@ -75,10 +78,42 @@ export function planOf(
   const isDeploy = context.isJoinRecent && !taking.every(isNew)
   const recipients = taking.map((one) => ({
     id: one.member,
-    weight: one.row.isSaturated ? one.row.weight / 2 : one.row.weight,
+    weight: weightOf(one),
     isNew: isDeploy ? isNew(one) : undefined,
   }))
-  return { targets: shareAfterMoves(view, names, owners, recipients), inForce, isAnyOwned }
+  const fair = shareAfterMoves(view, names, owners, recipients)
+  const targets = context.holdsState ? withoutMovesToOlderShapes(fair, owners, taking) : fair
+  return { targets, inForce, isAnyOwned }
+}
+
+/**
+ * Cancels each move to a member of an older shape. If the shard's owner cannot keep it, it goes to the newest shape.
+ *
+ * The other moves stay as they are. Release 0.4.0 knows no shapes, and waits for the target of its own plan to read a
+ * partition ahead.
+ */
+function withoutMovesToOlderShapes(
+  fair: ShardPlan['targets'],
+  owners: ShardPlan['targets'],
+  taking: readonly Participant[],
+): ShardPlan['targets'] {
+  const newest = ofNewestShape(taking)
+  if (newest.length === taking.length) return fair
+  const isIn = (members: readonly Participant[], id: MemberId | undefined): boolean =>
+    members.some(({ member }) => member === id)
+  const allowed = fair.map((target, number) => {
+    if (isIn(newest, target)) return target
+    return isIn(taking, owners[number]) ? owners[number] : undefined
+  })
+  // As in any deploy, `share` takes no shard from a recipient, and hands out only the free ones.
+  const recipients = newest.map((one) => ({ id: one.member, weight: weightOf(one), isNew: true }))
+  const isShared = (target: MemberId | undefined): boolean => target === undefined || isIn(newest, target)
+  const shared = share(allowed.filter(isShared), recipients).values()
+  return allowed.map((target) => (isShared(target) ? shared.next().value : target))
+}
+
+function weightOf({ row }: Participant): number {
+  return row.isSaturated ? row.weight / 2 : row.weight
 }
 
 /**

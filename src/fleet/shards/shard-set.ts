@@ -124,6 +124,7 @@ export class ShardSet {
     const plan = planOf(membership.log.view, shards, participants, {
       isOut: (member) => (member === membership.member ? this.#isStopped : membership.isExpired(member)),
       isJoinRecent: now - this.#lastJoin.seenAt < longestDeployMs,
+      holdsState: name === partitionSet,
     })
     const { inForce = shards.length } = plan
     if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped) {

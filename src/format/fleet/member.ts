@@ -66,6 +66,8 @@ export interface MemberRow {
   readonly readyPartitions?: readonly number[] | undefined
   /** A count that changes while the member's reading ahead makes progress. */
   readonly readProgress?: number | undefined
+  /** The shape in which the member stores durable state. Absent for 0. */
+  readonly shape?: number | undefined
 }
 
 const noSession = -1n
@@ -88,6 +90,7 @@ const tags = [
   undefined,
   'ready_partitions',
   'read_progress',
+  'shape',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -108,6 +111,7 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
     row.readProgress === undefined
       ? undefined
       : int32Field(checkedInteger('readProgress', row.readProgress, 0, maxInt32)),
+    row.shape ? int32Field(checkedInteger('shape', row.shape, 1, maxInt32)) : undefined,
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -135,6 +139,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
   const blocked = textOf(fields, 'blocked')
   const readyPartitions = contentOf(fields, 'ready_partitions', readReadyPartitions) ?? []
   const readProgress = contentOf(fields, 'read_progress', atLeast(0, readInt32))
+  const shape = contentOf(fields, 'shape', atLeast(0, readInt32)) ?? 0
   return {
     session: session === noSession ? undefined : session,
     isGone: state === goneState,
@@ -150,6 +155,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     ...(blocked !== undefined && { blocked }),
     ...(readyPartitions.length > 0 && { readyPartitions }),
     ...(readProgress !== undefined && { readProgress }),
+    ...(shape > 0 && { shape }),
   }
 }
 

@@ -208,6 +208,7 @@ suite({
     'blocked',
     'ready_partitions',
     'read_progress',
+    'shape',
   ],
   values: members,
   encode: encodeMemberRow,

@@ -1,5 +1,15 @@
 /** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
-import { isAlive, lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText } from './members.js'
+import {
+  isAlive,
+  lastHeard,
+  messagesIn,
+  rankOf,
+  stateOf,
+  sumsOf,
+  unservedIn,
+  unservedText,
+  versionOf,
+} from './members.js'
 import { make } from './overview.js'
 import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
 
@@ -51,7 +61,7 @@ export function membersContent({ fleet, order }, { members, isUnserved }) {
         isAlive(member) ? member.bytesPerSecond?.toLocaleString() : undefined,
         member.owned.toLocaleString(),
         String(member.weight),
-        ...[member.address, member.version, member.location].map((text) => text && shownName(text)),
+        ...[member.address, versionOf(member), member.location].map((text) => text && shownName(text)),
       ]),
   }
 }

@@ -1,5 +1,5 @@
 /** The fleets, each folded over a table of its members, and banners for their problems. Elements are made once, so an update takes no focus. */
-import { lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText } from './members.js'
+import { lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText, versionOf } from './members.js'
 import { banner, byId, cell, make, setText } from './overview.js'
 import { setChildren, tablePart } from './table.js'
 import { linkTo, linkToFleet, shownName } from './text.js'
@@ -87,9 +87,9 @@ export class Fleets {
     }
     const element = known?.element ?? makeRow(role, member)
     this.#rows.set(role, { element, fleet, member, rank: rankOf(member) })
-    const { owned, weight, address, version, location } = member
+    const { owned, weight, address, location } = member
     const [state, heard] = [stateOf(member), lastHeard(member, performance.now() - receivedAt)]
-    const texts = [state, heard, owned.toLocaleString(), weight, address, version, location]
+    const texts = [state, heard, owned.toLocaleString(), weight, address, versionOf(member), location]
     element.querySelectorAll('span').forEach((span, index) => {
       setText(span, shownName(String(texts[index] ?? '–')))
     })

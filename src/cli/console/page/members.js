@@ -42,6 +42,12 @@ export function rankOf(member) {
   return ['live', 'gone'].indexOf(stateOf(member))
 }
 
+/** @param {Member} member */
+export function versionOf({ version, shape }) {
+  if (shape === undefined) return version
+  return version === undefined ? `shape ${shape}` : `${version}, shape ${shape}`
+}
+
 /** @param {Member} member @param {number} [ageMs] The age of `member` itself. */
 export function lastHeard({ silentMs }, ageMs = 0) {
   return silentMs === undefined ? undefined : ago(silentMs + ageMs)

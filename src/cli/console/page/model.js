@@ -12,7 +12,7 @@
  * @typedef {{ readonly pending: number, readonly overdueMs: number, readonly stuck: number, readonly stopped: number, readonly stuckMessages: readonly StuckMessage[] }} Messages
  * @typedef {{
  *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
- *   readonly version?: string, readonly location?: string, readonly heardAt?: number,
+ *   readonly version?: string, readonly shape?: number, readonly location?: string, readonly heardAt?: number,
  *   readonly load: number, readonly isStranded: boolean, readonly hottest?: string, readonly blocked?: string,
  *   readonly isSaturated?: boolean, readonly bytesPerSecond?: number, readonly unserved?: string,
  *   readonly partitions?: number, readonly isBarred?: true, readonly silentMs?: number, readonly isLate: boolean,
