@@ -275,8 +275,8 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   /**
-   * Lists the committed messages that the entity has not received yet, including timers that are not due. This process
-   * need not be a member.
+   * Lists the committed messages that the entity has not received yet, including timers of both kinds that are not due.
+   * This process need not be a member.
    *
    * The call reads the entity's whole partition and waits for open transactions, so a large partition needs a longer
    * `timeoutMs`.

@@ -28,6 +28,23 @@ type MessageJson = ReturnType<typeof messageJson>
 const bodyWidth = 60
 const outcomeWaitMs = 5_000
 
+/** The messages that are stored but never received. They are listed apart from the pending ones. */
+const asideKinds = [
+  {
+    field: 'misplaced',
+    flag: 'isMisplaced',
+    heading: 'Misplaced',
+    warning: (total: number) =>
+      `Misplaced messages: ${total}. They lie in another partition than their entity, so nobody receives them; see docs/operations/runbooks.md#misplaced-messages`,
+  },
+  {
+    field: 'stopped',
+    flag: 'isStopped',
+    heading: 'Stopped',
+    warning: (total: number) => `${stoppedText(total)}; see ${staleReplicaRunbook}`,
+  },
+] as const
+
 /** Ends with 0 also if no message is pending. */
 export async function listMessages(name: string, typed: string | undefined, flags: FleetShowFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
@@ -37,32 +54,26 @@ export async function listMessages(name: string, typed: string | undefined, flag
     const listed = await earliestMessages(internalsOf(client), fleet, entity, { timeoutMs: flags.timeoutMs })
     const { total } = listed
     const messages = listed.messages.map(messageJson)
-    const [misplacedTotal, stoppedTotal] = [listed.misplaced.total, listed.stopped.total]
-    const misplaced = listed.misplaced.messages.map((one) => ({ ...placedJson(one), isMisplaced: true }))
-    const stopped = listed.stopped.messages.map((one) => ({ ...placedJson(one), isStopped: true }))
-    const [hasMisplaced, hasStopped] = [misplacedTotal > 0, stoppedTotal > 0]
+    const aside = asideKinds
+      .filter(({ field }) => listed[field].total > 0)
+      .map((kind) => {
+        const { total, messages } = listed[kind.field]
+        return { ...kind, total, messages: messages.map((one) => ({ ...placedJson(one), [kind.flag]: true })) }
+      })
+    const asideFields = aside.flatMap(({ field, total, messages }) => [
+      [`${field}Total`, total],
+      [field, messages],
+    ])
     output.print({
-      document: {
-        ...{ fleet, total, messages },
-        ...(hasMisplaced && { misplacedTotal, misplaced }),
-        ...(hasStopped && { stoppedTotal, stopped }),
-      },
-      lines: [...messages, ...misplaced, ...stopped].map((message) => ({ fleet, ...message })),
+      document: { fleet, total, messages, ...Object.fromEntries(asideFields) },
+      lines: [...messages, ...aside.flatMap((kind) => kind.messages)].map((message) => ({ fleet, ...message })),
       text: [
         messagesTable(messages),
         ...failureLines(messages),
-        ...placedLines('Misplaced', misplaced),
-        ...placedLines('Stopped', stopped),
+        ...aside.flatMap((kind) => placedLines(kind.heading, kind.messages)),
       ].join('\n'),
     })
-    if (hasStopped) {
-      printMessage(`${stoppedText(stoppedTotal)}; see ${staleReplicaRunbook}`)
-    }
-    if (hasMisplaced) {
-      printMessage(
-        `Misplaced messages: ${misplacedTotal}. They lie in another partition than their entity, so nobody receives them; see docs/operations/runbooks.md#misplaced-messages`,
-      )
-    }
+    for (const kind of aside) printMessage(kind.warning(kind.total))
     const rule = entity === undefined ? ', and only the first of each entity' : ''
     if (total > messages.length)
       printMessage(`The list has ${messages.length} of ${total} pending messages: those that are due first${rule}`)
@@ -128,12 +139,22 @@ function placedJson(message: StoredMessage) {
 function messagesTable(messages: readonly MessageJson[]): string {
   if (messages.length === 0) return 'No message is pending.'
   const now = systemRuntime.wallNow()
+  const hasNames = messages.some(({ name }) => name !== undefined)
   return tableText({
-    columns: ['ENTITY', 'ID', 'DUE', 'OVERDUE', 'SENDER', 'DISCARD', 'BODY'],
-    rows: messages.map(({ entity, id, dueAt, sender, isDiscardRequested, body }) => {
+    columns: ['ENTITY', 'ID', ...(hasNames ? ['NAME'] : []), 'DUE', 'OVERDUE', 'SENDER', 'DISCARD', 'BODY'],
+    rows: messages.map(({ entity, id, name, dueAt, sender, isDiscardRequested, body }) => {
       const overdue = dueAt <= now ? `${Math.round((now - dueAt) / 1_000)} s` : undefined
       const discard = isDiscardRequested ? 'requested' : undefined
-      return cells(entity, id, localTime(dueAt), overdue, sender ?? undefined, discard, bodyCell(body))
+      return cells(
+        entity,
+        id,
+        ...(hasNames ? [name] : []),
+        localTime(dueAt),
+        overdue,
+        sender ?? undefined,
+        discard,
+        bodyCell(body),
+      )
     }),
   })
 }
@@ -147,7 +168,6 @@ function failureLines(messages: readonly MessageJson[]): readonly string[] {
 }
 
 function placedLines(kind: string, messages: readonly ReturnType<typeof placedJson>[]): readonly string[] {
-  if (messages.length === 0) return []
   const rows = messages.map(({ entity, id, partition, dueAt, sender, body }) =>
     cells(entity, id, partition, localTime(dueAt), sender ?? undefined, bodyCell(body)),
   )

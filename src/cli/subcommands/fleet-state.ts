@@ -1,6 +1,6 @@
 /** `mandate fleet state`: prints the committed state of one durable entity or of all, without joining. */
 import { internalsOf, stampOf } from '../../client/internals.js'
-import { idCountsOf, type StoredRecord, storedRecords, storedState } from '../../fleet/observe/stored-state.js'
+import { headerFactsOf, type StoredRecord, storedRecords, storedState } from '../../fleet/observe/stored-state.js'
 import type { CoordinationClient } from '../../index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { cells } from '../output/fleet-text.js'
@@ -33,12 +33,15 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
       return exitCodes.notHeld
     }
     const document = stateJson(fleet, { entity, topic, partition, message })
-    const { offset, timestamp, term, idRecords, headerIds } = document
+    const { offset, timestamp, term, idRecords, headerIds, shape } = document
     if (headerIds === null)
       printMessage("The ids in the record's header cannot be decoded, so updates of the entity fail")
     const ids = [idRecords ?? undefined, headerIds ?? undefined]
     const row = cells(entity, partition, offset, localTime(timestamp), term ?? undefined, ...ids)
-    output.print({ document, text: `${tableText({ columns, rows: [row] })}\n\n${bytesText(message.value)}` })
+    const table = shape
+      ? { columns: [...columns, 'SHAPE'], rows: [[...row, ...cells(shape)]] }
+      : { columns, rows: [row] }
+    output.print({ document, text: `${tableText(table)}\n\n${bytesText(message.value)}` })
     return exitCodes.ok
   })
 }
@@ -70,7 +73,7 @@ async function* recordsOf(
 }
 
 function stateJson(fleet: string, { entity, topic, partition, message }: StoredRecord) {
-  const ids = idCountsOf(message)
+  const ids = headerFactsOf(message)
   return {
     fleet,
     entity,
@@ -81,6 +84,7 @@ function stateJson(fleet: string, { entity, topic, partition, message }: StoredR
     term: stampOf(message)?.term ?? null,
     idRecords: ids?.records ?? null,
     headerIds: ids?.inHeader ?? null,
+    ...(ids !== undefined && ids.shape > 0 && { shape: ids.shape }),
     // The state stays text, because JSON readers round 64-bit numbers.
     ...bytesJson('state', message.value),
   }

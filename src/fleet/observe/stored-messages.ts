@@ -2,17 +2,28 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
-import { attemptsIn, mayBeAttemptsKey } from '../../format/fleet/attempts.js'
+import { type Attempts, attemptsIn, mayBeAttemptsKey, noAttempts } from '../../format/fleet/attempts.js'
 import { covers } from '../../format/fleet/mark.js'
 import {
   decodeMessageValue,
   encodeDiscardKey,
+  encodeMessageValue,
   entityBytesOf,
   type MessageKey,
   mayBeMessageKey,
   messageNamedBy,
+  messagePath,
 } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import {
+  areVoid,
+  entityBytesOfTimers,
+  keyOfTimer,
+  mayBeTimersKey,
+  type StoredTimer,
+  timersOrUnknown,
+  unknownTimerId,
+} from '../../format/fleet/timers.js'
 import type { AskOptions } from '../../index.js'
 import { type StoredRecord, selectedRecords } from './stored-state.js'
 
@@ -22,14 +33,16 @@ export interface MessageStatus<Body = unknown> {
   readonly id: string
   /** The name of the entity that is to receive the message. */
   readonly entity: string
+  /** The name that was given to `turn.setTimer`. Absent unless the message is a named timer. */
+  readonly name?: string
   /**
    * The body that was given to `Fleet.message`. Undefined if the stored value cannot be decoded; such a message keeps
    * failing until it is discarded.
    */
   readonly body: Body | undefined
-  /** When the broker appended the message, in ms since 1970. */
+  /** When the broker appended the message, in ms since 1970. For a named timer, when the entity's timers last changed. */
   readonly sentAt: number
-  /** The earliest time at which the message is received, in ms since 1970: `sentAt` plus `afterMs`. */
+  /** The earliest time at which the message is received, in ms since 1970: `sentAt` plus `afterMs`, or a named timer's time. */
   readonly dueAt: number
   /**
    * Who sent the message: the role in the record's headers, which is `FLEET/ENTITY` for an entity. Undefined if the
@@ -81,6 +94,8 @@ export interface MessageEntry {
   readonly kind: 'message' | 'discard' | 'attempts'
   readonly key: MessageKey
   readonly record: StoredRecord
+  /** Set for a named timer, which shares its record with the entity's other ones. */
+  readonly timer?: StoredTimer
 }
 
 type KeptMessage = Omit<StoredMessage, 'isDiscardRequested'>
@@ -105,6 +120,8 @@ export async function earliestMessages(
 ): Promise<StoredMessages> {
   const [pending, misplaced, stopped] = [noneKept(), noneKept(), noneKept()]
   const discards = new Set<string>()
+  // The record of named timers is written again with each change, so it may follow the records of their attempts.
+  const ofTimers = new Map<string, Attempts>()
   for await (const entries of messageEntries(client, fleet, entity, options)) {
     for (const entry of entries) {
       const { kind, record } = entry
@@ -114,12 +131,16 @@ export async function earliestMessages(
         keepIfEarly(kept.earliest, entry, kept === pending && entity === undefined)
       } else if (record.isMisplaced) continue
       else if (kind === 'discard') discards.add(encodeDiscardKey(entry.key))
+      else if (entry.key.isNamed) ofTimers.set(messagePath(entry.key), attemptsIn(record.message.value))
       else addAttempts(pending.earliest, entry)
     }
   }
   const listed = ({ total, earliest }: Kept): CountedMessages => ({
     total,
-    messages: earliest.map((one) => ({ ...one, isDiscardRequested: discards.has(encodeDiscardKey(one)) })),
+    messages: earliest.map((one) => ({
+      ...withAttempts(one, ofTimers.get(messagePath(one))),
+      isDiscardRequested: discards.has(encodeDiscardKey(one)),
+    })),
   })
   return { ...listed(pending), misplaced: listed(misplaced), stopped: listed(stopped) }
 }
@@ -133,28 +154,52 @@ export async function* messageEntries(
 ): AsyncGenerator<readonly MessageEntry[]> {
   const name = entity === undefined ? undefined : Buffer.from(entity)
   const isWanted = (key: Uint8Array): boolean =>
-    (mayBeMessageKey(key) || mayBeAttemptsKey(key)) && (name === undefined || isSameBytes(entityBytesOf(key), name))
-  const selection = { entity, isWanted, nameIn: entityBytesOf, takesMisplaced: true }
+    (mayBeMessageKey(key) || mayBeAttemptsKey(key) || mayBeTimersKey(key)) &&
+    (name === undefined || isSameBytes(nameIn(key), name))
+  const selection = { entity, isWanted, nameIn, takesMisplaced: true, tracksStates: true }
   for await (const records of selectedRecords(client, fleet, selection, options)) {
     yield records.flatMap((record) => {
       const bytes = record.message.key
+      if (bytes && mayBeTimersKey(bytes)) return timerEntries(record)
       const key = bytes && messageNamedBy(fleet, bytes)
       return key ? [{ kind: kindOf(bytes), key, record }] : []
     })
   }
 }
 
+function nameIn(key: Uint8Array): Uint8Array {
+  return mayBeTimersKey(key) ? entityBytesOfTimers(key) : entityBytesOf(key)
+}
+
+function timerEntries(record: StoredRecord): readonly MessageEntry[] {
+  const { entity, message, mark, hasState = false } = record
+  const timers = timersOrUnknown(message.value, Number(message.timestamp))
+  if (areVoid(timers, { offset: Number(message.offset), hasState, mark })) return []
+  return timers.map((timer) => ({ kind: 'message', key: keyOfTimer(entity as EntityName, timer.id), record, timer }))
+}
+
 export function statusOfMessage(message: StoredMessage): MessageStatus {
-  const { id, entity, value, sentAt, dueAt, sender, isDiscardRequested, attempts, error, retryAt } = message
+  const { id, entity, name, value, sentAt, dueAt, sender, isDiscardRequested, attempts, error, retryAt } = message
   return {
-    ...{ id, entity, body: bodyOf(value), sentAt, dueAt, sender, isDiscardRequested },
+    ...{
+      id,
+      entity,
+      ...(name !== undefined && { name }),
+      body: bodyOf(value),
+      sentAt,
+      dueAt,
+      sender,
+      isDiscardRequested,
+    },
     ...(attempts !== undefined && { attempts, error: error ?? '' }),
     ...(retryAt !== undefined && { retryAt }),
   }
 }
 
 function isStopped({ key, record: { mark, message } }: MessageEntry): boolean {
-  return covers(mark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
+  return (
+    !key.isNamed && covers(mark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
+  )
 }
 
 function kindOf(key: Uint8Array): MessageEntry['kind'] {
@@ -166,28 +211,33 @@ function kindOf(key: Uint8Array): MessageEntry['kind'] {
 function addAttempts(earliest: KeptMessage[], { key, record }: MessageEntry): void {
   const index = earliest.findIndex(({ id, entity }) => id === key.id && entity === key.entity)
   const message = earliest[index]
-  if (message === undefined) return
-  const { failures: attempts, error = '', retryAt } = attemptsIn(record.message.value)
-  if (attempts > 0) earliest[index] = { ...message, attempts, error, ...(retryAt !== undefined && { retryAt }) }
+  if (message !== undefined) earliest[index] = withAttempts(message, attemptsIn(record.message.value))
+}
+
+function withAttempts(message: KeptMessage, { failures, error = '', retryAt }: Attempts = noAttempts): KeptMessage {
+  return failures > 0 ? { ...message, attempts: failures, error, ...(retryAt !== undefined && { retryAt }) } : message
 }
 
 /** Keeps `earliest` sorted and short. Messages with equal times stay in the order of the log. */
 function keepIfEarly(
   earliest: KeptMessage[],
-  { key, record: { message, partition } }: MessageEntry,
+  { key, record: { message, partition }, timer }: MessageEntry,
   isOnePerEntity: boolean,
 ): void {
-  const { id, entity, afterMs } = key
+  const { entity, afterMs } = key
   const sentAt = Number(message.timestamp)
-  const dueAt = sentAt + afterMs
+  const dueAt = timer?.dueAt ?? sentAt + afterMs
   const place = earliest.findLastIndex((other) => other.dueAt <= dueAt) + 1
   if (place === maxListed) return
   const rival = isOnePerEntity ? earliest.findIndex((other) => other.entity === entity) : -1
   if (rival >= 0 && rival < place) return
   earliest.splice(rival >= 0 ? rival : maxListed - 1, 1)
+  const isDecodedTimer = timer !== undefined && timer.id !== unknownTimerId
   // The value is a view of a whole Fetch answer, which a copy does not keep alive.
-  const value = Buffer.from(message.value)
-  earliest.splice(place, 0, { id, entity, afterMs, sentAt, dueAt, sender: stampOf(message)?.role, partition, value })
+  const content = isDecodedTimer
+    ? { name: timer.name, value: Buffer.from(encodeMessageValue(timer.body)) }
+    : { value: Buffer.from(message.value) }
+  earliest.splice(place, 0, { ...key, ...content, sentAt, dueAt, sender: stampOf(message)?.role, partition })
 }
 
 function bodyOf(value: Uint8Array): unknown {

@@ -38,6 +38,8 @@ export interface StoredRecord extends StoredState {
   readonly isMisplaced?: true
   /** The mark of the record's partition. */
   readonly mark?: Mark | undefined
+  /** Whether the entity has a state. Only set if the selection `tracksStates`. */
+  readonly hasState?: boolean
 }
 
 type StateMessage = ReadMessage & { readonly value: Buffer }
@@ -48,6 +50,8 @@ export interface Selection {
   readonly entity?: EntityName | undefined
   /** Also yields the records that lie in another partition than their entity. */
   readonly takesMisplaced?: boolean
+  /** Also finds out whether the entity of each record has a state. */
+  readonly tracksStates?: boolean
   isWanted(key: Uint8Array): boolean
   /** The name of the entity to which a wanted key belongs. */
   nameIn(key: Uint8Array): Uint8Array
@@ -64,6 +68,7 @@ interface StateTopic extends Pick<PassOptions, 'topic' | 'subject'> {
 /** The newest offsets of a partition's wanted keys, and its mark. */
 interface Newest {
   readonly offsets: KeyOffsets
+  readonly states: KeyOffsets | undefined
   readonly mark: Mark | undefined
 }
 
@@ -149,19 +154,24 @@ async function newestOffsets(
   services: Services,
   partition: number,
   pass: PassOptions & StateTopic,
-  { isWanted }: Selection,
+  { isWanted, tracksStates, entity }: Selection,
 ): Promise<Newest> {
   let mark: Mark | undefined
-  const offsets = new KeyOffsets(Math.floor(services.runtime.random() * 2 ** 31))
+  const seed = Math.floor(services.runtime.random() * 2 ** 31)
+  const offsets = new KeyOffsets(seed)
+  const states = tracksStates ? new KeyOffsets(seed) : undefined
+  const only = entity && Buffer.from(entity)
+  const isTracked = (key: Uint8Array): boolean => (only ? isSameBytes(key, only) : key[0] !== slash)
   for await (const records of passOver(services, partition, pass)) {
     for (const { key, value, offset } of records) {
-      if (key !== null && isMarkKey(key)) mark = markIn({ value, offset }, pass.topicId)
-      if (key === null || !isWanted(key)) continue
-      if (value === null) offsets.delete(key)
-      else offsets.set(key, Number(offset))
+      if (key === null) continue
+      if (isMarkKey(key)) mark = markIn({ value, offset }, pass.topicId)
+      const kept = isWanted(key) ? offsets : isTracked(key) ? states : undefined
+      if (value === null) kept?.delete(key)
+      else kept?.set(key, Number(offset))
     }
   }
-  return { offsets, mark }
+  return { offsets, states, mark }
 }
 
 /**
@@ -173,7 +183,7 @@ async function* pendingRecords(
   fleet: FleetName,
   partition: number,
   pass: PassOptions & StateTopic,
-  { offsets: pending, mark }: Newest,
+  { offsets: pending, states, mark }: Newest,
   { nameIn, takesMisplaced }: Selection,
 ): AsyncGenerator<readonly StoredRecord[]> {
   for await (const records of passOver(services, partition, pass)) {
@@ -188,7 +198,8 @@ async function* pendingRecords(
       const entity = !isMisplaced || takesMisplaced ? entityOf(fleet, name) : undefined
       const message = messageOf(record, true)
       if (entity === undefined || !hasState(message)) continue
-      settled.push({ entity, topic: pass.topic, partition, message, mark, ...(isMisplaced && { isMisplaced }) })
+      const facts = { ...(isMisplaced && { isMisplaced }), ...(states && { hasState: states.get(name) !== undefined }) }
+      settled.push({ entity, topic: pass.topic, partition, message, mark, ...facts })
     }
     if (settled.length > 0) yield settled
     if (pending.size === 0) return
@@ -231,15 +242,15 @@ function entityOf(fleet: FleetName, key: Uint8Array): EntityName | undefined {
   }
 }
 
-/** How many id records the entity's record names, and how many ids it holds itself. Undefined if that cannot be decoded. */
-export function idCountsOf({
+/** The state's shape, how many id records it names, and how many ids it holds itself. Undefined if that cannot be decoded. */
+export function headerFactsOf({
   headers,
-}: ReadMessage): { readonly records: number; readonly inHeader: number } | undefined {
+}: ReadMessage): { readonly shape: number; readonly records: number; readonly inHeader: number } | undefined {
   const value = [headers[idsHeader]].flat().at(-1)
-  if (!value) return { records: 0, inHeader: 0 }
+  if (!value) return { shape: 0, records: 0, inHeader: 0 }
   try {
-    const { first, next, ids } = decodeIdsHeader(value)
-    return { records: next - first, inHeader: ids.length }
+    const { first, next, ids, shape = 0 } = decodeIdsHeader(value)
+    return { shape, records: next - first, inHeader: ids.length }
   } catch (error) {
     if (!isCoordinationError(error, 'FORMAT')) throw error
     return undefined
