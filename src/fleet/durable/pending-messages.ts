@@ -20,7 +20,7 @@ import { keyPartition } from '../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../topics/read/markers.js'
 import { AttemptedMessages } from './attempted-messages.js'
 import type { KeyOffsets } from './key-offsets.js'
-import { MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
+import { type MessageHeap, MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
 
 export interface PendingOptions {
   readonly fleet: FleetName
@@ -259,6 +259,19 @@ export class PendingMessages {
       const message = this.find(ref)
       yield message === undefined || this.#holdBack(message, open) ? undefined : message
     }
+  }
+
+  /** The entity's delayed messages that are due before `dueAt`, here or in `handedOut`. They stay where they are. */
+  timersBefore(entity: EntityName, dueAt: number, handedOut: MessageHeap): readonly PendingMessage[] {
+    const found = new Map<number, PendingMessage>()
+    for (const heap of [this.#queue.timers, handedOut]) {
+      heap.walk((ref) => {
+        const message = ref.dueAt < dueAt ? this.find(ref) : undefined
+        if (message?.entity === entity && !message.isNamed) found.set(ref.offset, message)
+        return ref.dueAt < dueAt
+      })
+    }
+    return [...found.values()].sort((one, next) => one.ref.offset - next.ref.offset)
   }
 
   takeDiscards(): readonly MessageKey[] {

@@ -192,7 +192,7 @@ export class Mailbox implements SlotHolder {
   /** Returns at most `size` messages that are still pending, with their values. It loads their attempts too. */
   async #load(batch: readonly PendingMessage[], size: number): Promise<readonly LoadedMessage[]> {
     const { attempts } = this.#context
-    const all = await loadMessages(this.#context, this.entity, batch)
+    const all = await loadMessages(this.#context, this.entity, batch, this.#queue.timers)
     if (this.#isStopped) return []
     const loaded = all.slice(0, size)
     this.#requeue(all.slice(size).filter(({ ref }) => !loaded.some((one) => one.ref === ref)))

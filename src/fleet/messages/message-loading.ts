@@ -3,6 +3,7 @@ import { utf8 } from '../../format/bytes.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { keyOfTimer, type StoredTimer, timersKey, timersOrUnknown } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { MessageHeap } from '../durable/message-queue.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import type { StateStore } from '../durable/state-store.js'
 import type { AttemptLog } from './attempt-log.js'
@@ -20,34 +21,59 @@ export interface LoadedMessage extends PendingMessage {
   readonly value: Uint8Array | undefined
 }
 
-/** Returns those of `batch` that are still pending, in their order. Named timers may make them more. */
+/**
+ * Returns those of `batch` that are still pending, in their order. Named timers may make them more. `waiting` has the
+ * mailbox's other timers.
+ */
 export async function loadMessages(
   context: LoadingContext,
   entity: EntityName,
   batch: readonly PendingMessage[],
+  waiting: MessageHeap,
 ): Promise<readonly LoadedMessage[]> {
-  const { store, partition, pending, attempts } = context
+  const { store, partition, pending } = context
   const deadline = store.loadDeadline()
   const messages = batch.filter(({ isNamed }) => !isNamed)
+  const loaded = await withValues(context, messages, deadline)
+  const lastTimer = store.mayHaveTimers(partition) ? batch.findLast(({ ref }) => ref.isTimer) : undefined
+  if (lastTimer === undefined) return loaded
+  // Each write of the named timers makes their reference stale, so one that comes first may be missing from the batch.
+  const { key, offset, timers } = await namedTimersOf(context, entity, deadline)
+  const due = timers.filter(({ dueAt }) => dueAt <= lastTimer.ref.dueAt)
+  const [first, last] = [due[0], due.at(-1)]
+  if (first === undefined || last === undefined) return loaded
+  if (!batch.some(({ ref }) => ref.offset === offset)) {
+    // The index may have got this record after the batch was taken, and with it messages that are due before its timers.
+    const earlier = pending.timersBefore(entity, last.dueAt, waiting)
+    const missing = earlier.filter(({ id }) => !messages.some((message) => message.id === id))
+    for (const message of await withValues(context, missing, deadline)) insert(loaded, message, message.ref.dueAt)
+  }
+  const ref = { isTimer: true, dueAt: first.dueAt, offset, hash: pending.hashOf(key) }
+  for (const { id, dueAt } of due) insert(loaded, { ...keyOfTimer(entity, id), ref, key, value: undefined }, dueAt)
+  return loaded
+}
+
+/** Leaves out the messages that are no longer pending. */
+async function withValues(
+  { store, partition, pending, attempts }: LoadingContext,
+  messages: readonly PendingMessage[],
+  deadline: Deadline,
+): Promise<LoadedMessage[]> {
   // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
   const records = await Promise.all(messages.map(({ key }) => store.newest(partition, key, deadline)))
   const loaded: LoadedMessage[] = []
-  for (const [index, { afterMs, id, ref, key }] of messages.entries()) {
+  for (const [index, { afterMs, id, entity, ref, key }] of messages.entries()) {
     const value = records[index]?.value
     // The read of `newest` may also have brought the last mark of an earlier owner.
     if (value && !pending.stops(ref)) loaded.push({ afterMs, id, entity, ref, key, value })
     else attempts.forget(id)
   }
-  const lastTimer = store.mayHaveTimers(partition) ? batch.findLast(({ ref }) => ref.isTimer) : undefined
-  if (lastTimer === undefined) return loaded
-  // Each write of the named timers makes their reference stale, so one that comes first may be missing from the batch.
-  const { key, offset, timers } = await namedTimersOf(context, entity, deadline)
-  const ref = { isTimer: true, dueAt: timers[0]?.dueAt ?? 0, offset, hash: pending.hashOf(key) }
-  for (const { id, dueAt } of timers.filter((timer) => timer.dueAt <= lastTimer.ref.dueAt)) {
-    const later = loaded.findIndex((other) => !other.isNamed && other.ref.dueAt > dueAt)
-    loaded.splice(later < 0 ? loaded.length : later, 0, { ...keyOfTimer(entity, id), ref, key, value: undefined })
-  }
   return loaded
+}
+
+function insert(loaded: LoadedMessage[], timer: LoadedMessage, dueAt: number): void {
+  const later = loaded.findIndex((other) => !other.isNamed && other.ref.dueAt > dueAt)
+  loaded.splice(later < 0 ? loaded.length : later, 0, timer)
 }
 
 /** The committed ones, which may be void. */

@@ -110,6 +110,24 @@ describe('a named timer', () => {
     expect(await notesAfter(2_000)).toEqual([`${name}:new`])
   })
 
+  test('does not overtake a delayed message that the owner reads together with it', async () => {
+    const a = await receiving('a')
+    const send = (body: string, afterMs: number): Promise<void> =>
+      update(a, (_, turn) => turn.send(a.fleet.message(name, body, { afterMs })))
+    const handle = await clock.settle(a.fleet.open(name))
+    await set(a, 'other', 3_600_000)
+    await send('third', 1_000)
+    await clock.advance(100)
+    const late = cluster.rule({ api: 'Fetch', times: 1_000 }, { do: 'delay', ms: 2_000 })
+    // The poll that is waiting brings this write.
+    await clock.settle(handle.update((state) => state.balance++))
+    await clock.advance(100)
+    await send('first', 100)
+    await set(a, 'second', 300)
+    late.remove()
+    expect(await notesAfter(5_000)).toEqual(['first', 'second', 'third'].map((body) => `${name}:${body}`))
+  })
+
   test('that keeps failing holds back later ones until it is cancelled, and then leaves nothing', async () => {
     const a = await receiving('a', { receive: unlessBad })
     await set(a, 'bad', 100)
