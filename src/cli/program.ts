@@ -29,6 +29,7 @@ import type { DescribeFlags } from './subcommands/describe.js'
 import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
+import type { ExportFlags, ImportFlags } from './subcommands/fleet-backup.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DiscardFlags } from './subcommands/fleet-messages.js'
 import type { DrainFlags, MoveFlags, RequestFlags } from './subcommands/fleet-requests.js'
@@ -314,6 +315,35 @@ export function programOf(
     example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
     act: async ([name = '', entity = '', id = ''], flags) =>
       (await import('./subcommands/fleet-messages.js')).discardMessage(name, entity, id, flags),
+  })
+  add<ExportFlags>(fleet, 'export', {
+    summary: 'write a backup of a durable fleet to standard output',
+    description:
+      'Writes all states, ids, pending messages and timers. Without --live it fails if the fleet is written to meanwhile. --timeout-ms limits each wait for Kafka.',
+    operands: { '<fleet>': 'the name of the fleet' },
+    flags: {
+      live: given('accept writes during the export; the backup is then no snapshot'),
+      ...clusterFlags,
+      timeoutMs: timeoutMs(120_000),
+    },
+    example: 'mandate fleet export accounts > accounts.ndjson',
+    act: async ([name = ''], flags) => (await import('./subcommands/fleet-backup.js')).exportBackup(name, flags),
+  })
+  add<ImportFlags>(fleet, 'import', {
+    summary: 'fill a new fleet from a backup on standard input',
+    description:
+      'Checks the backup, creates the state topic and fills it. The topic must be missing or empty, and the fleet must have no live member. An interrupted import can be run again. --timeout-ms limits each wait for Kafka.',
+    operands: { '<fleet>': 'the name of the new fleet' },
+    flags: {
+      placement: oneOf(['entity', 'partition'], 'what the members of the new fleet own (default: as in the backup)'),
+      statePartitions: wholeNumber('<count>', 'partitions of a new state topic (default: as in the backup)'),
+      replicationFactor: initFlags.replicationFactor,
+      deleteRetentionMs,
+      ...fleetFlags,
+      timeoutMs: timeoutMs(120_000),
+    },
+    example: 'mandate fleet import accounts-2 --placement partition --state-partitions 64 < accounts.ndjson',
+    act: async ([name = ''], flags) => (await import('./subcommands/fleet-backup.js')).importBackup(name, flags),
   })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',

@@ -6,6 +6,7 @@
 
 export { batchesOf } from '../consumer/batches.js'
 export { Commits } from '../consumer/commits.js'
+export type { FeedRecord } from '../consumer/fetch/feed.js'
 export { isOtherTopic } from '../consumer/fetch/log-change.js'
 export { messageOf, stampOf } from '../consumer/messages.js'
 export { readPlanOf } from '../consumer/options.js'
@@ -17,12 +18,13 @@ export { parseCron, previewOf } from '../jobs/cron.js'
 export { type EncodedStamp, encodeStamp, noStamp } from '../kafka/wire/bytes/record-buffer.js'
 export { askTable, checkWriteOptions } from '../options/call-options.js'
 export { copiesOf } from '../producer/byte-copy.js'
-export { bytesOfSends, Call, type Caller, checkNoNote, type Positions } from '../producer/call.js'
+export { bytesOfSends, Call, type Caller, checkNoNote, type Positions, plainCaller } from '../producer/call.js'
 export { encodedValue, prepareRecords } from '../producer/codec.js'
 export { checkNotOwn, ownTopics } from '../producer/own-topics.js'
 export { Producer } from '../producer/producer.js'
 export { isMessageRecord, type MessageRecord, type PreparedSend, prepareSend } from '../producer/records.js'
 export { tracedSend } from '../producer/traced-send.js'
+export { TransactionSize } from '../producer/transaction-size.js'
 export { type LeadTools, leadForEver } from '../roles/campaign/lead.js'
 export { describeRole, statusOf } from '../roles/observe/describe.js'
 export { Watch } from '../roles/observe/watch.js'
@@ -34,7 +36,17 @@ export type { Backlog } from '../services/backlog.js'
 export type { Services } from '../services/services.js'
 export type { CoordinationLog } from '../topics/coordination-log.js'
 export { longPollMs } from '../topics/read/long-poll.js'
-export { checkNewestLayout, ensureLayout, readLayout, stateRunbook } from '../topics/state-layout.js'
+export {
+  checkNewestLayout,
+  ensureLayout,
+  isEmptyTopic,
+  layoutRecords,
+  readLayout,
+  readTopicHead,
+  stateRunbook,
+  storeInHead,
+  type TopicHead,
+} from '../topics/state-layout.js'
 export { fleetTopicSpec, stateTopicSpec } from '../topics/topic-specs.js'
 export { bytesText } from '../verify/growth-findings.js'
 export { type ProofReport, type ProveOptions, prove, scratchNames } from '../verify/prove.js'

@@ -13,6 +13,8 @@ export interface PassOptions {
   readonly subject: Subject
   /** Ends the pass. The caller must abort this signal when the client closes. */
   readonly signal: AbortSignal
+  /** The offset at which to begin, in place of the start. */
+  readonly from?: bigint | undefined
   /** Gets each wait for Kafka, and may give it a deadline. */
   readonly limit?: (<T>(wait: Promise<T>) => Promise<T>) | undefined
 }
@@ -26,9 +28,10 @@ export interface PassOptions {
 export async function* passOver(
   services: Services,
   partition: number,
-  { topic, subject, signal, limit = (wait) => wait }: PassOptions,
+  { topic, subject, signal, from, limit = (wait) => wait }: PassOptions,
 ): AsyncGenerator<readonly FeedRecord[]> {
-  const plan = readPlanOf('client.table', topic, { partitions: [partition] })
+  const whole = readPlanOf('client.table', topic, { partitions: [partition] })
+  const plan = from === undefined ? whole : { ...whole, startOf: () => ({ offset: from }) }
   const loop = new Loop(plainOwner(services, subject, signal), plan)
   loop.onFeed = (feed) => {
     feed.chase = new HoleChase(Number.POSITIVE_INFINITY)

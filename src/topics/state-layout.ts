@@ -6,6 +6,7 @@
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { wallNow } from '../base/runtime.js'
 import { isSameBytes, utf8 } from '../format/bytes.js'
+import { decodeImportRecord, type ImportRecord, importKey } from '../format/fleet/import-record.js'
 import {
   decodeLayout,
   encodeLayout,
@@ -26,6 +27,7 @@ import { codecError } from '../kafka/requests/topic.js'
 export const stateRunbook = 'the runbook is in docs/operations/runbooks.md#a-state-topic-is-refused'
 const keyOfPartitions = utf8(partitionsKey)
 const keyOfPlacement = utf8(placementKey)
+const keyOfImport = utf8(importKey)
 
 interface FoundTopic {
   readonly topic: string
@@ -35,6 +37,14 @@ interface FoundTopic {
 interface LayoutRecord {
   readonly key: Uint8Array
   readonly value: Uint8Array | null
+}
+
+/** What partition 0 holds up to the first layout that counts. */
+export interface TopicHead {
+  readonly layout: StateLayout | undefined
+  readonly lastImport: (ImportRecord & { readonly appendedAt: number }) | undefined
+  /** A layout lies behind the record of an unfinished import. It does not count, but release 0.4.0 would accept it. */
+  readonly hasStrayLayout: boolean
 }
 
 /** What a caller expects of a topic. It accepts any value for a field that is undefined. */
@@ -56,19 +66,20 @@ export async function ensureLayout(
   deadline: Deadline,
 ): Promise<StateLayout> {
   let stored = await storedLayout(cluster, topic, deadline)
-  if (stored === undefined && (await isEmpty(cluster, topic, partitionCount, deadline))) {
+  if (stored === undefined && (await isEmptyTopic(cluster, topic, partitionCount, deadline))) {
     const own = { partitions: partitionCount, isByPartition: wanted.isByPartition ?? false }
-    await store(cluster, topic, recordsOf(own), deadline)
+    await storeInHead(cluster, topic, layoutRecords(own), deadline)
     stored = await storedLayout(cluster, topic, deadline)
     // Of two processes that found the topic empty, the first one counts. But compaction would keep the second's records.
-    if (stored?.isByPartition === !own.isByPartition) await store(cluster, topic, recordsOf(stored, true), deadline)
+    if (stored?.isByPartition === !own.isByPartition)
+      await storeInHead(cluster, topic, layoutRecords(stored, true), deadline)
   }
   // Another process may have stored the count, and then state, since the first look.
   stored ??= await storedLayout(cluster, topic, deadline)
   if (stored === undefined) throw noCountError(topic)
   const { partitions, isByPartition } = stored
   if (wanted.isByPartition === !isByPartition) {
-    const isUnused = await isEmpty(cluster, topic, partitionCount, deadline, recordsOf(stored).length)
+    const isUnused = await isEmptyTopic(cluster, topic, partitionCount, deadline, layoutRecords(stored).length)
     throw otherPlacementError(topic, stored, isUnused)
   }
   if (partitions === partitionCount || (partitions === wanted.partitions && partitions < partitionCount)) return stored
@@ -85,7 +96,7 @@ export async function readLayout(
   deadline: Deadline,
 ): Promise<StateLayout | undefined> {
   let stored = await storedLayout(cluster, topic, deadline)
-  if (stored === undefined && (await isEmpty(cluster, topic, partitionCount, deadline))) return undefined
+  if (stored === undefined && (await isEmptyTopic(cluster, topic, partitionCount, deadline))) return undefined
   // A member may have stored the count since the first look.
   stored ??= await storedLayout(cluster, topic, deadline)
   if (stored === undefined) throw noCountError(topic)
@@ -124,20 +135,26 @@ export function checkNewestLayout(
   partitions: number,
   newest: { readonly partitions: Uint8Array | null | undefined; readonly hasPlacement: boolean },
 ): void {
-  const layout = newest.partitions ? layoutIn(newest.partitions) : undefined
+  const layout = newest.partitions ? decoded(decodeLayout, newest.partitions) : undefined
   if (layout === undefined) throw noCountError(topic)
   if (!layout.isByPartition || !newest.hasPlacement) throw disagreementError(topic)
   if (layout.partitions !== partitions) throw otherCountError(topic, partitions, layout.partitions)
 }
 
 /** `placementKey` comes first, so that a reader has seen it when it finds `partitionsKey`. */
-function recordsOf(layout: StateLayout, isRepair = false): readonly LayoutRecord[] {
+export function layoutRecords(layout: StateLayout, isRepair = false): readonly LayoutRecord[] {
   const placement = { key: keyOfPlacement, value: layout.isByPartition ? utf8(placementValue) : null }
   const count = { key: keyOfPartitions, value: utf8(encodeLayout(layout)) }
   return layout.isByPartition || isRepair ? [placement, count] : [count]
 }
 
-async function store(cluster: Cluster, topic: string, all: readonly LayoutRecord[], deadline: Deadline): Promise<void> {
+/** Appends records to partition 0, in one batch. */
+export async function storeInHead(
+  cluster: Cluster,
+  topic: string,
+  all: readonly LayoutRecord[],
+  deadline: Deadline,
+): Promise<void> {
   const timestamp = wallNow(cluster.runtime)
   const records = all.map((record) => ({ ...record, headers: [], timestamp }))
   await appendPlain(cluster, 'its partition count', [{ topic, partition: 0, records }], deadline)
@@ -166,6 +183,11 @@ function disagreementError(topic: string): Error {
   })
 }
 
+function unfinishedImportError(topic: string): Error {
+  const message = `Topic '${topic}' holds an unfinished import; wait for \`mandate fleet import\`, run it again with the same backup, or delete the topic; see docs/operations/backup.md#finish-an-interrupted-import`
+  return coordinationError('TOPIC', message, { topic, setting: importKey, found: 'unfinished', wanted: 'finished' })
+}
+
 function noCountError(topic: string): Error {
   const message = `Topic '${topic}' has records, but none with the key '${partitionsKey}' in partition 0, so state may have been deleted or placed otherwise; ${stateRunbook}`
   return coordinationError('TOPIC', message, { topic, setting: partitionsKey, found: 'missing', wanted: 'present' })
@@ -179,39 +201,55 @@ function otherCountError(topic: string, partitionCount: number, stored: number):
   return coordinationError('TOPIC', message, details)
 }
 
-/** The first layout in the topic, if there is one. It is at the start, except after a race or a repair. Throws as `ensureLayout`. */
+/** The first layout in the topic, if there is one. Throws as `ensureLayout`. */
 async function storedLayout(cluster: Cluster, topic: string, deadline: Deadline): Promise<StateLayout | undefined> {
+  const { layout, lastImport } = await readTopicHead(cluster, topic, deadline)
+  if (lastImport?.isDone === false) throw unfinishedImportError(topic)
+  return layout
+}
+
+/** The layout is at the start, except after a race, a repair or an import. Throws as `ensureLayout`. */
+export async function readTopicHead(cluster: Cluster, topic: string, deadline: Deadline): Promise<TopicHead> {
   const place = { topic, partition: 0 }
   const ask = <T>(step: () => Promise<T>): Promise<T> => retryRequest(cluster.runtime, readingOf(place), deadline, step)
   let position = await ask(() => listOffset(cluster, place, 'earliest', deadline))
   const end = await ask(() => listOffset(cluster, place, 'latest', deadline))
   let hasPlacement = false
   let hasDisagreed = false
+  let hasStrayLayout = false
+  let lastImport: TopicHead['lastImport']
   while (position < end) {
     const batches = await ask(async () => {
       const fetched = await fetchAt(cluster, place, position, deadline)
       if (fetched.length === 0) throw new OperatingFailure(`nothing was read at offset ${position}`)
       return fetched
     })
-    for (const { records, lastOffset, missingCodec } of batches) {
+    for (const { records, lastOffset, maxTimestamp, missingCodec } of batches) {
       if (missingCodec !== undefined) throw codecError(topic, missingCodec)
       for (const { key, value } of records) {
-        if (key !== null && isSameBytes(key, keyOfPlacement)) hasPlacement = value !== null
-        const layout = key !== null && value !== null && isSameBytes(key, keyOfPartitions) ? layoutIn(value) : undefined
-        if (layout?.isByPartition === hasPlacement) return layout
+        if (key === null) continue
+        if (isSameBytes(key, keyOfPlacement)) hasPlacement = value !== null
+        if (isSameBytes(key, keyOfImport)) {
+          const record = value === null ? undefined : decoded(decodeImportRecord, value)
+          lastImport = record && { ...record, appendedAt: Number(maxTimestamp) }
+        }
+        const layout = value !== null && isSameBytes(key, keyOfPartitions) ? decoded(decodeLayout, value) : undefined
+        if (layout === undefined) continue
+        if (lastImport?.isDone === false) hasStrayLayout = true
+        else if (layout.isByPartition === hasPlacement) return { layout, lastImport, hasStrayLayout }
         // A repair may follow.
-        hasDisagreed ||= layout !== undefined
+        else hasDisagreed = true
       }
       position = lastOffset + 1n
     }
   }
   if (hasDisagreed) throw disagreementError(topic)
-  return undefined
+  return { layout: undefined, lastImport, hasStrayLayout }
 }
 
-function layoutIn(value: Uint8Array): StateLayout | undefined {
+function decoded<T>(decode: (value: Uint8Array) => T, value: Uint8Array): T | undefined {
   try {
-    return decodeLayout(value)
+    return decode(value)
   } catch (error) {
     if (!isCoordinationError(error, 'FORMAT')) throw error
     return undefined
@@ -219,7 +257,7 @@ function layoutIn(value: Uint8Array): StateLayout | undefined {
 }
 
 /** Whether nothing was ever written to the topic, apart from the first `apartFrom` records of partition 0. */
-async function isEmpty(
+export async function isEmptyTopic(
   cluster: Cluster,
   topic: string,
   count: number,

@@ -1,6 +1,7 @@
 /** Checks what a state topic has stored about itself: its partition count and its way of owning. */
 import { type CoordinationErrorOf, isCoordinationError } from '../base/errors.js'
 import { utf8Text } from '../format/bytes.js'
+import { importKey } from '../format/fleet/import-record.js'
 import { mayBeLayoutKey, partitionsKey, placementKey, type StateLayout } from '../format/fleet/state.js'
 import type { MetadataTopic } from '../kafka/requests/api-table.js'
 import { readingOf } from '../kafka/requests/at-leader.js'
@@ -80,6 +81,10 @@ function judgeRefusal(topic: string, error: CoordinationErrorOf<'TOPIC'>): Judge
   if (error.setting === partitionsKey) {
     const found = `records, but none with the key '${partitionsKey}' in partition 0`
     return { code: 'partition-count', found, wanted: 'the stored partition count', ...refused }
+  }
+  if (error.setting === importKey) {
+    const found = 'an unfinished import, which members refuse'
+    return { code: 'partition-count', found, wanted: 'a finished import', ...refused, remedy: error.message }
   }
   if (error.setting === placementKey) {
     const found = `'${partitionsKey}' and '${placementKey}' disagree on whether the topic is owned by partition`

@@ -21,7 +21,7 @@ export interface Finished {
 export interface MandateOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** What its standard input holds; default nothing. */
-  readonly input?: string
+  readonly input?: string | Uint8Array
 }
 
 const main = 'src/cli/main.js'

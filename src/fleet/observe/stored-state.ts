@@ -63,6 +63,11 @@ interface StateTopic extends Pick<PassOptions, 'topic' | 'subject'> {
   readonly partitions: number
   /** The count that the topic has, which is greater if somebody has added partitions. */
   readonly partitionCount: number
+  readonly isByPartition: boolean
+}
+
+export interface Passes extends StateTopic, PassOptions {
+  readonly limit: NonNullable<PassOptions['limit']>
 }
 
 /** The newest offsets of a partition's wanted keys, and its mark. */
@@ -117,36 +122,54 @@ export function storedRecords(
  * Throws as `storedState`.
  */
 export async function* selectedRecords(
-  { services, ask, closing }: ClientInternals,
+  client: ClientInternals,
   fleetName: string,
   selection: Selection,
   { signal: callers, timeoutMs }: AskOptions,
 ): AsyncGenerator<readonly StoredRecord[]> {
+  const { services } = client
   const fleet = parseFleetName(fleetName)
-  const what = readOf(stateTopicSpec(services.settings, fleet, false).topic)
-  const { signal, unlink } = linkedSignal([callers, closing])
+  const { signal, unlink } = linkedSignal([callers, client.closing])
   try {
-    const found = await ask({ signal, timeoutMs }, what, (deadline) => findStateTopic(services, fleet, deadline))
-    const limit = <T>(wait: Promise<T>): Promise<T> => {
-      if (timeoutMs === undefined) return wait
-      // `ask` does not await the wait if the client is closed.
-      wait.catch(() => undefined)
-      return ask({ timeoutMs }, what, () => wait)
-    }
-    const pass = { ...found, signal, limit }
-    const only = selection.entity && keyPartition(Buffer.from(selection.entity), found.partitions)
-    const count = selection.takesMisplaced ? found.partitionCount : found.partitions
+    const pass = await openPasses(client, fleet, { signal, timeoutMs })
+    const only = selection.entity && keyPartition(Buffer.from(selection.entity), pass.partitions)
+    const count = selection.takesMisplaced ? pass.partitionCount : pass.partitions
     for (const partition of typeof only === 'number' ? [only] : Array(count).keys()) {
       const newest = await newestOffsets(services, partition, pass, selection)
       if (newest.offsets.size > 0) yield* pendingRecords(services, fleet, partition, pass, newest, selection)
     }
-    // A pass notices a new topic only if that replaces the one that it has begun to read.
-    const { topicId } = await limit(withSignal(findStateTopic(services, fleet, untilAborted(signal)), signal))
-    if (isOtherTopic(found.topicId, topicId))
-      throw retriableError(`Topic '${found.topic}' was made again during the listing`)
+    await checkSameTopic(services, fleet, pass)
   } finally {
     unlink()
   }
+}
+
+/** Finds the state topic, for passes that end with `signal`. Throws as `storedState`. */
+export async function openPasses(
+  client: ClientInternals,
+  fleet: FleetName,
+  { signal, timeoutMs }: AskOptions & Pick<PassOptions, 'signal'>,
+): Promise<Passes> {
+  const { services, ask } = client
+  const { topic } = stateTopicSpec(services.settings, fleet, false)
+  const found = await ask({ signal, timeoutMs }, readOf(topic), (deadline) => findStateTopic(services, fleet, deadline))
+  return { ...found, signal, limit: limitOfWaits(client, topic, timeoutMs) }
+}
+
+export function limitOfWaits({ ask }: ClientInternals, topic: string, timeoutMs: number | undefined): Passes['limit'] {
+  return (wait) => {
+    if (timeoutMs === undefined) return wait
+    // `ask` does not await the wait if the client is closed.
+    wait.catch(() => undefined)
+    return ask({ timeoutMs }, readOf(topic), () => wait)
+  }
+}
+
+/** A pass notices a new topic only if that replaces the one that it has begun to read. @throws `TRANSPORT` */
+export async function checkSameTopic(services: Services, fleet: FleetName, pass: Passes): Promise<void> {
+  const { topic, signal, limit } = pass
+  const { topicId } = await limit(withSignal(findStateTopic(services, fleet, untilAborted(signal)), signal))
+  if (isOtherTopic(pass.topicId, topicId)) throw retriableError(`Topic '${topic}' was made again during the listing`)
 }
 
 /** The first pass. It does not wait for the caller's loop, so it soon gets ahead of the cleaner. */
@@ -221,7 +244,8 @@ async function findStateTopic(
   })
   const layout = await readLayout(cluster, { topic, partitionCount }, deadline)
   const partitions = layout?.partitions ?? partitionCount
-  return { topic, topicId: topicIdOf(cluster, topic), subject: { fleet }, partitions, partitionCount }
+  const isByPartition = layout?.isByPartition === true
+  return { topic, topicId: topicIdOf(cluster, topic), subject: { fleet }, partitions, partitionCount, isByPartition }
 }
 
 function readOf(topic: string): string {

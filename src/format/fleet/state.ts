@@ -74,7 +74,7 @@ const shapedVersion = 1
 const unshapedStart = utf8(`{"version":${formatVersion},`)
 
 /** Limits the work of a load. An entity with the most ids allowed has fewer id records. */
-const maxIdRecords = 10_000_000
+export const maxIdRecords = 10_000_000
 
 /** @throws `CONFIG` if the result is no name of a Kafka topic. */
 export function stateTopic(coordinationTopic: string, fleet: FleetName): string {

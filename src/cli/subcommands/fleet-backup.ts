@@ -1,0 +1,98 @@
+/** `mandate fleet export` and `import`: write a backup of a durable fleet to standard output, and fill a new fleet from one. */
+import { internalsOf } from '../../client/internals.js'
+import { exportFleet } from '../../fleet/backup/export.js'
+import { importFleet, importRole } from '../../fleet/backup/import.js'
+import { CommandError, exitCodes, usageError } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
+import { printable } from '../output/printable.js'
+import { showProgress } from '../output/progress.js'
+import { openOutput } from '../output/results.js'
+import { outputWritten, whenOutputLost, writeOutput } from '../output/standard-output.js'
+import { type ClusterFlags, fleetSession, withSession } from '../session.js'
+import { keepInput } from '../standard-input.js'
+
+export interface ExportFlags extends ClusterFlags {
+  readonly live?: boolean
+  readonly timeoutMs: number
+}
+
+export interface ImportFlags extends ClusterFlags {
+  readonly placement?: 'entity' | 'partition'
+  readonly statePartitions?: number
+  readonly replicationFactor?: number
+  readonly deleteRetentionMs?: number
+  readonly output?: string
+  readonly timeoutMs: number
+}
+
+/** The limit of `durable.partitions`. */
+const maxPartitions = 10_000
+
+/** Unlike other subcommands, it fails if its reader goes away, because a part of a backup is none. */
+export async function exportBackup(fleet: string, flags: ExportFlags): Promise<number> {
+  if (process.stdout.isTTY) throw usageError('A backup is not written to a terminal; add: > FILE')
+  const { live: isLive = false, timeoutMs } = flags
+  let isLost = false
+  whenOutputLost(() => {
+    isLost = true
+  })
+  const write = async (text: string): Promise<void> => {
+    writeOutput(text)
+    await outputWritten()
+    if (isLost)
+      throw new CommandError(exitCodes.failed, 'The backup is incomplete, because its output was closed or is full')
+  }
+  return await withSession(flags, fleetSession, async ({ client }) => {
+    let progress = 'reading the topic'
+    const stop = showProgress(() => progress)
+    const { isSnapshot, skipped } = await exportFleet(internalsOf(client), fleet, {
+      isLive,
+      timeoutMs,
+      write,
+      onProgress: ({ lines, partition, partitions }) => {
+        progress = `${lines} lines, partition ${partition + 1} of ${partitions}`
+      },
+    }).finally(stop)
+    const changed = `The fleet ${JSON.stringify(fleet)} was written to during the export`
+    if (!isSnapshot && !isLive) {
+      const message = `${changed}, so the output lacks its last line and cannot be imported. Stop the members and all senders of messages, or accept a backup that is no snapshot with --live`
+      throw new CommandError(exitCodes.failed, message)
+    }
+    if (!isSnapshot) printMessage(`${changed}. Each entity is of one instant, but the backup is no snapshot`)
+    if (skipped > 0) {
+      printMessage(
+        `${skipped} records were left out, because no member of this release reads them: their keys are unknown, or lie in the wrong partition`,
+      )
+    }
+    return exitCodes.ok
+  })
+}
+
+export async function importBackup(fleet: string, flags: ImportFlags): Promise<number> {
+  const output = openOutput(flags.output, 'json')
+  if (process.stdin.isTTY) throw usageError('The backup is read from standard input; add: < FILE')
+  const { placement, statePartitions: partitions, replicationFactor, deleteRetentionMs, timeoutMs } = flags
+  if (partitions !== undefined && (partitions < 1 || partitions > maxPartitions)) {
+    throw usageError(`--state-partitions is ${partitions}, wanted 1 to ${maxPartitions}`)
+  }
+  const session = { client: { createTopic: true, replicationFactor, deleteRetentionMs }, takesAnyTopic: true }
+  return await withSession(flags, session, async ({ client }) => {
+    let progress = 'reading standard input'
+    const onProgress = (text: string): void => {
+      progress = text
+    }
+    const stop = showProgress(() => progress)
+    const imported = await keepInput((bytes) => onProgress(`reading standard input: ${bytes} bytes`))
+      .then((text) => importFleet(client, fleet, text, { placement, partitions, timeoutMs, onProgress }))
+      .finally(stop)
+    if (imported === undefined) {
+      const message = `The role '${importRole(fleet)}' was not won within ${timeoutMs} ms, so nothing was imported. Another import into this fleet probably runs; wait for it, or stop it`
+      throw new CommandError(exitCodes.timedOut, message)
+    }
+    const { topic, entities, messages, timers, isSnapshot } = imported
+    if (!isSnapshot) printMessage('The backup is no snapshot: its fleet was written to during the export')
+    const text = `Imported ${entities} entities, ${messages} messages and ${timers} timers into '${printable(topic)}', with ${imported.partitions} partitions, owned by ${imported.placement}.`
+    output.print({ document: imported, text })
+    return exitCodes.ok
+  })
+}

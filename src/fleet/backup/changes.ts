@@ -1,0 +1,54 @@
+/** Finds out whether anything that a backup holds was committed to a partition from some offset on. */
+import { createHash } from 'node:crypto'
+import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
+import { headerValue } from '../../format/headers.js'
+import { isHousekeeping, orUndefined, parseEntityKey } from './record-entries.js'
+
+export interface Tail {
+  readonly fleet: FleetName
+  readonly partition: number
+  readonly from: bigint
+}
+
+/** An idle fleet writes marks and attempts, and deletes expired ids. None of that counts. Throws as `passOver`. */
+export async function hasChanged(services: Services, pass: PassOptions, tail: Tail): Promise<boolean> {
+  const swept = new Set<string>()
+  for await (const records of passOver(services, tail.partition, { ...pass, from: tail.from })) {
+    for (const { key, value } of records) {
+      const named = key === null || isHousekeeping(key) ? undefined : parseEntityKey(tail.fleet, key)
+      if (named === undefined) continue
+      // The deletion of id records writes the state again behind their tombstones.
+      if (named.kind === 'ids' && value === null) swept.add(named.entity)
+      else if (named.kind !== 'state' || !swept.has(named.entity)) return true
+    }
+  }
+  return swept.size > 0 && (await hasOtherState(services, pass, tail, swept))
+}
+
+async function hasOtherState(
+  services: Services,
+  pass: PassOptions,
+  { fleet, partition, from }: Tail,
+  entities: ReadonlySet<string>,
+): Promise<boolean> {
+  const before = new Map<string, string>()
+  for await (const records of passOver(services, partition, pass)) {
+    for (const record of records) {
+      const named = record.key && parseEntityKey(fleet, record.key)
+      if (named?.kind !== 'state' || !entities.has(named.entity)) continue
+      const { digest, hasNewId } = contentOf(record)
+      if (record.offset < from) before.set(named.entity, digest)
+      else if (hasNewId || digest !== before.get(named.entity)) return true
+    }
+  }
+  return false
+}
+
+function contentOf({ value, headers }: FeedRecord): { readonly digest: string; readonly hasNewId: boolean } {
+  const stored = headerValue(headers, idsHeader)
+  const header = stored ? orUndefined('FORMAT', () => decodeIdsHeader(stored)) : undefined
+  const digest = value === null ? '' : `${header?.shape} ${createHash('sha256').update(value).digest('hex')}`
+  return { digest, hasNewId: header?.ids.some(({ ageMs }) => ageMs === 0) === true }
+}

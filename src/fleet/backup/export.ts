@@ -1,0 +1,91 @@
+/** Writes all that a durable fleet has committed as the lines of a backup. It writes nothing to Kafka. */
+import { type ClientInternals, stateTopicSpec } from '../../client/internals.js'
+import { markKey } from '../../format/fleet/mark.js'
+import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
+import { parseFleetName } from '../../format/fleet/names.js'
+import { wayOf } from '../../format/fleet/state.js'
+import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { retryRequest } from '../../kafka/requests/retry.js'
+import { checkSameTopic, openPasses } from '../observe/stored-state.js'
+import { hasChanged } from './changes.js'
+import { backupVersion, entryText } from './entries.js'
+import { LineWriter } from './lines.js'
+import { partitionEntries } from './partition-export.js'
+
+export interface ExportOptions {
+  /** Whether to go on if something is committed meanwhile. */
+  readonly isLive: boolean
+  /** Limits each wait for Kafka. */
+  readonly timeoutMs: number
+  /** Resolves when more may be written. */
+  write(text: string): Promise<void>
+  onProgress?(progress: { readonly lines: number; readonly partition: number; readonly partitions: number }): void
+  readonly timerCharacters?: number | undefined
+}
+
+export interface Exported {
+  /** If it is false without `isLive`, the backup lacks its last line. */
+  readonly isSnapshot: boolean
+  /** The number of records that no member reads, and that were left out. */
+  readonly skipped: number
+}
+
+const writeCharacters = 256 * 1024
+
+/** @throws what `write` throws; as `storedState` and `openStateStore`. */
+export async function exportFleet(client: ClientInternals, name: string, options: ExportOptions): Promise<Exported> {
+  const { services, closing: signal } = client
+  const { runtime, settings, firstReads } = services
+  const { isLive, timeoutMs, timerCharacters = 32 * 1024 * 1024 } = options
+  const fleet = parseFleetName(name)
+  const pass = await openPasses(client, fleet, { signal, timeoutMs })
+  const { topic, partitions, partitionCount } = pass
+  const deadline = (): Deadline => firstReads.deadline(timeoutMs, { signal })
+  const endOf = (partition: number): Promise<bigint> => {
+    const [place, within] = [{ topic, partition }, deadline()]
+    return retryRequest(runtime, readingOf(place), within, () => listOffset(services.cluster, place, 'latest', within))
+  }
+  const ends = (): Promise<bigint[]> => Promise.all(Array.from({ length: partitionCount }, (_, at) => endOf(at)))
+  const starts = await ends()
+  const isChanged = async (partition: number, end: bigint): Promise<boolean> => {
+    const from = starts[partition] ?? 0n
+    return end !== from && (await hasChanged(services, pass, { fleet, partition, from }))
+  }
+
+  const writer = new LineWriter()
+  let [lines, skipped, unwritten] = [0, 0, '']
+  const flush = (): Promise<void> => {
+    const text = unwritten
+    unwritten = ''
+    return options.write(text)
+  }
+  const spec = stateTopicSpec(settings, fleet, false)
+  const follower = await services.follow(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
+  try {
+    const id = messageIdOf(runtime.randomBytes(messageIdBytes))
+    const layout = { placement: wayOf(pass), partitions, startedAt: Math.floor(runtime.wallNow()) }
+    await options.write(writer.line(entryText({ kind: 'backup', version: backupVersion, id, fleet, ...layout })))
+    const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, skipped: () => skipped++ }
+    for (let partition = 0; partition < partitionCount; partition++) {
+      for await (const texts of partitionEntries(source, partition)) {
+        for (const text of texts) {
+          unwritten += writer.line(text)
+          if (unwritten.length >= writeCharacters) await flush()
+        }
+        lines += texts.length
+        options.onProgress?.({ lines, partition, partitions: partitionCount })
+      }
+      await flush()
+      // A busy fleet need not be read to its end for this result.
+      if (!isLive && (await isChanged(partition, await endOf(partition)))) return { isSnapshot: false, skipped }
+    }
+  } finally {
+    follower.close()
+  }
+  let isSnapshot = true
+  for (const [partition, end] of (await ends()).entries()) isSnapshot &&= !(await isChanged(partition, end))
+  await checkSameTopic(services, fleet, pass)
+  if (isSnapshot || isLive) await options.write(writer.line(entryText({ kind: 'end', isSnapshot })))
+  return { isSnapshot, skipped }
+}

@@ -1,0 +1,172 @@
+/** The state topic of an import: checks that it may be filled, holds it by a record, and at last opens it to members. */
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import {
+  type ClientInternals,
+  isEmptyTopic,
+  layoutRecords,
+  passOver,
+  readTopicHead,
+  stateTopicSpec,
+  storeInHead,
+  type TopicHead,
+} from '../../client/internals.js'
+import { utf8 } from '../../format/bytes.js'
+import { encodeImportRecord, importKey } from '../../format/fleet/import-record.js'
+import { parseMessageKey } from '../../format/fleet/message.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { countPartitions, ensureTopic } from '../../kafka/requests/topic.js'
+import { KeyOffsets } from '../durable/key-offsets.js'
+import { logSourceOf } from '../log/log-source.js'
+import { describeMembers } from '../observe/describe.js'
+import { limitOfWaits } from '../observe/stored-state.js'
+
+export interface TargetOptions {
+  readonly fleet: FleetName
+  /** The identity of the backup. */
+  readonly file: string
+  readonly isByPartition: boolean
+  /** The count that the user has named. */
+  readonly partitions: number | undefined
+  /** The count of a new topic, if the user has named none. */
+  readonly defaultPartitions: number
+  readonly timeoutMs: number
+}
+
+export interface HeldTarget {
+  readonly partitions: number
+  /** Whether an earlier run has written to the topic. */
+  readonly isResumed: boolean
+  /** The time of the topic's broker, or a little less. */
+  brokerNow(): number
+}
+
+export class ImportTarget {
+  readonly topic: string
+  readonly #client: ClientInternals
+  readonly #options: TargetOptions
+  readonly #spec: ReturnType<typeof stateTopicSpec>
+
+  constructor(client: ClientInternals, options: TargetOptions) {
+    const { fleet, partitions = options.defaultPartitions, isByPartition } = options
+    const spec = stateTopicSpec(client.services.settings, fleet, true, partitions, isByPartition)
+    this.#client = client
+    this.#options = options
+    this.#spec = spec
+    this.topic = spec.topic
+  }
+
+  /** It writes nothing. Returns whether the topic has an unfinished import of the file. @throws `TOPIC` */
+  async check(): Promise<boolean> {
+    const { services } = this.#client
+    const { fleet, file, partitions: wanted } = this.#options
+    const { topic } = this
+    return await this.#ask(async (deadline) => {
+      const members = await describeMembers(this.#client, logSourceOf(services, fleet), deadline)
+      const live = members.find(({ state }) => state === 'live' || state === 'draining')
+      if (live !== undefined) {
+        throw this.#refusal(`its fleet has the live member '${live.memberId}'; stop all members, or name another fleet`)
+      }
+      const count = await countPartitions(services.cluster, this.#spec, deadline).catch((error: unknown) => {
+        if (!isCoordinationError(error, 'TOPIC') || error.setting !== 'existence') throw error
+      })
+      if (count === undefined) return false
+      const { layout, lastImport, hasStrayLayout } = await readTopicHead(services.cluster, topic, deadline)
+      const isOfFile = lastImport?.file === file
+      const anew = 'name another fleet, or delete the topic'
+      if (layout !== undefined && isOfFile)
+        throw this.#refusal('this backup was imported into it completely; start the members')
+      if (hasStrayLayout) throw this.#joinedError()
+      if (lastImport?.isDone === false && !isOfFile) {
+        throw this.#refusal(`it holds an unfinished import of another backup; import that one, ${anew}`)
+      }
+      if (isOfFile ? lastImport.isDone : !(await isEmptyTopic(services.cluster, topic, count, deadline))) {
+        throw this.#refusal(`it is not empty, and even a member's start or \`mandate init\` writes to it; ${anew}`)
+      }
+      const needed = lastImport?.partitions ?? wanted ?? count
+      if (count !== needed || count !== (wanted ?? count)) {
+        throw this.#refusal(
+          `it has ${count} partitions, and the import needs ${count === needed ? wanted : needed}; ${anew}`,
+        )
+      }
+      return isOfFile
+    })
+  }
+
+  /** Creates the topic, and makes members refuse it. Call it while no other import can write. Throws as `ensureTopic`. */
+  async hold(): Promise<HeldTarget> {
+    const { cluster, runtime, diagnostics } = this.#client.services
+    const isResumed = await this.check()
+    return await this.#ask(async (deadline) => {
+      const { partitions, warnings } = await ensureTopic(cluster, this.#spec, deadline)
+      for (const warning of warnings) diagnostics.warn({ topic: this.topic }, warning)
+      await storeInHead(cluster, this.topic, [this.#record(partitions, false)], deadline)
+      const storedAt = runtime.monotonicNow()
+      const { appendedAt } = await this.#ownImport(partitions, deadline)
+      return { partitions, isResumed, brokerNow: () => Math.floor(appendedAt + runtime.monotonicNow() - storedAt) }
+    })
+  }
+
+  /** Reads the messages that the topic has. Returns a lookup of their due times. Throws as `passOver`. */
+  async importedMessages({ partitions }: HeldTarget): Promise<(entity: string, id: string) => number | undefined> {
+    const { services, closing: signal } = this.#client
+    const { fleet, timeoutMs } = this.#options
+    const { topic } = this
+    const dueTimes = new KeyOffsets(Math.floor(services.runtime.random() * 2 ** 31))
+    const keyOf = (entity: string, id: string): Uint8Array => Buffer.from(`${id}/${entity}`)
+    const pass = { topic, subject: { fleet }, signal, limit: limitOfWaits(this.#client, topic, timeoutMs) }
+    for (let partition = 0; partition < partitions; partition++) {
+      for await (const records of passOver(services, partition, pass)) {
+        for (const { key, timestamp } of records) {
+          const message = key && parseMessageKey(fleet, key)
+          if (message) dueTimes.set(keyOf(message.entity, message.id), Number(timestamp) + message.afterMs)
+        }
+      }
+    }
+    return (entity, id) => dueTimes.get(keyOf(entity, id))
+  }
+
+  /** Call it when all records are committed. Members read the layout without regard to transactions, so it is in none. */
+  async release({ partitions }: HeldTarget): Promise<void> {
+    const layout = layoutRecords({ partitions, isByPartition: this.#options.isByPartition })
+    await this.#ask(async (deadline) => {
+      await this.#ownImport(partitions, deadline)
+      await storeInHead(
+        this.#client.services.cluster,
+        this.topic,
+        [this.#record(partitions, true), ...layout],
+        deadline,
+      )
+    })
+  }
+
+  /** A member that found the topic empty may have stored a layout since, or the topic may be a new one. */
+  async #ownImport(partitions: number, deadline: Deadline): Promise<NonNullable<TopicHead['lastImport']>> {
+    const { cluster } = this.#client.services
+    const { layout, lastImport, hasStrayLayout } = await readTopicHead(cluster, this.topic, deadline)
+    if (layout === undefined && !hasStrayLayout && lastImport?.file === this.#options.file) return lastImport
+    // The member was first, and the record behind its layout must never make its topic look unfinished.
+    if (layout !== undefined && lastImport === undefined) {
+      await storeInHead(cluster, this.topic, [this.#record(partitions, true)], deadline)
+    }
+    throw this.#joinedError()
+  }
+
+  #record(partitions: number, isDone: boolean): { readonly key: Uint8Array; readonly value: Uint8Array } {
+    return { key: utf8(importKey), value: utf8(encodeImportRecord({ file: this.#options.file, partitions, isDone })) }
+  }
+
+  #ask<T>(question: (deadline: Deadline) => Promise<T>): Promise<T> {
+    return this.#client.ask({ timeoutMs: this.#options.timeoutMs }, `The import into '${this.topic}'`, question)
+  }
+
+  #joinedError(): Error {
+    return this.#refusal(
+      'another process has set it up or replaced it during an import; stop all members, delete the topic, and import again',
+    )
+  }
+
+  #refusal(why: string): Error {
+    return coordinationError('TOPIC', `Topic '${this.topic}' cannot take the backup: ${why}`, { topic: this.topic })
+  }
+}

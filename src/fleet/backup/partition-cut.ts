@@ -1,0 +1,108 @@
+/**
+ * Finds the keys that one partition of a state topic has at one instant, with their offsets.
+ *
+ * It goes by the markers, as a member does. A read up to some offset could end between two batches of one transaction.
+ */
+import { coordinationError } from '../../base/errors.js'
+import { isMarkKey, type Mark, markIn } from '../../format/fleet/mark.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { Follower } from '../../topics/read/follower.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
+import { keyText } from '../../topics/table/judge.js'
+import { KeyOffsets } from '../durable/key-offsets.js'
+
+export interface CutOptions {
+  readonly follower: Follower
+  readonly partition: number
+  readonly seed: number
+  isWanted(key: Uint8Array): boolean
+  /** Gives the deadline of one wait. */
+  deadline(): Deadline
+}
+
+/** Only the markers that took longer are remembered. */
+const usualMarkerMs = 100
+
+export class PartitionCut {
+  readonly offsets: KeyOffsets
+  mark: Mark | undefined
+  lastOffset = -1
+  #undecodable: string | undefined
+  /** By append time, the latest of the slow markers. */
+  readonly #slowMarkers = new Map<bigint, bigint>()
+  /** The tombstones that lie above a record whose transaction is still open. */
+  readonly #tombstones = new Map<string, number>()
+  readonly #options: CutOptions
+
+  private constructor(options: CutOptions) {
+    this.#options = options
+    this.offsets = new KeyOffsets(options.seed)
+  }
+
+  /** It has all that was committed before the call. @throws as `Follower.readToEnd`; `TOPIC` for an unreadable batch. */
+  static async read(options: CutOptions): Promise<PartitionCut> {
+    const { follower, partition, deadline } = options
+    let cut = new PartitionCut(options)
+    follower.follow(partition, {
+      started: () => {
+        cut = new PartitionCut(options)
+      },
+      records: (records, settledBelow) => cut.#take(records, Number(settledBelow)),
+      caughtUp: () => undefined,
+      topicChanged: () => undefined,
+      undecodable: (offset, reason) => {
+        cut.#undecodable = `The batch at offset ${offset} of ${follower.topic}-${partition} cannot be read: ${reason}`
+      },
+    })
+    try {
+      for (let begun: PartitionCut | undefined; begun !== cut; ) {
+        begun = cut
+        await follower.readToEnd(partition, deadline())
+        // A transaction may be committed while its marker is still on its way.
+        for (const [producerId, [first]] of [...follower.openTransactions(partition)]) {
+          if (first !== undefined) await follower.readTo(partition, first.baseOffset, deadline(), producerId)
+        }
+        // The record for which compaction has left a hole may lie further on.
+        while ((follower.positionOf(partition) ?? -1n) < follower.holesEndOf(partition)) {
+          await follower.readToEnd(partition, deadline())
+        }
+      }
+    } finally {
+      follower.drop(partition)
+    }
+    if (cut.#undecodable !== undefined) throw coordinationError('TOPIC', cut.#undecodable, { topic: follower.topic })
+    return cut
+  }
+
+  /** When the records of this append time were committed at the latest. */
+  committedAt(appendTime: bigint): number {
+    return Number(this.#slowMarkers.get(appendTime) ?? Number(appendTime) + usualMarkerMs)
+  }
+
+  #take(records: readonly SettledRecord[], settledBelow: number): void {
+    const { offsets } = this
+    const { follower, isWanted } = this.#options
+    let last: SettledRecord | undefined
+    for (const record of records) {
+      const { key, value, appendTime = 0n, markerTime = 0n } = record
+      if (key !== null && isMarkKey(key)) this.mark = markIn(record, follower.topicId)
+      if (key === null || !isWanted(key)) continue
+      const offset = Number(record.offset)
+      // Records come in the order of their markers, but the highest offset counts.
+      if (offset > this.lastOffset) this.lastOffset = offset
+      else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
+      if (value !== null) offsets.set(key, offset)
+      else {
+        offsets.delete(key)
+        this.#tombstones.set(keyText(key), offset)
+      }
+      if (appendTime === last?.appendTime && markerTime === last.markerTime) continue
+      if (markerTime > this.committedAt(appendTime)) this.#slowMarkers.set(appendTime, markerTime)
+      last = record
+    }
+    for (const [key, offset] of this.#tombstones) {
+      if (offset >= settledBelow) break
+      this.#tombstones.delete(key)
+    }
+  }
+}

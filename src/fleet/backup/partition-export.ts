@@ -1,0 +1,151 @@
+/**
+ * Lists the entries of one partition of a state topic, each entity as of one instant.
+ *
+ * A first pass finds the offsets, and a second one the values. Compaction may remove a record between the two, if its
+ * entity was written meanwhile. Such entities are listed again.
+ */
+import { retriableError } from '../../base/errors.js'
+import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import { keyPartition } from '../../format/partition.js'
+import { entryText } from './entries.js'
+import { type CutOptions, PartitionCut } from './partition-cut.js'
+import { entryOf, isHousekeeping, parseEntityKey } from './record-entries.js'
+
+export interface PartitionSource extends Pick<CutOptions, 'follower' | 'deadline'> {
+  readonly services: Services
+  readonly pass: PassOptions
+  readonly fleet: FleetName
+  /** The count by which keys are placed. */
+  readonly partitions: number
+  /** The values of timers that may wait for their turn, in characters. More of them take further passes. */
+  readonly timerCharacters: number
+  /** Called for a record that no member reads: one with an unknown key, or in another partition than its entity. */
+  skipped(): void
+}
+
+interface Timer {
+  readonly entity: string
+  readonly dueAt: number
+  readonly offset: number
+  readonly characters: number
+  text: string | undefined
+}
+
+const maxRounds = 20
+/** Replaces the offset of a key whose record was read. */
+const found = Number.POSITIVE_INFINITY
+
+/** Yields the results of `entryText` in batches. @throws as `PartitionCut.read` and `passOver`. */
+export async function* partitionEntries(source: PartitionSource, partition: number): AsyncGenerator<readonly string[]> {
+  const { services, fleet, follower } = source
+  let only: ReadonlySet<string> | undefined
+  for (let round = 0; round < maxRounds; round++) {
+    const entities = only
+    const isWanted = (key: Uint8Array): boolean =>
+      entities === undefined ? !isHousekeeping(key) : entities.has(parseEntityKey(fleet, key)?.entity ?? '')
+    const seed = Math.floor(services.runtime.random() * 2 ** 31)
+    const cut = await PartitionCut.read({ ...source, partition, seed, isWanted })
+    only = yield* cutEntries(source, partition, cut)
+    if (only.size === 0) return
+    yield [...only].map((entity) => entryText({ kind: 'again', entity }))
+  }
+  const message = `Compaction of ${follower.topic}-${partition} overtook the export ${maxRounds} times; export again, to a faster output or while fewer updates run`
+  throw retriableError(message)
+}
+
+/** Returns the entities of which a record was gone. */
+async function* cutEntries(
+  source: PartitionSource,
+  partition: number,
+  cut: PartitionCut,
+): AsyncGenerator<readonly string[], ReadonlySet<string>> {
+  const { fleet, partitions, timerCharacters } = source
+  const { offsets } = cut
+  const timers: Timer[] = []
+  let held = 0
+  for await (const records of recordsUpTo(source, partition, offsets.size === 0 ? -1 : cut.lastOffset)) {
+    const texts: string[] = []
+    for (const record of records) {
+      const { key } = record
+      const offset = Number(record.offset)
+      if (key === null || offsets.get(key) !== offset) continue
+      offsets.set(key, found)
+      const named = parseEntityKey(fleet, key)
+      const name = named?.kind === 'state' ? key : Buffer.from(named?.entity ?? '')
+      if (named === undefined || keyPartition(name, partitions) !== partition) {
+        source.skipped()
+        continue
+      }
+      const entry = entryOf(cut, named, record)
+      if (entry === undefined) continue
+      const text = entryText(entry)
+      if (entry.kind !== 'message' || entry.dueAt === undefined) texts.push(text)
+      else {
+        held += text.length
+        const { entity, dueAt } = entry
+        timers.push({ entity, dueAt, offset, characters: text.length, text: held > timerCharacters ? undefined : text })
+      }
+    }
+    if (texts.length > 0) yield texts
+  }
+  const lacking = new Set<string>()
+  for (const key of offsets.keysBelow(found)) {
+    const named = parseEntityKey(fleet, key)
+    if (named !== undefined) lacking.add(named.entity)
+  }
+  // An import can keep the order of an entity's timers only if they come together, the earliest first.
+  timers.sort((a, b) => (a.entity === b.entity ? a.dueAt - b.dueAt : a.entity < b.entity ? -1 : 1))
+  for (const window of windowsOf(timers, timerCharacters)) {
+    await readTexts(source, partition, cut, window)
+    yield window.flatMap(({ text }) => text ?? [])
+    for (const timer of window) {
+      if (timer.text === undefined) lacking.add(timer.entity)
+      timer.text = undefined
+    }
+  }
+  return lacking
+}
+
+function* windowsOf(timers: readonly Timer[], limit: number): Generator<readonly Timer[]> {
+  let [start, characters] = [0, 0]
+  for (const [index, timer] of timers.entries()) {
+    characters += timer.characters
+    if (characters < limit && index < timers.length - 1) continue
+    yield timers.slice(start, index + 1)
+    start = index + 1
+    characters = 0
+  }
+}
+
+async function readTexts(
+  source: PartitionSource,
+  partition: number,
+  cut: PartitionCut,
+  timers: readonly Timer[],
+): Promise<void> {
+  const unread = timers.filter(({ text }) => text === undefined).sort((a, b) => a.offset - b.offset)
+  const byOffset = new Map(unread.map((timer) => [timer.offset, timer]))
+  for await (const records of recordsUpTo(source, partition, unread.at(-1)?.offset ?? -1, unread[0]?.offset)) {
+    for (const record of records) {
+      const timer = byOffset.get(Number(record.offset))
+      const named = timer && record.key && parseEntityKey(source.fleet, record.key)
+      const entry = named && entryOf(cut, named, record)
+      if (timer && entry) timer.text = entryText(entry)
+    }
+  }
+}
+
+async function* recordsUpTo(
+  { services, pass }: PartitionSource,
+  partition: number,
+  last: number,
+  first?: number,
+): AsyncGenerator<readonly FeedRecord[]> {
+  if (last < 0) return
+  const from = first === undefined ? undefined : BigInt(first)
+  for await (const records of passOver(services, partition, { ...pass, from })) {
+    yield records
+    if ((records.at(-1)?.offset ?? -1) >= last) return
+  }
+}

@@ -1,0 +1,143 @@
+/** Turns the records of a state topic into the entries of a backup. No I/O. */
+import { isCoordinationError } from '../../base/errors.js'
+import type { FeedRecord } from '../../client/internals.js'
+import { utf8, utf8Text } from '../../format/bytes.js'
+import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
+import { importKey } from '../../format/fleet/import-record.js'
+import { covers, markKey } from '../../format/fleet/mark.js'
+import { encodeDiscardKey, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
+import {
+  decodeIdsHeader,
+  decodeIdsRecord,
+  idsHeader,
+  parseIdsKey,
+  partitionsKey,
+  placementKey,
+  type StoredIds,
+} from '../../format/fleet/state.js'
+import { areVoid, encodeTimers, keyOfTimer, parseTimersKey, timersOrUnknown } from '../../format/fleet/timers.js'
+import { headerValue } from '../../format/headers.js'
+import { datesOf } from '../durable/id-dates.js'
+import { bytesFor, type DatedId, type RecordEntry } from './entries.js'
+import type { PartitionCut } from './partition-cut.js'
+
+/** What the key of an entity's record names. */
+export type EntityKey = { readonly entity: EntityName } & (
+  | { readonly kind: 'state' | 'timers' | 'discard' }
+  | { readonly kind: 'ids'; readonly number: number }
+  | { readonly kind: 'message'; readonly message: MessageKey }
+)
+
+const slash = 0x2f
+const topicKeys: ReadonlySet<string | undefined> = new Set([markKey, partitionsKey, placementKey, importKey])
+/** `datesOf` gives no date after its reader's time. With this time, it gives dates on the brokers' clock. */
+const never = Number.MAX_SAFE_INTEGER
+const endOfTime = { monotonic: never, member: never, broker: never, idMs: never, slowestWriteMs: 0 }
+
+/** Whether the record says something only about this topic, or about its owner's attempts. */
+export function isHousekeeping(key: Uint8Array): boolean {
+  return key[0] === slash && (mayBeAttemptsKey(key) || topicKeys.has(utf8Text(key)))
+}
+
+/** Undefined for a key that no member reads. */
+export function parseEntityKey(fleet: FleetName, key: Uint8Array): EntityKey | undefined {
+  if (key[0] !== slash) return orUndefined('CONFIG', () => stateKey(fleet, key))
+  const message = parseMessageKey(fleet, key)
+  if (message?.isDiscard) return { kind: 'discard', entity: message.entity }
+  if (message !== undefined) return { kind: 'message', entity: message.entity, message }
+  const entity = parseTimersKey(fleet, key)
+  if (entity !== undefined) return { kind: 'timers', entity }
+  const ids = parseIdsKey(fleet, key)
+  return ids && { kind: 'ids', ...ids }
+}
+
+function stateKey(fleet: FleetName, key: Uint8Array): EntityKey {
+  return { kind: 'state', entity: parseEntityName(fleet, utf8Text(key) ?? '') }
+}
+
+/** Undefined for a record that no longer counts, or that only takes another one out. */
+export function entryOf(cut: PartitionCut, key: EntityKey, record: FeedRecord): RecordEntry | undefined {
+  const { entity } = key
+  const { value } = record
+  if (value === null) return undefined
+  switch (key.kind) {
+    case 'state':
+      return stateEntry(cut, entity, value, record)
+    case 'ids': {
+      if (!has(cut, entity)) return undefined
+      const stored = orUndefined('FORMAT', () => decodeIdsRecord(value))
+      const ids = stored ? { ids: datedIds(cut, stored, record) } : { undecoded: bytesFor(value) }
+      return { kind: 'ids', entity, number: key.number, ...ids }
+    }
+    case 'message':
+      return messageEntry(cut, key.message, value, record)
+    case 'timers':
+      return timersEntry(cut, entity, value, record)
+    case 'discard':
+      return undefined
+  }
+}
+
+function stateEntry(cut: PartitionCut, entity: EntityName, bytes: Uint8Array, record: FeedRecord): RecordEntry {
+  const value = bytesFor(bytes)
+  const stored = headerValue(record.headers, idsHeader)
+  if (!stored) return { kind: 'state', entity, value }
+  const header = orUndefined('FORMAT', () => decodeIdsHeader(stored))
+  if (header === undefined) return { kind: 'state', entity, value, undecoded: bytesFor(stored) }
+  const { first, next, shape } = header
+  const ids = header.ids.length > 0 ? datedIds(cut, header, record) : undefined
+  return { kind: 'state', entity, value, shape, idRecords: next > 0 ? [first, next] : undefined, ids }
+}
+
+function messageEntry(
+  cut: PartitionCut,
+  message: MessageKey,
+  value: Uint8Array,
+  record: FeedRecord,
+): RecordEntry | undefined {
+  const { entity, id, afterMs } = message
+  const dueAt = Number(record.timestamp) + afterMs
+  if (covers(cut.mark, { offset: Number(record.offset), dueAt }) || has(cut, encodeDiscardKey(message)))
+    return undefined
+  const headers = record.headers.map(([name, bytes]) => [name, bytes && bytesFor(bytes)] as const)
+  return { kind: 'message', entity, id, dueAt: afterMs > 0 ? dueAt : undefined, value: bytesFor(value), headers }
+}
+
+function timersEntry(
+  cut: PartitionCut,
+  entity: EntityName,
+  value: Uint8Array,
+  record: FeedRecord,
+): RecordEntry | undefined {
+  const all = timersOrUnknown(value, Number(record.timestamp))
+  if (areVoid(all, { offset: Number(record.offset), hasState: has(cut, entity), mark: cut.mark })) return undefined
+  const kept = all.filter(({ id }) => !has(cut, encodeDiscardKey(keyOfTimer(entity, id))))
+  if (kept.length === 0) return undefined
+  return { kind: 'timers', entity, value: kept.length === all.length ? bytesFor(value) : encodeTimers(kept) }
+}
+
+function datedIds(cut: PartitionCut, { ids, clocks }: StoredIds, { timestamp }: FeedRecord): readonly DatedId[] {
+  const times = { timestamp: Number(timestamp), markerTimestamp: cut.committedAt(timestamp) }
+  // The writer's own clock says nothing to a reader of the file.
+  const dateOf = datesOf(times, clocks && { member: clocks.broker, broker: clocks.broker }, endOfTime)
+  return ids.map(({ id, ageMs, answer, digest }) => ({
+    id,
+    at: Math.max(0, dateOf(ageMs)),
+    result: answer,
+    fingerprint: digest,
+  }))
+}
+
+function has({ offsets }: PartitionCut, key: string): boolean {
+  return offsets.get(utf8(key)) !== undefined
+}
+
+export function orUndefined<T>(code: 'CONFIG' | 'FORMAT', decode: () => T): T | undefined {
+  try {
+    return decode()
+  } catch (error) {
+    if (!isCoordinationError(error, code)) throw error
+    return undefined
+  }
+}

@@ -1,0 +1,101 @@
+/** `mandate fleet export` and `import` on a dev broker: their streams, encodings and exit codes. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient } from '../../src/index.js'
+import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
+import { silentLogger } from '../support/logger.js'
+import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from './mandate.js'
+
+let broker: DevBroker
+let client: CoordinationClient
+let folder: string
+let backup: string
+
+const words = (typed: string): string[] => ['fleet', ...typed.split(' '), '-b', broker.bootstrap.join()]
+const importing = (typed: string, input: string | Uint8Array) =>
+  mandate(words(`import ${typed}`), { input, environment: { TMPDIR: folder } })
+
+/** `mandate` is a function of the shell. */
+function shell(line: string): Promise<{ code: unknown; stdout: string; stderr: string }> {
+  const env = bareEnvironment({ KAFKA_BROKERS: broker.bootstrap.join(), NODE: process.execPath, MAIN: program })
+  return new Promise((resolve) =>
+    execFile(
+      'sh',
+      ['-c', `mandate() { "$NODE" "$MAIN" "$@"; }; ${line}`],
+      { env, cwd: folder },
+      (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr }),
+    ),
+  )
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'backup-test-'))
+  broker = await startDevBroker()
+  client = new CoordinationClient({ kafka: kafkaAt(broker.bootstrap), memberId: 'pod', logger: silentLogger })
+  const durable = { initial: () => ({ city: '' }), partitions: 2 }
+  const fleet = new Fleet({ client, name: 'accounts', placement: 'partition', durable })
+  await fleet.join()
+  await using zoe = await fleet.open('Zoë')
+  await zoe.update((state, turn) => {
+    state.city = 'Łódź'
+    turn.send(fleet.message('Zoë', 'hello'))
+    turn.setTimer('bill', null, { afterMs: 3_600_000 })
+  })
+  const exported = await mandate(words('export accounts'))
+  expect(exported).toMatchObject({ code: 0, stderr: '' })
+  backup = exported.stdout
+})
+
+afterAll(async () => {
+  await client?.close()
+  await broker?.close()
+  rmSync(folder, { recursive: true, force: true })
+})
+endRunningAfterEach()
+
+test('imports from a pipe what PowerShell and gzip have made of the file, and leaves no copy', async () => {
+  const input = gzipSync(Buffer.from(`\ufeff${backup.replaceAll('\n', '\r\n')}`, 'utf16le'))
+  const { code, stdout, stderr } = await importing('piped --state-partitions 3', input)
+  expect({ code, stderr, ...JSON.parse(stdout) }).toEqual({
+    ...{ code: 0, stderr: '', schemaVersion: 1, fleet: 'piped', topic: '__coordination_fleet-piped' },
+    ...{ placement: 'partition', partitions: 3, entities: 1, messages: 1, timers: 1, isSnapshot: true },
+  })
+  expect(readdirSync(folder)).toEqual([])
+  expect((await new Fleet({ client, name: 'piped' }).stored().next()).value).toEqual({
+    name: 'Zoë',
+    state: { city: 'Łódź' },
+  })
+})
+
+test('reads a redirected file without a copy', async () => {
+  const line =
+    'mandate fleet export accounts > file && TMPDIR=missing mandate fleet import redirected < file && rm file'
+  expect(await shell(line)).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('exits with 2 for a cut file, and with 8 for a fleet that is in use', async () => {
+  const cut = await importing('cut', gzipSync(backup).subarray(0, -20))
+  expect(cut).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/Line \d of the backup cannot be read: its gzip/),
+  })
+  expect(await importing('accounts', backup)).toMatchObject({
+    code: 8,
+    stderr: expect.stringContaining("member 'pod'"),
+  })
+})
+
+test('exits with 1 if its output is closed or full', async () => {
+  const failed = { code: 1, stderr: expect.stringContaining('The backup is incomplete') }
+  const closed = startMandate(words('export accounts'))
+  closed.process.stdout?.destroy()
+  expect(await closed.finished).toMatchObject(failed)
+  if (process.platform === 'linux')
+    expect(await shell('mandate fleet export accounts > /dev/full')).toMatchObject(failed)
+})
