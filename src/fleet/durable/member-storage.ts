@@ -62,7 +62,7 @@ export class MemberStorage implements EntityStorage {
 
   timersNow(): number {
     const { membership, settings } = this.#context
-    if (settings.isByPartition) return membership.brokerNow()
+    if (settings.isByPartition) return membership.latestBrokerNow()
     const message = `Named timers need placement: 'partition', and '${this.names.fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
     throw coordinationError('CONFIG', message, { option: 'placement' })
   }

@@ -219,6 +219,11 @@ export class Member implements Membership {
     return this.#client.services.runtime.monotonicNow() + aheadMs
   }
 
+  latestBrokerNow(): number {
+    const aheadMs = this.#terms.current?.brokerClockAheadAtMostMs
+    return aheadMs === undefined ? this.brokerNow() : this.#client.services.runtime.monotonicNow() + aheadMs
+  }
+
   termOf(entity: EntityName): bigint | undefined {
     const owner = this.log.ownerOf(entity)
     return owner?.member === this.member && owner.session === this.session ? owner.term : undefined

@@ -108,5 +108,7 @@ export interface Membership {
   remainingMs(): number
   /** The broker's time in ms since 1970. It is too low by the delay of a record, and never too high. */
   brokerNow(): number
+  /** The same, but too high rather than too low. A delay that counts from it does not end early. */
+  latestBrokerNow(): number
   listen(listener: MembershipListener): () => void
 }

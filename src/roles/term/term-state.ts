@@ -13,6 +13,9 @@ import type { LeaseClock } from './lease-clock.js'
 import type { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
 
+/** Bounds the list of leases while the log cannot be read. */
+const maxUnreadLeases = 32
+
 export class TermState {
   readonly details: TermDetails
   readonly fields: TermFields
@@ -22,6 +25,8 @@ export class TermState {
   readonly #wedge: WedgeDetector
   readonly #onEnd: (error: CoordinationError) => void
   #lastLeaseOffset: bigint
+  /** The committed leases, from the newest that was read on. */
+  #leases: readonly { readonly offset: bigint; readonly sentAt: number }[]
   #lastFailure: { readonly error: unknown; readonly at: number } | undefined
   #fencing: Promise<CoordinationError> | undefined
   #ended: CoordinationError | undefined
@@ -43,6 +48,7 @@ export class TermState {
     this.#wedge = wedge
     this.#onEnd = onEnd
     this.#lastLeaseOffset = won.term
+    this.#leases = [{ offset: won.term, sentAt: won.leaseSentAt.monotonic }]
   }
 
   /** Why the term ended, or undefined while it goes on. */
@@ -73,9 +79,17 @@ export class TermState {
     this.#lastFailure = undefined
   }
 
-  /** A lease of this term was committed at that offset. */
-  noteLease(offset: bigint): void {
+  /** A lease of this term was committed at that offset. It was sent no earlier than `sentAt`, in monotonic ms. */
+  noteLease(offset: bigint, sentAt: number): void {
     if (offset > this.#lastLeaseOffset) this.#lastLeaseOffset = offset
+    const read = this.#won.log.stateOf(this.#won.role)?.lease?.offset ?? -1n
+    const first = this.#leases.findLastIndex((lease) => lease.offset <= read)
+    this.#leases = [...this.#leases.slice(Math.max(first, 0)), { offset, sentAt }].slice(-maxUnreadLeases)
+  }
+
+  /** A monotonic instant before the append of the lease at this offset, which is the newest that was read. */
+  leaseSentAt(offset: bigint): number | undefined {
+    return this.#leases.findLast((lease) => lease.offset <= offset)?.sentAt
   }
 
   /** What the log shows above the last lease of this term. */

@@ -107,6 +107,13 @@ export class Term {
     return this.#won.log.stateOf(this.role)?.lease
   }
 
+  /** The broker's clock minus the monotonic one. It is too high by the time that a lease took to reach the broker. */
+  get brokerClockAheadAtMostMs(): number | undefined {
+    const lease = this.newestLease
+    const sentAt = lease && this.#state.leaseSentAt(lease.offset)
+    return lease?.appendTime === undefined || sentAt === undefined ? undefined : Number(lease.appendTime) - sentAt
+  }
+
   remainingMs(): number {
     if (!this.#state.isUp) return 0
     const { remainingMs } = this.#clock

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import type { EntityChange, EntityTurn, TimerOptions } from '../../../src/fleet/index.js'
 import { fakeEntity } from '../../../src/testing/index.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { clock, cluster, freshCluster, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { joined, overwrite, type Pod, stateTopic, stored, type Wallet } from '../durable/wallets.js'
@@ -126,6 +127,17 @@ describe('a named timer', () => {
     await set(a, 'second', 300)
     late.remove()
     expect(await notesAfter(5_000)).toEqual(['first', 'second', 'third'].map((body) => `${name}:${body}`))
+  })
+
+  test('is not early if it is set while the member reads its leases late', async () => {
+    const a = await receiving('a')
+    const isOfLeases = ({ request }: ArrivedRequest): boolean =>
+      request.api === 'Fetch' && request.topics.some(({ topic }) => topic === '__coordination_state')
+    const late = cluster.rule({ when: isOfLeases, times: 1_000 }, { do: 'delayAnswer', ms: 2_000 })
+    await clock.advance(20_000)
+    await set(a, 'bill', 60_000)
+    late.remove()
+    expect([await notesAfter(59_900), await notesAfter(200)]).toEqual([[], [`${name}:bill`]])
   })
 
   test('that keeps failing holds back later ones until it is cancelled, and then leaves nothing', async () => {
