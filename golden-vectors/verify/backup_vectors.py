@@ -84,7 +84,7 @@ def record_of(entry, partitions, now):
         version = {"version": 1, "shape": entry["shape"]} if "shape" in entry else {"version": 0}
         ids = stored_ids(entry["ids"], now) if "ids" in entry else {"ids": []}
         headers = [["mandate-ids", compact({**version, "first": first, "next": after, **ids}).encode().hex()]]
-    return {"partition": partition(entity.encode(), partitions), "key": key, "value": value.hex(), "headers": headers}
+    return {"partition": partition(entity, partitions), "key": key, "value": value.hex(), "headers": headers}
 
 
 # The vectors
