@@ -30,6 +30,7 @@ import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { ExportFlags, ImportFlags } from './subcommands/fleet-backup.js'
+import type { ForgetFlags } from './subcommands/fleet-forget.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DiscardFlags } from './subcommands/fleet-messages.js'
 import type { DrainFlags, MoveFlags, RequestFlags } from './subcommands/fleet-requests.js'
@@ -72,6 +73,8 @@ const runFlags: FlagTable<RunFlags> = {
   ...jobFlags,
   ...clusterFlags,
 }
+
+const waitForOutcome = wholeNumber('<ms>', "how long to wait for the owner's outcome (default: 5000)")
 
 const describeFlags: FlagTable<DescribeFlags> = {
   waitMs: wholeNumber(
@@ -311,7 +314,7 @@ export function programOf(
     description:
       "Asks an entity's owner to delete a message without receiving it, and says whether it was discarded or had been received. What its sender has committed stays. Exits with 2 if the message is not pending.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '<id>': 'the id from fleet messages' },
-    flags: { waitMs: wholeNumber('<ms>', "how long to wait for the owner's outcome (default: 5000)"), ...fleetFlags },
+    flags: { waitMs: waitForOutcome, ...fleetFlags },
     example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
     act: async ([name = '', entity = '', id = ''], flags) =>
       (await import('./subcommands/fleet-messages.js')).discardMessage(name, entity, id, flags),
@@ -344,6 +347,16 @@ export function programOf(
     },
     example: 'mandate fleet import accounts-2 --placement partition --state-partitions 64 < accounts.ndjson',
     act: async ([name = ''], flags) => (await import('./subcommands/fleet-backup.js')).importBackup(name, flags),
+  })
+  add<ForgetFlags>(fleet, 'forget', {
+    summary: 'erase a durable entity',
+    description:
+      "Asks an entity's owner to delete its state, its ids and its named timers, and says whether it did. The request lapses after a minute.",
+    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
+    flags: { messages: given('also delete its pending messages'), waitMs: waitForOutcome, ...fleetFlags },
+    example: 'mandate fleet forget accounts acme --messages',
+    act: async ([name = '', entity = ''], flags) =>
+      (await import('./subcommands/fleet-forget.js')).forgetEntity(name, entity, flags),
   })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',

@@ -160,3 +160,27 @@ test.each([
 ])('fleet %s', async (typed, outcome) => {
   expect(await run(typed)).toMatchObject(outcome)
 })
+
+test('fleet forget erases an entity with its timers and messages, and says when it knows no outcome', async () => {
+  const durable = { initial: () => ({}), partitions: 1, receive: () => undefined, migrations: [(old: object) => old] }
+  const fleet = new Fleet({ client, name: 'customers', placement: 'partition', durable })
+  await fleet.join()
+  await (await fleet.open('erika')).update((_, turn) => {
+    turn.setTimer('bill', 1, { afterMs: 3_600_000 })
+    turn.send(fleet.message('erika', 2, { afterMs: 7_200_000 }))
+  })
+  expect((await run('messages customers erika -o table')).stdout).toMatch(/ID +NAME +DUE.*\n.* bill /)
+  expect(JSON.parse((await run('state customers erika')).stdout)).toMatchObject({ shape: 1 })
+  expect(JSON.parse((await run('forget customers erika --messages --wait-ms 60000')).stdout)).toEqual({
+    ...{ schemaVersion: 1, fleet: 'customers', request: 'forget', entity: 'erika', messages: true },
+    ...{ outcome: 'erased', lapsesAt: expect.any(Number) },
+  })
+  expect(await fleet.messages('erika')).toMatchObject({ total: 0 })
+  await fleet.leave()
+  expect(await run('forget customers erika --wait-ms 100')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('"unknown"'),
+    stderr: expect.stringContaining('The fleet has no member'),
+  })
+  expect(await run('forget nobody erika')).toMatchObject({ code: 8, stderr: expect.stringContaining('is not durable') })
+})

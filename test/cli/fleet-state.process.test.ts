@@ -166,9 +166,9 @@ test('init prints what is there, and no procedure for a disaster', async () => {
 test('forget tells how to erase an entity, and fails if the name is that of one', async () => {
   expect(await run('forget accounts/erika')).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('Call fleet.forget("erika")'),
+    stderr: expect.stringContaining('mandate fleet forget accounts ENTITY'),
   })
   for (const role of ['erika', 'reports/daily']) {
-    expect(await run(`forget ${role}`)).toMatchObject({ code: 0, stderr: expect.stringContaining('fleet.forget') })
+    expect(await run(`forget ${role}`)).toMatchObject({ code: 0, stderr: expect.stringContaining('fleet forget') })
   }
 })

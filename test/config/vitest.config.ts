@@ -40,7 +40,11 @@ const takingTurns = [
   ['test/project/examples/outbox.live.test.ts', 'test/project/examples/outbox-obstacles.live.test.ts'],
 ]
 /** Each waits a minute for real brokers. Quick tests cover the same rules in virtual time. */
-const waiting = ['test/topics/absent-broker.live.test.ts', 'test/fleet/partitions/read-quota.live.test.ts']
+const waiting = [
+  'test/topics/absent-broker.live.test.ts',
+  'test/fleet/partitions/read-quota.live.test.ts',
+  'test/fleet/durable/erasure.live.test.ts',
+]
 const deferred = [
   ...ofTools,
   ...waiting,

@@ -1,15 +1,14 @@
 /** `mandate fleet messages` and `discard`: list the pending messages of durable entities, and ask an owner to delete one. */
 
-import { thrownMessage } from '../../base/errors.js'
 import { staleReplicaRunbook } from '../../base/retention.js'
 import { systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
 import { earliestMessages, type StoredMessage, statusOfMessage } from '../../fleet/observe/stored-messages.js'
-import { type DiscardRequest, discardOutcome, requestDiscard } from '../../fleet/operate/discard.js'
+import { discardOutcome, requestDiscard } from '../../fleet/operate/discard.js'
 import { stoppedText, stuckText } from '../../format/fleet/message-report.js'
 import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
-import type { CoordinationClient } from '../../index.js'
 import { exitCodes } from '../exit-codes.js'
+import { outcomeWithin } from '../outcome-wait.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
@@ -26,7 +25,6 @@ export interface DiscardFlags extends FleetShowFlags {
 type MessageJson = ReturnType<typeof messageJson>
 
 const bodyWidth = 60
-const outcomeWaitMs = 5_000
 
 /** The messages that are stored but never received. They are listed apart from the pending ones. */
 const asideKinds = [
@@ -88,7 +86,8 @@ export async function discardMessage(name: string, typed: string, id: string, fl
   const entity = parseEntityName(fleet, typed)
   return await withSession(flags, fleetSession, async ({ client }) => {
     const request = await requestDiscard(internalsOf(client), fleet, { entity, id }, { timeoutMs: flags.timeoutMs })
-    const outcome = await outcomeWithin(client, request, flags.waitMs ?? outcomeWaitMs)
+    const ofOwner = await outcomeWithin(flags.waitMs, (signal) => discardOutcome(client, request, signal))
+    const outcome = ofOwner === 'too-late' ? 'received' : ofOwner
     const texts = {
       discarded: `The message ${id} to ${entity} was discarded, and was not received.`,
       received: `The message ${id} to ${entity} was NOT discarded: the entity had received it, so its effects are committed.`,
@@ -103,25 +102,6 @@ export async function discardMessage(name: string, typed: string, id: string, fl
     }
     return exitCodes.ok
   })
-}
-
-/** Never rejects, because the request stays in force. */
-async function outcomeWithin(
-  client: CoordinationClient,
-  request: DiscardRequest,
-  waitMs: number,
-): Promise<'discarded' | 'received' | 'stopped' | 'unknown'> {
-  const late = new AbortController()
-  const timer = systemRuntime.setTimer(waitMs, () => late.abort())
-  try {
-    const outcome = await discardOutcome(client, request, late.signal)
-    return outcome === 'too-late' ? 'received' : (outcome ?? 'unknown')
-  } catch (error) {
-    if (!late.signal.aborted) printMessage(`The outcome could not be read: ${thrownMessage(error)}`)
-    return 'unknown'
-  } finally {
-    timer.cancel()
-  }
 }
 
 /** The body is JSON text, as the state of `fleet state` is. So null can stand for a value that cannot be decoded. */

@@ -12,7 +12,7 @@ import { printMessage } from '../output/print-message.js'
 import { whenFree } from '../run/role-wait.js'
 import { type ClusterFlags, withSession } from '../session.js'
 
-const entityHint = 'This command erases no entity; for that, call fleet.forget(ENTITY) in the member that owns it'
+const entityHint = 'This command erases no entity; for that, use mandate fleet forget FLEET ENTITY'
 
 /** Ends with 4 if a member holds the role, and with 2 if nothing was removed and the name reads as `FLEET/ENTITY`. */
 export async function forget(role: string, flags: ClusterFlags): Promise<number> {
@@ -33,10 +33,10 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
       printMessage(`The note and the runs of ${name} are removed`)
       return exitCodes.ok
     }
-    const [, fleet, entity] = /^([^/]+)\/(.+)$/s.exec(role) ?? []
+    const [, fleet] = /^([^/]+)\/(.+)$/s.exec(role) ?? []
     if (fleet !== undefined && (await isFleet(client, fleet))) {
       throw usageError(
-        `Nothing was erased: ${name} is no role with a note or runs, and this command erases no entity. Call fleet.forget(${JSON.stringify(entity)}) in the member of the fleet ${JSON.stringify(fleet)} that owns it; mandate fleet show FLEET ENTITY names that member`,
+        `Nothing was erased: ${name} is no role with a note or runs, and this command erases no entity. Use mandate fleet forget ${fleet} ENTITY, or call fleet.forget(ENTITY) in its owner if the fleet is not durable`,
       )
     }
     const reason = outcome === 'nothing' ? 'There was nothing to remove:' : 'There is no notes topic, so'

@@ -37,7 +37,7 @@ export interface Leftover {
 
 type RowKey =
   | { readonly kind: 'entity' | 'move'; readonly entity: EntityName }
-  | { readonly kind: Exclude<FleetKey['kind'], 'entity' | 'move' | 'load'>; readonly member: MemberId }
+  | { readonly kind: Exclude<FleetKey['kind'], 'entity' | 'move' | 'forget' | 'load'>; readonly member: MemberId }
 
 export interface LeftoverRows extends Leftover {
   /** The rows, each with the offset at which it was found. */

@@ -1,25 +1,30 @@
 /** What the durable entities of one member share. */
 import { FailingCalls } from '../../base/failing-calls.js'
 import type { Services } from '../../client/internals.js'
+import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
+import { appendPlain } from '../../kafka/requests/plain-append.js'
+import type { ForgetRequest } from '../log/fleet-view.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
+import { rowWriter } from '../member/rows.js'
 import { EntityUpdates, isAsyncFunction, type UpdatesContext } from './entity-updates.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext } from './member-storage.js'
 import type { DurableSettings } from './options.js'
 import { Pace } from './pace.js'
+import { isInForce } from './requested-erasure.js'
+import { SegmentRoller } from './segment-roller.js'
 import { ShapeRefusals } from './shapes.js'
+import { statePlace } from './state-records.js'
 import type { StateStore } from './state-store.js'
 
 export class Durables {
   readonly #context: StorageContext & UpdatesContext
+  readonly #services: Services
+  readonly #roller: SegmentRoller
 
-  constructor(
-    membership: Membership,
-    store: StateStore,
-    { runtime, diagnostics, userWork }: Services,
-    settings: DurableSettings,
-  ) {
+  constructor(membership: Membership, store: StateStore, services: Services, settings: DurableSettings) {
+    const { runtime, diagnostics, userWork } = services
     const failures = new FailingCalls(runtime, membership.leaseMs)
     const hasSeenPromise = isAsyncFunction(settings.receive)
     const pace = new Pace(runtime, membership.leaseMs)
@@ -35,6 +40,8 @@ export class Durables {
       pace,
       userWork,
     }
+    this.#services = services
+    this.#roller = new SegmentRoller(this.#context, services)
   }
 
   get store(): StateStore {
@@ -67,8 +74,22 @@ export class Durables {
   }
 
   /** Deletes the entity's state. No update of the term may write any more. */
-  erase({ name, term, shard }: EntityTerm): Promise<void> {
-    return new MemberStorage(this.#context, { name, term, shard }).erase()
+  erase({ name, term, shard }: EntityTerm, request?: ForgetRequest): Promise<boolean> {
+    return new MemberStorage(this.#context, { name, term, shard }).erase(request)
+  }
+
+  /** Whether no owner has carried the request out, and there is still time. */
+  isInForce(entity: EntityName, request: ForgetRequest): Promise<boolean> {
+    return isInForce(this.#context, statePlace(this.store, entity), request)
+  }
+
+  /** Deletes the request to forget the entity from the fleet's log. */
+  async deleteRequest(entity: EntityName, signal: AbortSignal): Promise<void> {
+    const { cluster, runtime } = this.#services
+    const { fleet, log } = this.#context.membership
+    const records = [rowWriter(fleet, runtime).request({ kind: 'forget', entity }, undefined)]
+    const targets = [{ topic: log.topic, partition: log.partition, records }]
+    await appendPlain(cluster, 'a request', targets, cluster.deadline(1, signal))
   }
 
   /** Makes the sweeper of expired ids. Call this before the member has joined, because the join starts it. */
@@ -77,6 +98,7 @@ export class Durables {
   }
 
   close(): void {
+    this.#roller.stop()
     this.#context.store.close()
   }
 }

@@ -15,16 +15,19 @@ import {
 } from '../../format/fleet/state.js'
 import { areVoid, decodeTimers } from '../../format/fleet/timers.js'
 import { headerValue } from '../../format/headers.js'
-import type { RecordPosition, Sendable } from '../../index.js'
+import type { GuardedMessage, RecordPosition, Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { keyText } from '../../topics/table/judge.js'
+import type { ForgetRequest } from '../log/fleet-view.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
+import { mailboxRecords } from '../messages/message-record.js'
 import { type EntityNames, named, undecodable } from './encoding.js'
 import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
 import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
+import { idTombstones, isInForce, messageTombstones, receiptOf } from './requested-erasure.js'
 import type { SoleWriter } from './sole-writer.js'
 import { erasureOf, keyOf, type StatePlace, statePlace, stateSend } from './state-records.js'
 import type { StateStore } from './state-store.js'
@@ -36,6 +39,9 @@ export interface StorageContext {
   readonly runtime: Runtime
   readonly settings: DurableSettings
 }
+
+/** Other entities share the member's transactions, so one write must stay short. */
+const tombstonesPerWrite = 2_000
 
 export class MemberStorage implements EntityStorage {
   readonly names: EntityNames
@@ -99,26 +105,48 @@ export class MemberStorage implements EntityStorage {
     )
   }
 
-  /** Commits tombstones for all records of the entity, even if they cannot be decoded. */
-  async erase(): Promise<void> {
-    const { membership } = this.#context
+  /**
+   * Commits tombstones for all records of the entity, even if they cannot be decoded. With an operator's request, the
+   * receipt commits with the state's tombstone, and so after those of the messages. False if the request no longer holds.
+   */
+  async erase(request?: ForgetRequest): Promise<boolean> {
+    const { membership, store } = this.#context
+    const place = this.#place
+    if (request !== undefined && !(await isInForce(this.#context, place, request))) return false
     const [record, timers] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
-    // The lease may have expired during the read, and the member may have joined anew.
-    if (membership.termOf(this.#term.shard ?? this.#term.name) !== this.#term.term) {
-      const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; retry the call`
-      throw retriableError(message)
-    }
     let header: IdsHeader | undefined
+    let others: readonly GuardedMessage[] = []
     try {
       header = record && headerOf(record)
     } catch (error) {
-      // No load reads id records that no header names.
       if (!isCoordinationError(error, 'FORMAT')) throw error
+      others = idTombstones(membership.fleet, place, store.keysOf(place.partition))
     }
-    await this.commit(
-      erasureOf(header ?? noIds, { hasState: record !== undefined, hasTimers: timers !== undefined }),
-      [],
+    if (request?.withMessages)
+      others = others.concat(messageTombstones(membership.fleet, place, store.keysOf(place.partition)))
+    try {
+      for (let first = 0; first < others.length; first += tombstonesPerWrite) {
+        await this.#commitErasure([], others.slice(first, first + tombstonesPerWrite))
+      }
+    } finally {
+      if (others.length > 0) store.messagesOf(place.partition)?.noteErased()
+    }
+    const hasState = record !== undefined
+    await this.#commitErasure(
+      erasureOf(header ?? noIds, { hasState, hasTimers: timers !== undefined }),
+      request === undefined ? [] : [receiptOf(request, hasState ? 'erased' : 'absent')],
     )
+    return true
+  }
+
+  async #commitErasure(state: readonly StateRecord[], others: readonly GuardedMessage[]): Promise<void> {
+    const { topic, partition } = this.#place
+    // The lease may have expired during the read, and the member may have joined anew.
+    if (this.#context.membership.termOf(this.#term.shard ?? this.#term.name) !== this.#term.term) {
+      const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; retry the call`
+      throw retriableError(message)
+    }
+    await this.commit(state, others.length === 0 ? [] : this.prepare(mailboxRecords(topic, partition, others)))
   }
 
   /** A deleted message must not be received again while the index lacks its tombstone. */

@@ -72,6 +72,8 @@ export class PendingMessages {
   marked: StoredMark = unmarked
   /** The greatest offset and due time that a deleted message may have had. Both are negative if none was deleted. */
   readonly deleted = { offset: -1, dueAt: -1 }
+  /** Counts the erasures of messages by this member. A message that was loaded before one may be gone. */
+  erasures = 0
   /** Set while this member receives the partition's messages. It is called when one may have become due. */
   onChange: (() => void) | undefined
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
@@ -183,6 +185,10 @@ export class PendingMessages {
   noteDeleted(offset: number, dueAt = -1): void {
     this.deleted.offset = Math.max(this.deleted.offset, offset)
     this.deleted.dueAt = Math.max(this.deleted.dueAt, dueAt)
+  }
+
+  noteErased(): void {
+    this.erasures += 1
   }
 
   hasAttempts(id: string): boolean {

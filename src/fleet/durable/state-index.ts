@@ -12,6 +12,7 @@ import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import type { Follower } from '../../topics/read/follower.js'
 import { oldestOpenOffset, type SettledRecord } from '../../topics/read/markers.js'
 import { keyText } from '../../topics/table/judge.js'
+import { Erasures } from './erasures.js'
 import { KeyOffsets } from './key-offsets.js'
 import { PendingMessages, type PendingOptions } from './pending-messages.js'
 import type { SoleWriter } from './sole-writer.js'
@@ -30,6 +31,8 @@ export interface IndexOptions {
   deadline(): Deadline
   ended(error: CoordinationError): void
   completed(): void
+  /** Called when a complete index shows an erasure that is new to it. */
+  erased(): void
   /** Called if a record about the topic's layout is written after the index is complete. */
   layoutChanged(): void
   misplaced: PendingOptions['misplaced']
@@ -48,6 +51,7 @@ export class StateIndex {
   /** Spares a fleet without named timers the search for them. It is never cleared. */
   mayHaveTimers = false
   readonly messages: PendingMessages
+  readonly erasures: Erasures = new Erasures()
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
   /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
@@ -92,6 +96,7 @@ export class StateIndex {
         // A hole may be all that is left of a receipt.
         this.messages.noteDeleted(Number(options.follower.holesEndOf(options.partition)) - 1 - offsetsOfMark)
         options.completed()
+        if (this.erasures.lastAt >= 0) options.erased()
         this.messages.onChange?.()
       },
       topicChanged: options.ended,
@@ -166,6 +171,11 @@ export class StateIndex {
     values?.clear()
   }
 
+  /** All keys that have a value. The caller must not await anything between two of them. */
+  keys(): Iterable<Uint8Array> {
+    return this.#offsets.keysBelow(Number.POSITIVE_INFINITY)
+  }
+
   /** The key's offset as far as the partition was read. */
   offsetOf(key: Uint8Array): bigint | undefined {
     const offset = this.#offsets.get(key)
@@ -208,6 +218,7 @@ export class StateIndex {
     const offsets = this.#offsets
     const { follower, values, layoutChanged } = this.#options
     const { marked } = this.messages
+    const erasedAt = this.erasures.lastAt
     for (const record of records) {
       const { key } = record
       if (key === null) continue
@@ -219,6 +230,7 @@ export class StateIndex {
       else if (this.#isComplete && mayBeLayoutKey(key)) layoutChanged()
       const replaced = record.value === null ? this.#delete(key, offset) : offsets.set(key, offset)
       if (replaced !== undefined) values?.release(replaced)
+      if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
       if (mayBeMessageKey(key)) this.messages.take(key, record, replaced)
       else if (isMarkKey(key)) this.messages.marked = { mark: markIn(record, follower.topicId), offset }
       else values?.add(offset, record)
@@ -226,6 +238,8 @@ export class StateIndex {
       else if (mayBeTimersKey(key)) this.#takeTimers(key, record, replaced)
     }
     if (this.#isComplete && this.messages.marked !== marked) this.messages.stopCovered()
+    this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))
+    if (this.#isComplete && this.erasures.lastAt > erasedAt) this.#options.erased()
     this.soleWriter?.indexedBelow(settledBelow)
     // A crashed sender of messages may leave its transaction open while very many tombstones are written.
     for (const [key, offset] of this.#tombstones) {

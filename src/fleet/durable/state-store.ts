@@ -17,6 +17,7 @@ import { retry } from '../../kafka/requests/retry.js'
 import { unwritablePartitions } from '../../kafka/requests/topic.js'
 import type { Follower } from '../../topics/read/follower.js'
 import { type FoundRecord, RecordLookup } from '../../topics/read/record-lookup.js'
+import type { Erasures } from './erasures.js'
 import type { DurableSettings } from './options.js'
 import { SoleWriter } from './sole-writer.js'
 import { StateIndex } from './state-index.js'
@@ -66,6 +67,8 @@ export class StateStore {
   readonly partitionCount: number
   /** Called whenever the index of a partition becomes complete. */
   onIndexed: (() => void) | undefined
+  /** Called whenever `erasures` has a new one. */
+  onErasure: (() => void) | undefined
   readonly #services: Services
   readonly #fleet: FleetName
   readonly #receives: boolean
@@ -123,6 +126,24 @@ export class StateStore {
 
   get indexedPartitions(): readonly number[] {
     return [...this.#indexes.keys()]
+  }
+
+  /** By partition, for the complete indexes. */
+  get erasures(): readonly (readonly [number, Erasures])[] {
+    return [...this.#indexes].flatMap(([partition, index]) =>
+      index.isComplete ? [[partition, index.erasures] as const] : [],
+    )
+  }
+
+  /** The partition's erasures as of this call. It waits for an open transaction that has a record of `key`. */
+  async erasuresAtEnd(partition: number, key: Uint8Array, deadline: Deadline): Promise<Erasures> {
+    const index = this.#indexOf(partition)
+    await index.newestOffsetOf(key, deadline)
+    return index.erasures
+  }
+
+  keysOf(partition: number): Iterable<Uint8Array> {
+    return this.#indexOf(partition).keys()
   }
 
   idRecordDatesOf(partition: number): StateIndex['idRecordDates'] {
@@ -295,6 +316,7 @@ export class StateStore {
       deadline: () => this.loadDeadline(),
       ended: (error) => this.#end(error),
       completed: () => this.onIndexed?.(),
+      erased: () => this.onErasure?.(),
       misplaced: (offset) => this.#warnOfMisplaced(partition, offset),
       layoutChanged: () => {
         if (partition === 0 && this.#isLayoutWatched) void this.#checkLayoutAgain()

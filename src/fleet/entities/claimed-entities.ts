@@ -116,6 +116,11 @@ export class ClaimedEntities<State> extends Entities<State> {
     this.#turnedDown.clear()
   }
 
+  protected mayForget(entity: EntityName): boolean {
+    const { membership } = this.options
+    return membership.termOf(entity) !== undefined || (membership.log.ownerOf(entity) === undefined && !this.isLeaving)
+  }
+
   /** Claims the entity if needed. */
   protected termFor(entity: EntityName, kind: HandleKind): ServedEntity<State> {
     const { membership } = this.options

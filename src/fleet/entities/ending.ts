@@ -2,6 +2,7 @@
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { ForgetRequest } from '../log/fleet-view.js'
 import { type LastTerm, rowAfter, vacantRow } from '../log/last-term.js'
 import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
@@ -17,6 +18,8 @@ export interface Ending {
   readonly isForgotten?: boolean
   /** Its durable state is deleted too, before the row. */
   readonly erasesState?: boolean
+  /** Set if an operator has asked for the erasure. */
+  readonly request?: ForgetRequest | undefined
   readonly handoff?: {
     /** Returns the next owner, or undefined for none. Called again whenever the write of the handoff is retried. */
     readonly to: () => MemberId | undefined

@@ -8,7 +8,8 @@ import type { FleetStats } from '../../client/internals.js'
 import { type EntityName, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { IdSweeper, SweeperHooks } from '../durable/id-sweeper.js'
-import type { EntityOwner } from '../log/fleet-view.js'
+import type { EntityOwner, ForgetRequest } from '../log/fleet-view.js'
+import { Forgetter } from '../operate/forgetter.js'
 import type { OwnedEntity } from './handle.js'
 import { type LastDeadlines, ServedEntities, type ServedEntitiesOptions } from './served-entities.js'
 import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js'
@@ -42,13 +43,14 @@ const retryAfterMs = 1_000
 export abstract class Entities<State> {
   protected readonly options: EntitiesOptions<State>
   protected readonly served: ServedEntities<State>
+  readonly #forgetter: Forgetter | undefined
   #sweeper: IdSweeper | undefined
 
   constructor(
     options: EntitiesOptions<State>,
     rows: Pick<ServedEntitiesOptions<State>, 'includes' | 'ended' | 'mustKeep'>,
   ) {
-    const { hooks, lingering } = options
+    const { hooks, lingering, durables } = options
     this.options = options
     this.served = new ServedEntities({
       ...options,
@@ -64,6 +66,14 @@ export abstract class Entities<State> {
       },
       abandoned: (name, call) => this.#linger(name, call),
     })
+    this.#forgetter =
+      durables &&
+      new Forgetter({
+        ...options,
+        durables,
+        mayForget: (entity) => this.mayForget(entity),
+        forget: (entity, request, signal) => this.forgetAsAsked(entity, request, signal),
+      })
   }
 
   abstract forget(text: string, signal: AbortSignal): Promise<void>
@@ -72,6 +82,9 @@ export abstract class Entities<State> {
   abstract endAll(signal: AbortSignal, graceMs: number, last?: LastDeadlines): Promise<void>
 
   protected abstract get isLeaving(): boolean
+
+  /** Whether this member owns the entity, or may claim it to erase it. */
+  protected abstract mayForget(entity: EntityName): boolean
 
   /** @throws `NOT_OWNER` if the entity belongs elsewhere */
   protected abstract termFor(entity: EntityName, kind: HandleKind): Openable<State>
@@ -123,7 +136,17 @@ export abstract class Entities<State> {
     for (const { name, over } of this.served.existing(({ isParked }) => !isParked)) this.#linger(name, over)
     this.served.close()
     this.#sweeper?.stop()
+    this.#forgetter?.stop()
     this.options.durables?.close()
+  }
+
+  /** Ends the entity's term without waiting for a `start` or `finish` that hangs. Returns whether it was erased. */
+  protected async forgetAsAsked(entity: EntityName, request: ForgetRequest, signal: AbortSignal): Promise<boolean> {
+    const served = this.served.forget(entity, true, request)
+    const isTooLate = served.hasBegunErasure
+    served.force()
+    await served.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
+    return served.isErased && !isTooLate
   }
 
   protected openForMailbox(entity: EntityName): Promise<OwnedEntity<State>> {

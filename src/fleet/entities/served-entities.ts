@@ -15,7 +15,7 @@ import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withinTime } from '../../kafka/requests/deadline.js'
-import { type FleetView, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, type ForgetRequest, sessionOf } from '../log/fleet-view.js'
 import { lastTermIn } from '../log/last-term.js'
 import { unused } from './ending.js'
 import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
@@ -196,9 +196,9 @@ export class ServedEntities<State> {
   }
 
   /** Ends the term without `finish` and deletes the row. Only an owner can, so a vacant entity is claimed first. */
-  forget(name: EntityName, erasesState: boolean): ServedEntity<State> {
+  forget(name: EntityName, erasesState: boolean, request?: ForgetRequest): ServedEntity<State> {
     const served = this.get(name) ?? this.serve(name)
-    served.end({ why: 'the entity was forgotten', isForgotten: true, erasesState })
+    served.end({ why: 'the entity was forgotten', isForgotten: true, erasesState, request })
     served.endHandles()
     return served
   }

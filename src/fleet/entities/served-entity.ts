@@ -375,7 +375,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     if (this.#ending !== undefined) {
       // `forget` replaces an earlier ending, so that `finish` is no longer retried. For a deleted entity `finish` might
       // fail every time, and the term would never end.
-      if (ending.isForgotten === true) this.#ending = ending
+      if (ending.isForgotten === true) this.#ending = { ...ending, request: ending.request ?? this.#ending.request }
       return
     }
     this.#ending = ending
@@ -559,8 +559,8 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
       // If the row then cannot be deleted, the term goes on. It must not keep the deleted state in memory.
       this.#updates = undefined
       this.#hasBegunErasure = true
-      await this.#keeper.durables?.erase(this)
-      this.#isErased = true
+      this.#isErased = (await this.#keeper.durables?.erase(this, this.#ending?.request)) !== false
+      if (!this.#isErased) this.#ending = unused
     } catch (error) {
       this.#ending = unused
       this.#rejectWaiters(error)

@@ -32,7 +32,10 @@ export interface FleetView {
   readonly loads: Rows<MemberId, LoadRow>
   /** Operators' requests by kind, including outdated ones. `requests.ts` selects those that still apply. */
   readonly requests: Readonly<
-    Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }
+    Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & {
+      move: Rows<EntityName, RequestRow>
+      forget: Rows<EntityName, ForgetRequest>
+    }
   >
   /** For each session (one membership of a process), the number of entities and shards that it owns. */
   readonly owned: ReadonlyMap<bigint, number>
@@ -44,6 +47,14 @@ export interface FleetView {
   readonly brokerClockAheadMs: number
   /** The partition count of the state topic, if a member owns entities by partition. */
   readonly partitions?: number | undefined
+}
+
+export interface ForgetRequest {
+  /** Random. Its receipt in the state topic has the same. */
+  readonly id: bigint
+  readonly withMessages: boolean
+  /** When the broker appended the request, in ms since 1970. */
+  readonly askedAt: number
 }
 
 export interface EntityOwner {
@@ -98,6 +109,7 @@ export interface FleetFold extends FleetView, KnownFleet {
   readonly requests: Readonly<
     Record<'weight' | 'drain' | 'decommission', MutableRows<MemberId, RequestRow>> & {
       move: MutableRows<EntityName, RequestRow>
+      forget: MutableRows<EntityName, ForgetRequest>
     }
   >
   readonly owned: Map<bigint, number>
@@ -114,7 +126,13 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
     members: emptyRows(),
     entities: emptyRows(),
     loads: emptyRows(),
-    requests: { weight: emptyRows(), drain: emptyRows(), decommission: emptyRows(), move: emptyRows() },
+    requests: {
+      weight: emptyRows(),
+      drain: emptyRows(),
+      decommission: emptyRows(),
+      move: emptyRows(),
+      forget: emptyRows(),
+    },
     owned: new Map(),
     ownedShards: new Map(),
     joinedAt: new Map(),
@@ -147,11 +165,19 @@ function takeByKind(fold: FleetFold, key: FleetKey, record: SettledRecord): Retu
       return takeRow(fold.loads, key.member, record, decodeLoadRow)
     case 'move':
       return takeRow(fold.requests.move, key.entity, record, decodeRequestRow)
+    case 'forget':
+      return takeRow(fold.requests.forget, key.entity, record, (bytes) => forgetRequestOf(bytes, record))
     case 'weight':
     case 'drain':
     case 'decommission':
       return takeRow(fold.requests[key.kind], key.member, record, decodeRequestRow)
   }
+}
+
+/** A request without an id or a time counts as lapsed. */
+function forgetRequestOf(bytes: Uint8Array, { appendTime = 0n }: SettledRecord): ForgetRequest {
+  const { subject, withMessages = false } = decodeRequestRow(bytes)
+  return { id: subject ?? 0n, withMessages, askedAt: subject === undefined ? 0 : Number(appendTime) }
 }
 
 function takeMember(fold: FleetFold, member: MemberId, record: SettledRecord): ReturnType<typeof takeRow> {

@@ -55,6 +55,8 @@ export class Mailbox implements SlotHolder {
   #batch: readonly PendingMessage[] = []
   /** When the batch was taken, by the brokers' clock. */
   #batchTakenAt = 0
+  /** The partition's count of erasures when the batch was taken. */
+  #batchErasures = 0
   #batchSize = firstBatchSize
   #discards: readonly MessageKey[] = []
   #wait: Timer | undefined
@@ -161,6 +163,7 @@ export class Mailbox implements SlotHolder {
     const taken = this.#takeBatch(size)
     this.#batch = taken
     this.#batchTakenAt = this.#context.brokerNow()
+    this.#batchErasures = this.#context.pending.erasures
     try {
       const loaded = await this.#load(taken, size)
       return this.#isStopped ? undefined : await this.#receiveLoaded(loaded)
@@ -259,6 +262,11 @@ export class Mailbox implements SlotHolder {
     const { runtime, store, partition, pending, receive, open, attempts, slots } = this.#context
     if (this.#isStopped) return { received: 0 }
     const handle = await open(this.entity)
+    // `open` waits for an erasure of the entity, which may have deleted these messages. They would bring the entity back.
+    if (pending.erasures !== this.#batchErasures) {
+      await handle.close()
+      return { received: 0 }
+    }
     handle.deliver({ attempt: caused + 1, commitsAlone: failures > 0 })
     const deliveries = batch.map((message) => {
       // The term may end before the index has the tombstone.

@@ -157,6 +157,11 @@ export class Receiver {
     for (const partition of this.#partitions.keys()) this.stop(partition)
   }
 
+  /** Ends the pause of the entity's mailbox, whose failing message may be gone. */
+  resume(partition: number, entity: EntityName): void {
+    this.#partitions.get(partition)?.mailboxes.get(entity)?.resume()
+  }
+
   /** Looks for due messages in the next turn of the event loop. */
   wake(): void {
     if (this.#isRoundQueued || this.#partitions.size === 0) return

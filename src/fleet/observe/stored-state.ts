@@ -229,7 +229,7 @@ async function* pendingRecords(
   }
 }
 
-async function findStateTopic(
+export async function findStateTopic(
   { cluster, settings }: Services,
   fleet: FleetName,
   deadline: Deadline,

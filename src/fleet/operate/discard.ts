@@ -12,7 +12,7 @@ import {
   type MessageKey,
 } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import type { AskOptions, CoordinationClient } from '../../index.js'
+import type { AskOptions, CoordinationClient, ReadOptions } from '../../index.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { type MessageEntry, messageEntries } from '../observe/stored-messages.js'
 
@@ -61,23 +61,25 @@ export async function discardOutcome(
   request: DiscardRequest,
   signal: AbortSignal,
 ): Promise<DiscardOutcome | undefined> {
-  const outcome = await firstOutcome(client, request, request.offset, signal)
+  const firstFrom = (offset: bigint): Promise<DiscardOutcome | undefined> =>
+    firstOutcome(client, request, { from: [{ partition: request.partition, offset }], signal }, discardOutcomes)
+  const outcome = await firstFrom(request.offset)
   // An earlier request for the same message, or a doubled write of this one, may have discarded it.
-  return outcome === 'too-late' ? await firstOutcome(client, request, request.messageOffset, signal) : outcome
+  return outcome === 'too-late' ? await firstFrom(request.messageOffset) : outcome
 }
 
-async function firstOutcome(
+/** Waits for a tombstone of the key, and returns the outcome in its header if that is one of `outcomes`. */
+export async function firstOutcome<Outcome extends string>(
   client: CoordinationClient,
-  { topic, partition, key }: DiscardRequest,
-  offset: bigint,
-  signal: AbortSignal,
-): Promise<DiscardOutcome | undefined> {
-  const options = { partitions: [partition], from: [{ partition, offset }], signal }
-  for await (const { messages } of client.read(topic, options)) {
+  { topic, partition, key }: Pick<DiscardRequest, 'topic' | 'partition' | 'key'>,
+  options: Pick<ReadOptions, 'from' | 'signal'>,
+  outcomes: readonly Outcome[],
+): Promise<Outcome | undefined> {
+  for await (const { messages } of client.read(topic, { ...options, partitions: [partition] })) {
     const tombstone = messages.find((one) => one.value === null && one.key !== null && isSameBytes(one.key, key))
     if (tombstone === undefined) continue
     const outcome = String(tombstone.headers[discardOutcomeHeader])
-    return discardOutcomes.find((known) => known === outcome)
+    return outcomes.find((known) => known === outcome)
   }
   return undefined
 }

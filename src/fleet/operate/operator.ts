@@ -1,9 +1,10 @@
-/** Writes operators' requests (drain, weight, move) to the fleet's log, for the member concerned to carry out. */
+/** Writes operators' requests (drain, weight, move, forget) to the fleet's log, for the member concerned to carry out. */
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import type { AskOptions } from '../../index.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -103,6 +104,13 @@ export class Operator {
       const message = `'${entity}' belongs to the partition ${partition}, so all entities of that partition move with it. move('${row}') does the same without this warning`
       this.#client.services.diagnostics.warn({ fleet: log.view.fleet, entity, partition }, message)
     })
+  }
+
+  /** Resolves with a view that has the request. */
+  async forget(entity: EntityName, row: RequestRow, deadline: Deadline): Promise<FleetView> {
+    const log = await this.#submit(() => [{ kind: 'forget', entity, row }], deadline)
+    await log.readToEnd(deadline)
+    return log.view
   }
 
   async #submit(admit: (view: FleetView) => readonly Request[], deadline: Deadline): Promise<FleetLog> {

@@ -10,6 +10,7 @@ import { Entities, type EntitiesOptions, type Openable } from '../entities/entit
 import type { Handle } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
+import type { ForgetRequest } from '../log/fleet-view.js'
 import { partitionOf } from '../log/partitions.js'
 import { Receiver } from '../messages/receiver.js'
 import { joinedIn } from '../placement/placement.js'
@@ -113,6 +114,21 @@ export class PartitionedEntities<State> extends Entities<State> {
     this.#strays.close()
     for (const unlisten of this.#unlisten) unlisten()
     this.partitions.changes.notify()
+  }
+
+  protected mayForget(entity: EntityName): boolean {
+    return this.partitions.open(this.#partitionOf(entity)) !== undefined
+  }
+
+  protected override async forgetAsAsked(
+    entity: EntityName,
+    request: ForgetRequest,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    if (this.served.get(entity) === undefined) this.#add(entity)
+    const isErased = await super.forgetAsAsked(entity, request, signal)
+    if (isErased) this.#receiver.resume(this.#partitionOf(entity), entity)
+    return isErased
   }
 
   protected termFor(entity: EntityName, kind: HandleKind): Openable<State> {

@@ -21,7 +21,7 @@ import {
 /** The request of an operator, within its fleet. */
 export type RequestKey =
   | { readonly kind: 'weight' | 'drain' | 'decommission'; readonly member: MemberId }
-  | { readonly kind: 'move'; readonly entity: EntityName }
+  | { readonly kind: 'move' | 'forget'; readonly entity: EntityName }
 
 export type FleetKey =
   | { readonly kind: 'member'; readonly fleet: FleetName; readonly member: MemberId }
@@ -38,8 +38,20 @@ export interface UnknownFleetKey {
 /** The key of records that mean nothing and only lengthen a partition: of kind -1, which stays unknown for ever. */
 export const paddingKey: Uint8Array = Uint8Array.of(0, 0, 0xff, 0xff)
 
-/** The place of a kind is its number. */
-const kinds: readonly FleetKey['kind'][] = ['member', 'entity', 'load', 'weight', 'drain', 'decommission', 'move']
+/** The place of a kind is its number. The lease store and the positions of groups have 7 to 9. */
+const kinds = [
+  'member',
+  'entity',
+  'load',
+  'weight',
+  'drain',
+  'decommission',
+  'move',
+  undefined,
+  undefined,
+  undefined,
+  'forget',
+] as const
 
 /** The bytes of a key. Throws `CONFIG` for a name that was never parsed, or is too long in this fleet. */
 export function encodeFleetKey(key: FleetKey): Uint8Array {
@@ -67,7 +79,7 @@ export function decodeFleetKey(bytes: Uint8Array): FleetKey | UnknownFleetKey {
   if (kind === undefined) return { kind: 'unknown', number }
   const fleet = readFleet(reader, 'fleet')
   const key: FleetKey =
-    kind === 'entity' || kind === 'move'
+    kind === 'entity' || kind === 'move' || kind === 'forget'
       ? { kind, fleet, entity: readEntity(reader, 'name', fleet) }
       : { kind, fleet, member: readMemberOfFleet(reader, 'name', fleet) }
   expectEnd(reader)

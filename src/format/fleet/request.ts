@@ -19,7 +19,10 @@ import {
 } from './tagged-fields.js'
 
 export interface RequestRow {
-  /** The member's session, or the term out of which an entity is to move. A decommission holds without one too. */
+  /**
+   * The member's session, or the term out of which an entity is to move. A decommission holds without one too.
+   * A request to forget has a random id here.
+   */
   readonly subject?: bigint | undefined
   readonly weight?: number | undefined
   /** The member that is to get the entity. */
@@ -28,11 +31,13 @@ export interface RequestRow {
   readonly isForced?: boolean | undefined
   /** The member drains only once another can take its work. */
   readonly keepsServing?: boolean | undefined
+  /** The entity's pending messages are erased with it. */
+  readonly withMessages?: boolean | undefined
 }
 
 const noSubject = -1n
 // The golden vectors use tag 3 as one that no reader knows.
-const tags = ['weight', 'to', 'forced', undefined, 'keep_serving'] as const
+const tags = ['weight', 'to', 'forced', undefined, 'keep_serving', 'messages'] as const
 
 /** The bytes of a request. Throws `CONFIG` for a field that does not fit. */
 export function encodeRequestRow({
@@ -41,6 +46,7 @@ export function encodeRequestRow({
   to,
   isForced = false,
   keepsServing = false,
+  withMessages = false,
 }: RequestRow): Uint8Array {
   const fields = encodeTaggedFields([
     weight === undefined ? undefined : weightField(weight),
@@ -48,6 +54,7 @@ export function encodeRequestRow({
     flagField(isForced),
     undefined,
     flagField(keepsServing),
+    flagField(withMessages),
   ])
   const writer = byteWriter(10 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -69,5 +76,6 @@ export function decodeRequestRow(bytes: Uint8Array): RequestRow {
     to: stringOf(fields, 'to', readMember),
     isForced: flagOf(fields, 'forced'),
     ...(flagOf(fields, 'keep_serving') && { keepsServing: true }),
+    ...(flagOf(fields, 'messages') && { withMessages: true }),
   }
 }

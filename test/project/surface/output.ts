@@ -44,6 +44,7 @@ const changes = [
   'init --durable wallets -o json',
   'depose billing --yes -o json',
   'fleet discard seats a1 first -o json',
+  'fleet forget seats nobody --wait-ms 0 -o json',
   'fleet weight tenants pod-1 2 -o json',
   'fleet move tenants tenant-1 pod-2 --wait-ms 300000 -o json',
   'fleet move tenants tenant-0 pod-2 --wait-ms 0 -o json',

@@ -6,6 +6,7 @@ import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
 import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
+import { parseReceiptKey } from '../../../src/format/fleet/erasure.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow, encodeLoadRow } from '../../../src/format/fleet/load.js'
 import { decodeMark } from '../../../src/format/fleet/mark.js'
@@ -52,6 +53,7 @@ const messages: Record<'keys' | 'values' | 'attempts' | 'marks', { key: string; 
 const timers: Record<'keys' | 'values' | 'shapes', { key: string; text: string }[]> = JSON.parse(
   published('timers-v0/vectors.json'),
 )
+const erasures: { value: string; receipt: string }[] = JSON.parse(published('erasures-v0/vectors.json')).requests
 const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
@@ -88,7 +90,11 @@ export const decoders: readonly Decoder[] = [
   },
   format(decodeEntityRow, vectors('entities/')),
   format(decodeLoadRow, [...vectors('loads/'), Buffer.from(loadWithMessages)]),
-  format(decodeRequestRow, vectors('requests/')),
+  format(decodeRequestRow, [...vectors('requests/'), ...erasures.map(({ value }) => Buffer.from(value, 'hex'))]),
+  format(
+    parseReceiptKey,
+    erasures.map(({ receipt }) => Buffer.from(receipt)),
+  ),
   format(decodeStoreKey, [...vectors('lease-keys/'), ...vectors('node-keys/')]),
   format(decodeLeaseRow, vectors('store-leases/')),
   format(decodeNodeRow, vectors('store-nodes/')),

@@ -1,0 +1,28 @@
+/**
+ * The two tombstones of a state topic that serve erasure. `golden-vectors/erasure.md` describes them.
+ *
+ * Neither key ever has a value, so neither has to be deleted again.
+ */
+import { utf8Text } from '../bytes.js'
+
+/** A request to forget an entity is void this long after the broker has appended it. */
+export const forgetWindowMs = 60_000
+
+/** Kafka ends a segment only at an append, and never cleans the last one. A tombstone of this key is such an append. */
+export const rollKey = '/segment'
+
+/** The values of a receipt's header `mandate-outcome`. `absent`: the entity had no state. */
+export const forgetOutcomes = ['erased', 'absent'] as const
+export type ForgetOutcome = (typeof forgetOutcomes)[number]
+
+/** The key of the tombstone that is committed with the erasure for which the request with this id has asked. */
+export function receiptKey(id: bigint): string {
+  return `/f/${id}`
+}
+
+/** The id of the request. Undefined for any key that `receiptKey` does not make. */
+export function parseReceiptKey(key: Uint8Array): bigint | undefined {
+  if (key[0] !== 0x2f || key[1] !== 0x66) return undefined
+  const [, id] = /^\/f\/(0|[1-9]\d{0,18})$/.exec(utf8Text(key) ?? '') ?? []
+  return id === undefined ? undefined : BigInt(id)
+}

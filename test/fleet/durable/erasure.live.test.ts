@@ -1,0 +1,108 @@
+/** Erased bytes leave the segment files of an idle partition, by Kafka's own cleaner and with shortened times. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { internalsOf } from '../../../src/client/internals.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { forgetOutcome, requestForget } from '../../../src/fleet/operate/forget.js'
+import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { describeWithDisk } from '../../consumer/disk-suites.js'
+import { quickCleaner } from '../../consumer/generated-logs.js'
+import { tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
+import { silentLogger } from '../../support/logger.js'
+import { configureTopics, makeTopics } from '../../support/topics.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
+
+const secret = 'erika@example.org'
+// No partition is ever dirtier than 1, so this stands for one whose dirty part is tiny.
+const withoutLag = { 'segment.ms': '3000', 'min.cleanable.dirty.ratio': '1', 'file.delete.delay.ms': '100' }
+const shortened = { ...withoutLag, 'max.compaction.lag.ms': '8000' }
+const patience = { timeout: 120_000, interval: 100 }
+
+describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
+  /** It throws if the cleaner renames a file meanwhile. */
+  const holds = (topic: string, text = secret): boolean => {
+    const partition = join(folder, `${topic}-0`)
+    return readdirSync(partition).some(
+      (file) => file.includes('.log') && readFileSync(join(partition, file)).includes(text),
+    )
+  }
+  const untilGone = (topic: string) => vi.waitFor(() => expect(holds(topic), topic).toBe(false), patience)
+
+  test('Kafka needs both a later append and max.compaction.lag.ms, and then removes aborted records too', async () => {
+    const { bootstrap } = cluster()
+    const settings = { idle: shortened, 'no-lag': withoutLag, both: shortened }
+    const topics = Object.entries(settings).map(([topic, own]) => {
+      const configEntries = Object.entries({
+        ...own,
+        'cleanup.policy': 'compact',
+        'message.timestamp.type': 'LogAppendTime',
+      })
+      return { topic, numPartitions: 1, configEntries: configEntries.map(([name, value]) => ({ name, value })) }
+    })
+    await makeTopics(bootstrap, topics)
+    await using client = new CoordinationClient({ kafka: kafkaAt(bootstrap), logger: silentLogger })
+    const leader = await client.acquire('writer')
+    const records = (key: string, value: string | null, names = Object.keys(settings)) =>
+      names.map((topic) => ({ topic, messages: [{ key, value }] }))
+    await leader.send(records('erika', secret))
+    const aborted = leader.transact(async (transaction) => {
+      await transaction.send(records('other', `aborted ${secret}`))
+      await vi.waitFor(() => expect(holds('both', 'aborted')).toBe(true), patience)
+      throw new Error('Aborted')
+    })
+    await expect(aborted).rejects.toThrow('Aborted')
+    await leader.send(records('erika', null))
+    await vi.waitFor(
+      async () => {
+        await leader.send(records('later', null, ['no-lag', 'both']))
+        expect(holds('both')).toBe(false)
+      },
+      { ...patience, interval: 1_000 },
+    )
+    expect([holds('idle'), holds('no-lag')]).toEqual([true, true])
+  }, 180_000)
+
+  test('the bytes leave after each way of forgetting, also if the owner has gone', async () => {
+    const kafka = kafkaAt(cluster().bootstrap)
+    const topicOf = (name: string): string => `__coordination_fleet-${name}`
+    const joinAs = async (memberId: string, name: string) => {
+      const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, memberId, logger: silentLogger })
+      onTestFinished(() => client.close())
+      const durable = { initial: () => ({ mail: '' }), partitions: 1 }
+      const fleet = new Fleet({ client, name, durable, ...(name !== 'claimed' && { placement: 'partition' }) })
+      await fleet.join()
+      return { client, fleet }
+    }
+    const ways = ['claimed', 'turn', 'replaced', 'request'].map(async (name) => {
+      const { client, fleet } = await joinAs('first', name)
+      await configureTopics(kafka, [topicOf(name)], shortened)
+      const erika = await fleet.open('erika')
+      await erika.update(
+        (state, turn) => {
+          state.mail = secret
+          if (name !== 'claimed') turn.setTimer('remind', secret, { afterMs: 3_600_000 })
+          if (name === 'request') turn.send(fleet.message('erika', secret, { afterMs: 3_600_000 }))
+          return secret
+        },
+        { id: 'first' },
+      )
+      await vi.waitFor(() => expect(holds(topicOf(name))).toBe(true), patience)
+      if (name === 'turn') await erika.update((_, turn) => turn.forget())
+      else if (name === 'request') {
+        const wanted = { entity: parseEntityName(parseFleetName(name), 'erika'), withMessages: true }
+        const asked = await requestForget(internalsOf(client), parseFleetName(name), wanted, {})
+        expect(await forgetOutcome(client, asked, AbortSignal.timeout(patience.timeout))).toBe('erased')
+      } else await fleet.forget('erika')
+      const erasedAt = performance.now()
+      if (name === 'replaced') await client.close().then(() => joinAs('second', name))
+      await untilGone(topicOf(name))
+      tell(
+        `${name}: the bytes left after ${Math.round(performance.now() - erasedAt)} ms; the name stays: ${holds(topicOf(name), 'erika')}`,
+      )
+    })
+    await Promise.all(ways)
+  }, 180_000)
+})
