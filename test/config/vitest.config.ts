@@ -36,6 +36,7 @@ const takingTurns = [
   ['test/system/terms/epochs.live.test.ts', 'test/system/terms/rotation.live.test.ts'],
   ['test/fleet/coordinator-crash.live.test.ts', 'test/system/stale-replicas/runbook.live.test.ts'],
   ['test/project/examples/express.process.test.ts', 'test/project/examples/nest.process.test.ts'],
+  ['test/project/examples/subscriptions.process.test.ts', 'test/project/examples/saga.process.test.ts'],
   ['test/project/examples/tenants.live.test.ts', 'test/project/examples/billing.live.test.ts'],
   ['test/project/examples/outbox.live.test.ts', 'test/project/examples/outbox-obstacles.live.test.ts'],
 ]
