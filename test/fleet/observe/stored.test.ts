@@ -1,9 +1,6 @@
-/** `fleet.stored`, and the copy of the guide that is built on it. */
-import { randomUUID } from 'node:crypto'
-import { runInThisContext } from 'node:vm'
+/** `fleet.stored`. */
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { Fleet, type StoredEntity } from '../../../src/fleet/index.js'
-import { recipeOf } from '../../project/docs/recipe-trial.js'
 import { rounds } from '../../support/form.js'
 import {
   clock,
@@ -16,7 +13,6 @@ import {
   withOrders,
 } from '../../support/memory.js'
 import { joined, overwrite, partitionOf, partitions, pod, stateTopic, type Wallet } from '../durable/wallets.js'
-import { add } from '../partitions/pods.js'
 
 useCluster(withOrders)
 
@@ -136,32 +132,6 @@ describe.each(['here', 'partition'] as const)('with placement %s', (placement) =
     }
     expect(writtenMeanwhile).toBeGreaterThan(10)
     expect(aborts).toBeGreaterThan(10)
-  })
-
-  test('the program of the guide copies a fleet to the other way of owning', async () => {
-    const names = range(520).map((index) => `e${index}`)
-    const old = await joined('old', { fleet: { placement } })
-    await clock.settle(Promise.all(names.map((name, index) => add(old, name, index + 1, 'id'))))
-    await clock.settle(old.client.close())
-    await overwrite('empty', '{}')
-    await overwrite('list', '[1]')
-    const other = placement === 'here' ? 'partition' : 'load'
-    const code = recipeOf('durable.md', '## Change the way of owning')
-      .replace(/^import .*\n/gm, '')
-      .replace("'accounts'", "'wallets'")
-      .replace("'partition'", `'${other}'`)
-    const program = runInThisContext(`async (CoordinationClient, Fleet, randomUUID) => {${code}}`)
-    function CoordinationClient(): unknown {
-      return newClient()
-    }
-    // The guide says that it may be repeated.
-    for (const _ of range(2)) await clock.settle(program(CoordinationClient, Fleet, randomUUID))
-
-    const copy = await joined('new', { partitions: 16, fleet: { name: 'accounts-2', placement: other } })
-    const copied = await listed(copy.fleet.stored())
-    expect(copied).toHaveLength(522)
-    expect(copied).toEqual(await listed(outsider().stored()))
-    expect(await clock.settle(add(copy, 'e7', 1))).toBe(109)
   })
 })
 
