@@ -14,8 +14,14 @@ export interface StateCodec<Stored> extends Codec<Stored> {
   decode(bytes: Buffer): Stored | null | Promise<Stored | null>
 }
 
-/** Takes the decoded state of one shape, and returns the state of the next shape. In TypeScript, give its parameter a type. */
-export type Migration = (state: never) => object
+/**
+ * Takes the decoded state of one shape, and returns the state of the next shape. Its parameter may have any type. Without
+ * one, the fields of the state are `unknown`.
+ */
+export type Migration =
+  | ((state: Record<string, unknown>) => object)
+  // The second signature keeps TypeScript from using this member to type a parameter, which would cancel the one above.
+  | { (state: never): object; <_Unused>(state: never): object }
 
 /** Options that give each entity of a fleet a state that is stored in Kafka. Use the same values in all processes. */
 export interface DurableOptions<Stored, Body = unknown> {
@@ -40,7 +46,10 @@ export interface DurableOptions<Stored, Body = unknown> {
    * `receive` may be called more than once for a message, but only one call takes effect. If it throws, it is called
    * again after a pause, and the entity's later messages wait.
    */
-  readonly receive?: ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void | PromiseLike<void>) | undefined
+  readonly receive?: // Against plain `void`, TypeScript does not infer the result. So an arrow function may use the fleet that it defines.
+    | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void)
+    | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => PromiseLike<void>)
+    | undefined
   /**
    * How the state is turned into bytes. Default: JSON. The default refuses values that JSON would not restore
    * unchanged.
@@ -134,8 +143,13 @@ export interface EntityTurn<Body = unknown> extends NamedTurn {
   forget(): void
 }
 
-/** The `turn` that `receive` gets. */
-export interface ReceiveTurn<Body = unknown> extends EntityTurn<Body> {
+// As an interface, it would make a `receive` with a plain `EntityTurn` infer `unknown` as the body's type.
+/**
+ * The `turn` that `receive` gets.
+ *
+ * @interface
+ */
+export type ReceiveTurn<Body = unknown> = EntityTurn<Body> & {
   /**
    * The number of this attempt to receive the message, from 1. It rises when the message has caused a failure, or when
    * the process has died while the message ran alone. An outage of Kafka does not raise it. It is stored in Kafka, and is
