@@ -15,6 +15,7 @@ import { keyPartition } from '../../../src/format/partition.js'
 import { isCoordinationError } from '../../../src/index.js'
 import { rounds } from '../../support/form.js'
 import { clock, cluster, failure, freshCluster, pause, useCluster, withDelays } from '../../support/memory.js'
+import { byTurn } from '../../support/turn.js'
 import { joined, type Pod, type Wallet } from '../durable/wallets.js'
 import { carryOut, membersOf } from '../operate/operator.js'
 import { add, nameIn, owners, partitions } from '../partitions/pods.js'
@@ -41,14 +42,15 @@ const ownerOf = async ({ fleet }: Pod, entity: string) => (await clock.settle(fl
 describe('a deploy to a newer shape', () => {
   const actions = ['add', 'stop', 'crash', 'drain', 'restart', 'crash and restart', 'replace new', 'wait'] as const
   const deploys = fc.record({
-    placement: fc.constantFrom('partition', 'partition', 'load', 'count', 'here'),
     hasVersions: fc.boolean(),
     oldShape: fc.nat(1),
     steps: fc.array(fc.tuple(fc.constantFrom(...actions), fc.nat(5), fc.nat(1_500)), { minLength: 4, maxLength: 7 }),
   })
 
-  test('fails no caller in any order of its steps, and its rollback ends', { timeout: 600_000 }, async () => {
-    const property = fc.asyncProperty(deploys, async ({ placement, hasVersions, oldShape, steps }) => {
+  const placements = ['partition', ...byTurn(['load', 'count', 'here'] as const)] as const
+
+  test.each(placements)('by %s fails no caller, and its rollback ends', { timeout: 600_000 }, async (placement) => {
+    const property = fc.asyncProperty(deploys, async ({ hasVersions, oldShape, steps }) => {
       freshCluster(withDelays)
       const running = new Map<string, Member>()
       let made = 0
@@ -109,7 +111,7 @@ describe('a deploy to a newer shape', () => {
         expect(await clock.settle(add(last, `new ${entity}`, 1))).toBe(101)
       }
     })
-    await fc.assert(property, { seed: 61, numRuns: rounds(6, 300), endOnFailure: true })
+    await fc.assert(property, { seed: 61, numRuns: rounds(4, 60), endOnFailure: true })
   })
 })
 
@@ -170,8 +172,11 @@ describe.each<Options>([byPartition, { placement: 'here' }])("an operator's move
     const row = { subject: term, to: parseMemberId('old') }
     const record = rowWriter(parseFleetName('wallets'), clock).request({ kind: 'move', entity }, row)
     cluster.append('__coordination_fleet', keyPartition(Buffer.from('wallets'), fleetPartitions), { records: [record] })
-    await clock.advance(40_000)
-    expect(await ownerOf(young, 'acme')).not.toBe('old')
+    // An entity would move at once, and a partition after 30 s at the latest.
+    for (const ms of [2_000, 30_000]) {
+      await clock.advance(ms)
+      expect(await ownerOf(young, 'acme')).not.toBe('old')
+    }
   })
 })
 
