@@ -105,11 +105,13 @@ export type TimerOptions =
       /** A `Date`, or ms since 1970, on the brokers' clock. A time in the past is due at once. */
       // biome-ignore lint/style/noRestrictedGlobals: it reads no clock
       readonly at: Date | number
+      /** Not allowed together with `at`. */
       readonly afterMs?: undefined
     }
   | {
       /** A delay in ms. It counts from the call of `setTimer`. */
       readonly afterMs: number
+      /** Not allowed together with `afterMs`. */
       readonly at?: undefined
     }
 
