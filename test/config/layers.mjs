@@ -16,7 +16,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/{message-report,names}.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/discard.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,names}.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/{discard,forget}.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,stream,tls,tty,zlib}'
 
 const layers = {
@@ -71,7 +71,7 @@ const layers = {
   'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{handle,idle-list}.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
-  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages}.ts`,
+  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages,stored-state}.ts`,
   'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets}.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,

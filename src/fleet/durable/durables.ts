@@ -1,12 +1,13 @@
 /** What the durable entities of one member share. */
 import { FailingCalls } from '../../base/failing-calls.js'
+import { wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
+import type { ForgetRequest } from '../../format/fleet/erasure.js'
+import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
-import type { ForgetRequest } from '../log/fleet-view.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
-import { rowWriter } from '../member/rows.js'
 import { EntityUpdates, isAsyncFunction, type UpdatesContext } from './entity-updates.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext } from './member-storage.js'
@@ -87,7 +88,8 @@ export class Durables {
   async deleteRequest(entity: EntityName, signal: AbortSignal): Promise<void> {
     const { cluster, runtime } = this.#services
     const { fleet, log } = this.#context.membership
-    const records = [rowWriter(fleet, runtime).request({ kind: 'forget', entity }, undefined)]
+    const key = encodeFleetKey({ kind: 'forget', fleet, entity })
+    const records = [{ key, value: null, headers: [], timestamp: wallNow(runtime) }]
     const targets = [{ topic: log.topic, partition: log.partition, records }]
     await appendPlain(cluster, 'a request', targets, cluster.deadline(1, signal))
   }

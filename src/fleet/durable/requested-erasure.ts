@@ -1,25 +1,21 @@
 /** Decides whether an operator's request to forget an entity still holds, and builds the records that it adds to an erasure. */
 import { isSameBytes, utf8, utf8Text } from '../../format/bytes.js'
 import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
-import { type ForgetOutcome, forgetWindowMs, receiptKey } from '../../format/fleet/erasure.js'
+import { type ForgetOutcome, type ForgetRequest, hasLapsed, receiptKey } from '../../format/fleet/erasure.js'
 import { discardOutcomeHeader, mayBeMessageKey, messageNamedBy } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { mayBeIdsKey, parseIdsKey } from '../../format/fleet/state.js'
 import type { GuardedMessage } from '../../index.js'
-import type { ForgetRequest } from '../log/fleet-view.js'
-import type { StorageContext } from './member-storage.js'
+import type { Membership } from '../member/membership.js'
 import type { StatePlace } from './state-records.js'
-
-export function hasLapsed({ askedAt }: ForgetRequest, brokerNow: number): boolean {
-  return brokerNow >= askedAt + forgetWindowMs
-}
+import type { StateStore } from './state-store.js'
 
 /**
  * False if the request has lapsed, or if any owner has carried it out. It reads the partition to its end, so the index
  * has the entity's messages afterwards. @throws as `StateStore.newest`
  */
 export async function isInForce(
-  { store, membership }: StorageContext,
+  { store, membership }: { readonly store: StateStore; readonly membership: Membership },
   { partition }: StatePlace,
   request: ForgetRequest,
 ): Promise<boolean> {

@@ -11,7 +11,6 @@ import { utf8 } from '../../format/bytes.js'
 import { rollKey } from '../../format/fleet/erasure.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { readSettings } from '../../kafka/requests/topic.js'
-import { sessionOf } from '../log/fleet-view.js'
 import { Erasures } from './erasures.js'
 import type { StorageContext } from './member-storage.js'
 
@@ -44,7 +43,9 @@ export class SegmentRoller {
     this.#searchLater()
     this.#unlisten = log.listen({
       changed: (keys) => {
-        const hasGone = keys?.some((key) => key.kind === 'member' && sessionOf(log.view, key.member) === undefined)
+        const hasGone = keys?.some(
+          (key) => key.kind === 'member' && log.view.members.newest.get(key.member)?.row?.isGone !== false,
+        )
         if (hasGone !== false) this.#searchLater()
       },
       ended: () => undefined,

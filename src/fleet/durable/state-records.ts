@@ -1,9 +1,10 @@
 /** Builds the records that an entity writes to its partition of the state topic. */
-import type { PreparedSend } from '../../client/internals.js'
+import type { MessageRecord, PreparedSend } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { idsHeader, idsKey } from '../../format/fleet/state.js'
 import { timersKey } from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
+import type { GuardedMessage } from '../../index.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import type { LoadedIds } from './remembered-ids.js'
 import type { StateStore } from './state-store.js'
@@ -62,4 +63,10 @@ export function stateSend(place: StatePlace, records: readonly StateRecord[], ti
     timestamp,
   }))
   return { topic, messages, partitionsNamed: partition + 1 }
+}
+
+/** The owner's records about the messages of its partition: their tombstones, and their attempts. */
+export function mailboxRecords(topic: string, partition: number, records: readonly GuardedMessage[]): MessageRecord {
+  const messages = records.map(({ key = null, value, headers }) => ({ key, value, headers, partition }))
+  return { topic, messages, isMessage: true, isFromMailbox: true }
 }

@@ -1,8 +1,8 @@
 /** The planned ways to end the ownership of an entity, and the row that each writes to the log. */
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
+import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { ForgetRequest } from '../log/fleet-view.js'
 import { type LastTerm, rowAfter, vacantRow } from '../log/last-term.js'
 import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'

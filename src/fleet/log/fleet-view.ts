@@ -7,6 +7,7 @@
 
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'
+import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import { decodeKeyFor, type FleetKey, type KnownFleet, knownFleet } from '../../format/fleet/key.js'
 import { decodeLoadRow, type LoadRow } from '../../format/fleet/load.js'
 import { decodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
@@ -47,14 +48,6 @@ export interface FleetView {
   readonly brokerClockAheadMs: number
   /** The partition count of the state topic, if a member owns entities by partition. */
   readonly partitions?: number | undefined
-}
-
-export interface ForgetRequest {
-  /** Random. Its receipt in the state topic has the same. */
-  readonly id: bigint
-  readonly withMessages: boolean
-  /** When the broker appended the request, in ms since 1970. */
-  readonly askedAt: number
 }
 
 export interface EntityOwner {

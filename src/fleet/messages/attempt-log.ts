@@ -11,9 +11,9 @@ import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
+import { mailboxRecords } from '../durable/state-records.js'
 import type { StateStore } from '../durable/state-store.js'
 import { afterDeath, announced } from './attempt-rules.js'
-import { mailboxRecords } from './message-record.js'
 
 export interface AttemptLogOptions {
   readonly store: StateStore

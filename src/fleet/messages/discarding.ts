@@ -10,10 +10,10 @@ import {
 } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { GuardedMessage, Sendable } from '../../index.js'
+import { mailboxRecords } from '../durable/state-records.js'
 import { UpdateTurn } from '../durable/turn.js'
 import type { Handle } from '../entities/handle.js'
 import { type LoadingContext, namedTimersOf } from './message-loading.js'
-import { mailboxRecords } from './message-record.js'
 
 /** How a mailbox reaches its entity. */
 export interface Recipients {

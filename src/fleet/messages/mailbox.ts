@@ -8,11 +8,11 @@ import { backoffMs } from '../../kafka/requests/retry.js'
 import { MessageQueue, type MessageRef, type RefVisitor } from '../durable/message-queue.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { PendingMessage } from '../durable/pending-messages.js'
+import { mailboxRecords } from '../durable/state-records.js'
 import { afterFailure, aloneMsOf, mustRunAlone } from './attempt-rules.js'
 import { type BatchFailure, type BatchResult, receiveBatch } from './batch.js'
 import { discardMessage, type Recipients } from './discarding.js'
 import { type LoadedMessage, type LoadingContext, loadMessages } from './message-loading.js'
-import { mailboxRecords } from './message-record.js'
 import type { SlotHolder, SlotQueue, Slots } from './slots.js'
 
 /** The context that the mailboxes of one partition share during one term. */

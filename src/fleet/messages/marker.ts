@@ -5,10 +5,10 @@ import { encodeMark, type Mark, markKey, markKeyBytes } from '../../format/fleet
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { RefVisitor } from '../durable/message-queue.js'
 import { type PendingMessages, unmarked } from '../durable/pending-messages.js'
+import { mailboxRecords } from '../durable/state-records.js'
 import type { StateStore } from '../durable/state-store.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { isBeyond, type MarkBounds, nextMark } from './mark-rules.js'
-import { mailboxRecords } from './message-record.js'
 
 export interface MarkerOptions {
   readonly membership: Pick<Membership, 'fleet' | 'brokerNow' | 'termOf' | 'prepare' | 'sendOnce'>

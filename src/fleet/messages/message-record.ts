@@ -1,10 +1,9 @@
-/** Makes the records that send a message to an entity, and those with which its owner keeps track of it. */
+/** Makes the record that sends a message to an entity. */
 import { coordinationError } from '../../base/errors.js'
 import type { MessageRecord } from '../../client/internals.js'
 import { encodeMessageKey, encodeMessageValue } from '../../format/fleet/message.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
-import type { GuardedMessage } from '../../index.js'
 import { encodeBody } from '../durable/encoding.js'
 import type { DurableSettings } from '../durable/options.js'
 
@@ -33,10 +32,4 @@ export function messageRecord(
   const key = encodeMessageKey({ afterMs: Math.ceil(afterMs), id: '', entity })
   const value = encodeMessageValue(encodeBody({ fleet, entity }, body))
   return { topic: stateTopic(coordinationTopic, fleet), messages: [{ key, value }], isMessage: true }
-}
-
-/** The owner's records about the messages of its partition: their tombstones, and their attempts. */
-export function mailboxRecords(topic: string, partition: number, records: readonly GuardedMessage[]): MessageRecord {
-  const messages = records.map(({ key = null, value, headers }) => ({ key, value, headers, partition }))
-  return { topic, messages, isMessage: true, isFromMailbox: true }
 }

@@ -1,6 +1,7 @@
 /** The entities of a fleet with `placement: 'partition'`. Each belongs to the owner of its partition, and has no row. */
 import { waitAtMost } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
+import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import { type EntityName, isShard, parseEntityName, partitionShard } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
@@ -10,7 +11,6 @@ import { Entities, type EntitiesOptions, type Openable } from '../entities/entit
 import type { Handle } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
-import type { ForgetRequest } from '../log/fleet-view.js'
 import { partitionOf } from '../log/partitions.js'
 import { Receiver } from '../messages/receiver.js'
 import { joinedIn } from '../placement/placement.js'

@@ -1,12 +1,24 @@
 /**
- * The two tombstones of a state topic that serve erasure. `golden-vectors/erasure.md` describes them.
+ * Requests to forget an entity, and the two tombstones that serve erasure. `golden-vectors/erasure.md` describes them.
  *
- * Neither key ever has a value, so neither has to be deleted again.
+ * Neither tombstone's key ever has a value, so neither has to be deleted again.
  */
 import { utf8Text } from '../bytes.js'
 
 /** A request to forget an entity is void this long after the broker has appended it. */
 export const forgetWindowMs = 60_000
+
+export interface ForgetRequest {
+  /** Random. Its receipt in the state topic has the same. */
+  readonly id: bigint
+  readonly withMessages: boolean
+  /** When the broker appended the request, in ms since 1970. */
+  readonly askedAt: number
+}
+
+export function hasLapsed({ askedAt }: ForgetRequest, brokerNow: number): boolean {
+  return brokerNow >= askedAt + forgetWindowMs
+}
 
 /** Kafka ends a segment only at an append, and never cleans the last one. A tombstone of this key is such an append. */
 export const rollKey = '/segment'

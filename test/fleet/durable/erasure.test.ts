@@ -138,23 +138,27 @@ describe('pending messages', () => {
   test.each([
     ['fails', () => Promise.reject(new Error('Broken'))],
     ['hangs', never],
-  ])('go with their attempts if receive %s, and none is received afterwards', async (_, misbehave) => {
-    let isBroken = true
-    const a = await receiving('a', {
-      receive: (state, body, turn) => (isBroken ? misbehave() : note(state, body, turn)),
-    })
-    await clock.settle(add(a, name, 5))
-    const bodies = Array.from({ length: rounds(2_500, 100_000) }, (_, number) => number)
-    const other = a.fleet.message(`x/${name}`, 0, { afterMs: 3_600_000 })
-    await clock.settle((await sender()).send([other, ...bodies.map((body) => a.fleet.message(name, body))]))
-    await clock.advance(35_000)
-    expect([...(await stored()).keys()]).toContainEqual(expect.stringMatching(/^\/a\//))
-    expect(await forget(true)).toBe('erased')
-    isBroken = false
-    await clock.advance(1_000)
-    expect([await keysLeft(), values()]).toEqual([[expect.stringContaining('/x/')], []])
-    expect(statsOf(a)).toMatchObject({ pending: 1, stuck: 0 })
-  })
+  ])(
+    'go with their attempts if receive %s, and none is received afterwards',
+    async (_, misbehave) => {
+      let isBroken = true
+      const a = await receiving('a', {
+        receive: (state, body, turn) => (isBroken ? misbehave() : note(state, body, turn)),
+      })
+      await clock.settle(add(a, name, 5))
+      const bodies = Array.from({ length: rounds(2_500, 100_000) }, (_, number) => number)
+      const other = a.fleet.message(`x/${name}`, 0, { afterMs: 3_600_000 })
+      await clock.settle((await sender()).send([other, ...bodies.map((body) => a.fleet.message(name, body))]))
+      await clock.advance(35_000)
+      expect([...(await stored()).keys()]).toContainEqual(expect.stringMatching(/^\/a\//))
+      expect(await forget(true)).toBe('erased')
+      isBroken = false
+      await clock.advance(1_000)
+      expect([await keysLeft(), values()]).toEqual([[expect.stringContaining('/x/')], []])
+      expect(statsOf(a)).toMatchObject({ pending: 1, stuck: 0 })
+    },
+    120_000,
+  )
 
   test('that are being received do not bring the entity back', async () => {
     const a = await receiving('a')

@@ -1,10 +1,9 @@
 /** Carries out operators' requests to forget entities, and deletes the requests that have lapsed from the fleet's log. */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import { type ForgetRequest, hasLapsed } from '../../format/fleet/erasure.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Durables } from '../durable/durables.js'
-import { hasLapsed } from '../durable/requested-erasure.js'
-import type { ForgetRequest } from '../log/fleet-view.js'
 import type { Membership } from '../member/membership.js'
 
 export interface ForgetterOptions {
