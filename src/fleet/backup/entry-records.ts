@@ -1,11 +1,12 @@
 /** Turns the entries of a backup into records of a state topic, with ages and delays that count from now. No I/O. */
 import type { PreparedSend } from '../../client/internals.js'
-import { encodeMessageKey, longestAfterMs } from '../../format/fleet/message.js'
+import { encodeMessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { encodeIdsRecord, idsHeader, idsHeaderFor, idsKey, type StoredIds } from '../../format/fleet/state.js'
 import { timersKey } from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
 import { contentOf, type MessageEntry, type RecordEntry, type StateEntry, type WithIds } from './entries.js'
+import { TimerOrder } from './timer-order.js'
 
 export type ImportedRecord = PreparedSend['messages'][number]
 
@@ -15,6 +16,7 @@ export interface RecordOptions {
   brokerNow(): number
   /** When a message that an earlier run has imported is due. Undefined if the topic lacks it. */
   importedDueAt(entity: string, id: string): number | undefined
+  take(record: ImportedRecord): void
 }
 
 const noHeaders: ImportedRecord['headers'] = []
@@ -22,41 +24,58 @@ const noHeaders: ImportedRecord['headers'] = []
 export class EntryRecords {
   readonly #options: RecordOptions
   readonly #timestamp: bigint
-  /** The entity of the last timer. Its delays all count from one time, so that a faster write cannot reorder them. */
-  #lane: { readonly entity: string; now?: number; notBefore: number } | undefined
+  /** The entity whose timers are being added. Its named ones are written last, when their times are known. */
+  #timers: { readonly entity: EntityName; readonly order: TimerOrder } | undefined
 
   constructor(options: RecordOptions) {
     this.#options = options
     this.#timestamp = BigInt(options.brokerNow())
   }
 
-  /** Undefined for a message that is imported already. The entity's name must have been checked. */
-  recordOf(entry: RecordEntry): ImportedRecord | undefined {
+  /** The entity's name must have been checked. */
+  add(entry: RecordEntry): void {
     const entity = entry.entity as EntityName
-    const name = Buffer.from(entity)
-    const partition = keyPartition(name, this.#options.partitions)
-    const timestamp = this.#timestamp
-    if (entry.kind === 'state') {
-      return { partition, key: name, value: contentOf(entry.value), headers: this.#headersOf(entry), timestamp }
-    }
-    if (entry.kind === 'ids') {
+    if (entry.kind === 'state') this.#take(entity, entity, contentOf(entry.value), this.#headersOf(entry))
+    else if (entry.kind === 'message') this.#addMessage(entity, entry)
+    else if (entry.kind === 'timers') this.#beginTimers(entity, contentOf(entry.value))
+    else {
       const value = entry.undecoded === undefined ? encodeIdsRecord(this.#idsOf(entry)) : contentOf(entry.undecoded)
-      return { partition, key: Buffer.from(idsKey(entity, entry.number)), value, headers: noHeaders, timestamp }
+      this.#take(entity, idsKey(entity, entry.number), value)
     }
-    const value = contentOf(entry.value)
-    if (entry.kind === 'timers') {
-      return { partition, key: Buffer.from(timersKey(entity)), value, headers: noHeaders, timestamp }
+  }
+
+  /** Call it after the last entry. */
+  end(): void {
+    if (this.#timers === undefined) return
+    const { entity, order } = this.#timers
+    const named = order.namedTimers()
+    if (named !== undefined) this.#take(entity, timersKey(entity), named)
+    this.#timers = undefined
+  }
+
+  #beginTimers(entity: EntityName, named?: string | Uint8Array): TimerOrder {
+    this.end()
+    this.#timers = { entity, order: new TimerOrder(named, this.#options.brokerNow) }
+    return this.#timers.order
+  }
+
+  #addMessage(entity: EntityName, { id, dueAt, value, headers }: MessageEntry): void {
+    const importedDueAt = this.#options.importedDueAt(entity, id)
+    let afterMs = 0
+    if (dueAt !== undefined) {
+      const order = this.#timers?.entity === entity ? this.#timers.order : this.#beginTimers(entity)
+      if (importedDueAt === undefined) afterMs = order.delayOf(dueAt)
+      else order.skip(dueAt, importedDueAt)
     }
-    const afterMs = this.#delayOf(entry)
-    if (afterMs === undefined) return undefined
-    const headers = entry.headers.map(([header, bytes]) => [header, bytes === null ? null : contentOf(bytes)] as const)
-    return {
-      partition,
-      key: Buffer.from(encodeMessageKey({ afterMs, id: entry.id, entity })),
-      value,
-      headers,
-      timestamp,
-    }
+    if (importedDueAt !== undefined) return
+    const contents = headers.map(([name, bytes]) => [name, bytes === null ? null : contentOf(bytes)] as const)
+    this.#take(entity, encodeMessageKey({ afterMs, id, entity }), contentOf(value), contents)
+  }
+
+  #take(entity: string, keyText: string, value: string | Uint8Array, headers = noHeaders): void {
+    const key = Buffer.from(keyText)
+    const partition = keyPartition(keyText === entity ? key : Buffer.from(entity), this.#options.partitions)
+    this.#options.take({ partition, key, value, headers, timestamp: this.#timestamp })
   }
 
   #headersOf(entry: StateEntry): ImportedRecord['headers'] {
@@ -79,19 +98,5 @@ export class EntryRecords {
       })),
       clocks: { member: now, broker: now },
     }
-  }
-
-  #delayOf({ entity, id, dueAt }: MessageEntry): number | undefined {
-    const imported = this.#options.importedDueAt(entity, id)
-    if (dueAt === undefined) return imported === undefined ? 0 : undefined
-    if (this.#lane?.entity !== entity) this.#lane = { entity, notBefore: 0 }
-    const lane = this.#lane
-    if (imported !== undefined) {
-      lane.notBefore = imported
-      return undefined
-    }
-    lane.now ??= this.#options.brokerNow()
-    // A delay of 0 would put an overdue timer among the undelayed messages.
-    return Math.min(longestAfterMs, Math.max(1, Math.max(dueAt, lane.notBefore) - lane.now))
   }
 }

@@ -129,12 +129,17 @@ async function writeRecords(writing: Writing): Promise<Counts> {
   const { producer } = termOf(leadership)
   onProgress('reading what an earlier run has imported')
   const importedDueAt = held.isResumed ? await target.importedMessages(held) : () => undefined
-  const converter = new EntryRecords({ ...held, importedDueAt })
   const size = new TransactionSize(internals.services.runtime, leaseMs / 3)
   const counts = { entities: 0, messages: 0, timers: 0 }
   let messages: ImportedRecord[] = []
   let bytes = 0
   let last: Promise<unknown> | undefined
+  const take = (record: ImportedRecord): void => {
+    messages.push(record)
+    bytes += recordOverheadBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)
+    for (const [, value] of record.headers) bytes += value?.length ?? 0
+  }
+  const converter = new EntryRecords({ ...held, importedDueAt, take })
   const send = async (): Promise<void> => {
     // If a later transaction could commit after this one has failed, a rerun would reorder messages.
     await last
@@ -150,15 +155,12 @@ async function writeRecords(writing: Writing): Promise<Counts> {
   for await (const { entries, line } of recordEntries(text, backup)) {
     for (const entry of entries) {
       count(counts, entry)
-      const record = converter.recordOf(entry)
-      if (record === undefined) continue
-      messages.push(record)
-      bytes += recordOverheadBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)
-      for (const [, value] of record.headers) bytes += value?.length ?? 0
+      converter.add(entry)
       if (bytes >= size.bytes) await send()
     }
     onProgress(`importing line ${line} of ${backup.lines}`)
   }
+  converter.end()
   if (messages.length > 0) await send()
   await last
   return counts

@@ -33,6 +33,8 @@ interface Timer {
 }
 
 const maxRounds = 20
+/** Puts the record of an entity's named timers before its other timers. */
+const beforeAll = -1
 /** Replaces the offset of a key whose record was read. */
 const found = Number.POSITIVE_INFINITY
 
@@ -80,10 +82,11 @@ async function* cutEntries(
       const entry = entryOf(cut, named, record)
       if (entry === undefined) continue
       const text = entryText(entry)
-      if (entry.kind !== 'message' || entry.dueAt === undefined) texts.push(text)
+      const dueAt = entry.kind === 'message' ? entry.dueAt : entry.kind === 'timers' ? beforeAll : undefined
+      if (dueAt === undefined) texts.push(text)
       else {
         held += text.length
-        const { entity, dueAt } = entry
+        const { entity } = entry
         timers.push({ entity, dueAt, offset, characters: text.length, text: held > timerCharacters ? undefined : text })
       }
     }

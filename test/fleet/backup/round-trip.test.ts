@@ -133,15 +133,17 @@ test.each([1, 2, 3, 4])('a copy has the states, ids, messages and timers of its 
 
   expect(received).toHaveLength(sent.length)
   for (const entity of names) {
-    for (const kind of ['message', 'timer', 'named']) {
-      const wanted = sent.filter((one) => one.entity === entity && one.kind === kind)
-      if (kind !== 'message') wanted.sort((a, b) => a.dueAt - b.dueAt)
+    for (const isTimer of [false, true]) {
+      const wanted = sent.filter((one) => one.entity === entity && (one.kind !== 'message') === isTimer)
+      if (isTimer) wanted.sort((a, b) => a.dueAt - b.dueAt)
       const got = received.filter(({ label }) => wanted.some((one) => one.label === label))
       expect(got.map(({ label }) => label)).toEqual(wanted.map(({ label }) => label))
       for (const [index, { dueAt }] of wanted.entries()) {
         expect(got[index]?.entity).toBe(entity)
         expect(got[index]?.at).toBeGreaterThanOrEqual(dueAt)
-        expect(got[index]?.at).toBeLessThan(Math.max(dueAt, joinedAt) + slackMs)
+        // A named timer keeps 2 s away from an overdue timer before it.
+        const latest = isTimer ? joinedAt + 2_000 * index : joinedAt
+        expect(got[index]?.at).toBeLessThan(Math.max(dueAt, latest) + slackMs)
       }
     }
   }
