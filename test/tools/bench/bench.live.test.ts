@@ -55,6 +55,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
   test('gives figures for durable entities and their messages, and their balances are right', async () => {
     const names = [
       ...['durable-many', 'durable-restore-memory', 'durable-open-transaction'],
+      ...['durable-export', 'durable-import'],
       ...['idle-trips', 'idle-trips-beside', 'idle-share', 'idle-share-start', 'idle-share-keys'],
       ...['message-transfers', 'message-credit', 'message-lateness', 'message-backlog', 'message-pending-memory'],
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
@@ -62,7 +63,13 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       ...['message-beside-bad', 'message-beside-bad-terms'],
     ]
     // The first row of each measure runs too. In `idle-*` that is the one by partition.
-    const subjects = ['mandate, 512 callers', "mandate, a dead pod's", 'mandate, shards feed', 'mandate, 20,000 throw']
+    const subjects = [
+      'mandate fleet',
+      'mandate, 512 callers',
+      "mandate, a dead pod's",
+      'mandate, shards feed',
+      'mandate, 20,000 throw',
+    ]
     const chosen = ['--measure', names.join(), ...subjects.flatMap((text) => ['--subject', text])]
     const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
     const rows = expect.arrayContaining([

@@ -1,6 +1,7 @@
 /** The measures of the benchmark, in the order in which they run. */
 import { ageMeasures } from './age.js'
 import { compressionMeasures } from './compression.js'
+import { backupMeasures } from './durable/backup.js'
 import { followingMeasure } from './durable/following.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
@@ -27,6 +28,7 @@ export const measures: readonly Measure[] = [
   ...updateMeasures,
   ...recoveryMeasures,
   followingMeasure,
+  ...backupMeasures,
   ...idleMeasures,
   ...messageMeasures,
   ...leaseMeasures,
