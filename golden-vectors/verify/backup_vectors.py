@@ -2,7 +2,7 @@
 """Second implementation of the format of backups, and keeper of its golden vectors.
 
 Python 3.8 or newer, standard library only. It follows ../backup.md, and shares no code with the TypeScript library. It
-prints the text of ../backup-v0/vectors.json. Each expected outcome is written down, and must equal the computed one.
+prints the text of ../backups-v0/vectors.json. Each expected outcome is written down, and must equal the computed one.
 """
 
 import base64

@@ -40,12 +40,13 @@ const takingTurns = [
   ['test/project/examples/tenants.live.test.ts', 'test/project/examples/billing.live.test.ts'],
   ['test/project/examples/outbox.live.test.ts', 'test/project/examples/outbox-obstacles.live.test.ts'],
 ]
-/** Each waits a minute for real brokers. Quick tests cover the same rules in virtual time. */
+/** Each waits long for real brokers. Quick tests cover the same rules in virtual time. */
 const waiting = [
   'test/topics/absent-broker.live.test.ts',
   'test/fleet/partitions/read-quota.live.test.ts',
   'test/system/interop/released-shapes.live.test.ts',
   'test/fleet/durable/erasure.live.test.ts',
+  'test/system/interop/released-import.live.test.ts',
 ]
 const deferred = [
   ...ofTools,

@@ -43,7 +43,7 @@ describe.skipIf(missing !== undefined)(missing === undefined ? 'the verifier' : 
     expect(stdout).toBe(fleetVectors)
   })
 
-  test.each(['partition', 'message', 'timer', 'erasure'])('makes the published vectors of %ss', (subject) => {
+  test.each(['partition', 'message', 'timer', 'erasure', 'backup'])('makes the published vectors of %ss', (subject) => {
     const script = projectPath('golden-vectors', 'verify', `${subject}_vectors.py`)
     const { stdout, stderr } = spawnSync('python3', ['-B', script], { encoding: 'utf8' })
     expect(stderr).toBe('')

@@ -1,12 +1,15 @@
 /** The decoders of the project's own formats, with the golden vectors as samples. */
 import { readFileSync } from 'node:fs'
+import { crc32 } from 'node:zlib'
 import { isCoordinationError } from '../../../src/base/errors.js'
+import { LineReader } from '../../../src/fleet/backup/lines.js'
 import { decodeState, encodedOf } from '../../../src/fleet/durable/encoding.js'
 import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
 import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { parseReceiptKey } from '../../../src/format/fleet/erasure.js'
+import { decodeImportRecord } from '../../../src/format/fleet/import-record.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow, encodeLoadRow } from '../../../src/format/fleet/load.js'
 import { decodeMark } from '../../../src/format/fleet/mark.js'
@@ -54,6 +57,7 @@ const timers: Record<'keys' | 'values' | 'shapes', { key: string; text: string }
   published('timers-v0/vectors.json'),
 )
 const erasures: { value: string; receipt: string }[] = JSON.parse(published('erasures-v0/vectors.json')).requests
+const backups: Record<'files' | 'imports', { text: string }[]> = JSON.parse(published('backups-v0/vectors.json'))
 const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
@@ -71,6 +75,21 @@ function memberWithUnknownTags(size: number): Buffer {
   const writer = new WireWriter().int16(0).int64(1n).int16(0).int16(count)
   for (let tag = 100; tag < 100 + count; tag++) writer.int16(tag).string('x'.repeat(36))
   return writer.toBuffer()
+}
+
+function readBackup(bytes: Buffer): string {
+  const reader = new LineReader()
+  for (const line of bytes.toString().split('\n')) reader.read(line)
+  return reader.finish()
+}
+
+function withChecksums(bytes: Buffer): Buffer {
+  let crc = 0
+  const sealed = bytes.toString().replace(/^(.*),"crc":"[^"\n]*"\}$/gm, (_, start: string) => {
+    crc = crc32(start, crc)
+    return `${start},"crc":"${crc.toString(16).padStart(8, '0')}"}`
+  })
+  return Buffer.from(sealed)
 }
 
 const orders = knownFleet(parseFleetName('orders'))
@@ -142,6 +161,17 @@ export const decoders: readonly Decoder[] = [
     decodeTimers,
     timers.values.map(({ text }) => Buffer.from(text)),
   ),
+  format(
+    decodeImportRecord,
+    backups.imports.map(({ text }) => Buffer.from(text)),
+  ),
+  {
+    name: 'backup',
+    samples: backups.files.map(({ text }) => Buffer.from(text)),
+    decode: readBackup,
+    seal: withChecksums,
+    isOwnError: (error) => isCoordinationError(error, 'CONFIG'),
+  },
   {
     name: 'key of timers',
     samples: timers.keys.map(({ key }) => Buffer.from(key)),

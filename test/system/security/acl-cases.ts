@@ -1,5 +1,9 @@
 /** Each documented user with exactly its rights, and without each of them in turn. Only the long form also takes inherited rights away. */
+import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { internalsOf } from '../../../src/client/internals.js'
+import { exportFleet } from '../../../src/fleet/backup/export.js'
+import { importFleet } from '../../../src/fleet/backup/import.js'
 import { storedState } from '../../../src/fleet/observe/stored-state.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
@@ -90,6 +94,19 @@ export function aclCases(broker: () => SecuredBroker): void {
     const term = await write(audit.client({ brokers: [...proxy.bootstrap] }, timing))
     await proxy.close()
     expect(await write(audit.client(await audit.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
+  })
+
+  test('the documented rights are enough to export and to import', async () => {
+    const [source, target] = [new Audit(broker()), new Audit(broker())]
+    const onState = (operation: string): Right => ({ operation, type: 'Topic', name: '__coordination_fleet-*FLEET*' })
+    await countOnce(source.client(), source)
+    const exporter = source.client(await source.userWith([...rightsOf('state reader'), onState('DESCRIBE_CONFIGS')]))
+    const importer = target.client(await target.userWith([...rightsOf('durable member'), onState('CREATE')]))
+    const pieces: string[] = []
+    const options = { isLive: false, timeoutMs: 120_000, write: async (text: string) => void pieces.push(text) }
+    await exportFleet(internalsOf(exporter), source.names.fleet, options)
+    const imported = await importFleet(importer, target.names.fleet, () => Readable.from(pieces), options)
+    expect(imported).toMatchObject({ entities: 1 })
   })
 
   test('the same rights are enough for a fleet that is owned by partition', async () => {
