@@ -48,7 +48,7 @@ export interface DurableOptions<Stored, Body = unknown> {
    */
   readonly receive?: // Against plain `void`, TypeScript does not infer the result. So an arrow function may use the fleet that it defines.
     | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void)
-    | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => PromiseLike<void>)
+    | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void | PromiseLike<void>)
     | undefined
   /**
    * How the state is turned into bytes. Default: JSON. The default refuses values that JSON would not restore

@@ -28,7 +28,8 @@ test('for any log and any offsets', () => {
         decodeBatches(log, { bytes: 0 }, needs).flatMap(({ records }) => records)
       const keyOf = ({ offset, key, value }: FetchedRecord): unknown => [offset, key, value === null]
       const keys = read({ keysAndValuesOf: [wholeKey.toString()] })
-      const isWhole = ({ key }: FetchedRecord): boolean => key !== null && wholeKey.equals(key.subarray(0, wholeKey.length))
+      const isWhole = ({ key }: FetchedRecord): boolean =>
+        key !== null && wholeKey.equals(key.subarray(0, wholeKey.length))
       expect(keys.map(keyOf)).toEqual(read().map(keyOf))
       expect(keys.map(({ value }) => value?.length)).toEqual(
         read().map((one) => (isWhole(one) || one.value === null ? one.value?.length : 0)),
