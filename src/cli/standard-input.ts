@@ -1,4 +1,5 @@
 /** Makes standard input readable more than once, as text. It may be packed by gzip, and in UTF-8 or UTF-16. */
+import { isAscii } from 'node:buffer'
 import { closeSync, fstatSync, mkdtempSync, openSync, read, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -54,12 +55,15 @@ async function* piecesOf(file: number): AsyncGenerator<Buffer> {
 }
 
 /** The first piece must have the first two bytes. @throws `UnreadableText` */
-export async function* textOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
+async function* textOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined
   try {
     for await (const piece of unpacked(pieces)) {
       decoder ??= new TextDecoder(utf16In(piece) ?? 'utf-8')
-      yield decoder.decode(piece, { stream: true })
+      // A decoder that streams is slow, and so is all work on its strings of two bytes for each character.
+      yield decoder.encoding === 'utf-8' && isAscii(piece)
+        ? piece.toString('latin1')
+        : decoder.decode(piece, { stream: true })
     }
   } catch (cause) {
     const isOfGzip = String(Object(cause).code).startsWith('Z_')
