@@ -38,6 +38,7 @@ export interface DurableOptions<Stored, Body = unknown> {
    * next change. A process with fewer migrations refuses that entity from then on. Default: none.
    */
   readonly migrations?: readonly Migration[] | undefined
+  // Against plain `void`, TypeScript does not infer the result. So an arrow function may use the fleet that it defines.
   /**
    * Handles a message that was created by `Fleet.message`, or a timer that was set by `turn.setTimer`. It runs as an
    * update of the entity `turn.name`. It needs `placement: 'partition'`, which it makes the default.
@@ -46,7 +47,7 @@ export interface DurableOptions<Stored, Body = unknown> {
    * `receive` may be called more than once for a message, but only one call takes effect. If it throws, it is called
    * again after a pause, and the entity's later messages wait.
    */
-  readonly receive?: // Against plain `void`, TypeScript does not infer the result. So an arrow function may use the fleet that it defines.
+  readonly receive?:
     | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void)
     | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void | PromiseLike<void>)
     | undefined
