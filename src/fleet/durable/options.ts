@@ -135,8 +135,11 @@ export interface EntityTurn<Body = unknown> extends NamedTurn {
   setTimer(name: string, body: Body, when: TimerOptions): void
   /** Cancels the entity's timer of this name, if it has one. Once that is committed, the timer is never received. */
   cancelTimer(name: string): void
-  /** Returns the entity's timer of this name, or undefined. It sees the changes of this turn. */
-  timer(name: string): NamedTimer<Body> | undefined
+  /**
+   * Returns the entity's timer of this name, or undefined. It sees the changes of this turn. An `update` does not know the
+   * type of the body, so you may give it as `Found`.
+   */
+  timer<Found extends Body = Body>(name: string): NamedTimer<Found> | undefined
   /**
    * Deletes the entity's state, ids and named timers. The records of `send` are still committed, and pending messages
    * stay. Later updates start from `initial`.
@@ -156,7 +159,7 @@ export type ReceiveTurn<Body = unknown> = EntityTurn<Body> & {
   /**
    * The number of this attempt to receive the message, from 1. It rises when the message has caused a failure, or when
    * the process has died while the message ran alone. An outage of Kafka does not raise it. It is stored in Kafka, and is
-   * a lower bound: `receive` may have run more often.
+   * a lower bound: `receive` may have run more often. In an `update` it is 1.
    */
   readonly attempt: number
 }
@@ -167,8 +170,8 @@ export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | Pro
 /** A `Change` that may also read `turn.name`. */
 export type NamedChange<Stored, Answer> = (state: Stored, turn: NamedTurn) => Answer | PromiseLike<Answer>
 
-/** A `Change` that may use all of `EntityTurn`. */
-export type EntityChange<Stored, Answer> = (state: Stored, turn: EntityTurn) => Answer | PromiseLike<Answer>
+/** A `Change` that may use all of `EntityTurn`. It may also pass its turn to `receive`, as in a test. */
+export type EntityChange<Stored, Answer> = (state: Stored, turn: ReceiveTurn) => Answer | PromiseLike<Answer>
 
 /** Options of `update`. */
 export interface UpdateOptions {

@@ -7,7 +7,7 @@ import { type StoredTimer, timerIdBytes } from '../../format/fleet/timers.js'
 import type { GuardedRecord, Sendable } from '../../index.js'
 import { encodeBody, named } from './encoding.js'
 import { checkTimerName, dueAtOf, noTimers, withoutTimer, withTimer } from './named-timers.js'
-import type { NamedTimer, ReceiveTurn, TimerOptions, Turn } from './options.js'
+import type { ReceiveTurn, TimerOptions, Turn } from './options.js'
 import type { EntityStorage } from './storage.js'
 import type { Update } from './update.js'
 
@@ -57,7 +57,7 @@ export class UpdateTurn implements ReceiveTurn {
   }
 
   get timer(): ReceiveTurn['timer'] {
-    return (name): NamedTimer | undefined => {
+    return (name) => {
       this.#checkTimerCall('timer', name)
       const found = this.#timers.find((timer) => timer.name === name)
       return found && { dueAt: found.dueAt, body: JSON.parse(found.body) }

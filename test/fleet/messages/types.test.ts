@@ -153,6 +153,7 @@ test('functions that are typed as in release 0.4.0 still fit', async () => {
   const entity = fakeEntity({ name: 'bob', durable })
   expect([await entity.update(change), await entity.update(named)]).toEqual([100, 'bob'])
   await entity.update((state, turn) => receive(state, { kind: 'credit', amount: 1 }, turn))
+  await entity.update((state, turn) => durable.receive?.(state, { kind: 'credit', amount: 1 }, turn))
 })
 
 test('a `receive` that takes an `EntityTurn` fits both a fleet and an update', async () => {
