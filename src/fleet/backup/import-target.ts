@@ -1,5 +1,5 @@
 /** The state topic of an import: checks that it may be filled, holds it by a record, and at last opens it to members. */
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError } from '../../base/errors.js'
 import {
   type ClientInternals,
   isEmptyTopic,
@@ -14,8 +14,10 @@ import { utf8 } from '../../format/bytes.js'
 import { encodeImportRecord, importKey } from '../../format/fleet/import-record.js'
 import { parseMessageKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
+import { readingOf } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import { countPartitions, ensureTopic } from '../../kafka/requests/topic.js'
+import { retryRequest } from '../../kafka/requests/retry.js'
+import { ensureTopic } from '../../kafka/requests/topic.js'
 import { KeyOffsets } from '../durable/key-offsets.js'
 import { logSourceOf } from '../log/log-source.js'
 import { describeMembers } from '../observe/describe.js'
@@ -57,7 +59,7 @@ export class ImportTarget {
   }
 
   /** It writes nothing. Returns whether the topic has an unfinished import of the file. @throws `TOPIC` */
-  async check(): Promise<boolean> {
+  async check(knownCount?: number): Promise<boolean> {
     const { services } = this.#client
     const { fleet, file, partitions: wanted } = this.#options
     const { topic } = this
@@ -67,9 +69,7 @@ export class ImportTarget {
       if (live !== undefined) {
         throw this.#refusal(`its fleet has the live member '${live.memberId}'; stop all members, or name another fleet`)
       }
-      const count = await countPartitions(services.cluster, this.#spec, deadline).catch((error: unknown) => {
-        if (!isCoordinationError(error, 'TOPIC') || error.setting !== 'existence') throw error
-      })
+      const count = knownCount ?? (await this.#partitionCount(deadline))
       if (count === undefined) return false
       const { layout, lastImport, hasStrayLayout } = await readTopicHead(services.cluster, topic, deadline)
       const isOfFile = lastImport?.file === file
@@ -96,10 +96,10 @@ export class ImportTarget {
   /** Creates the topic, and makes members refuse it. Call it while no other import can write. Throws as `ensureTopic`. */
   async hold(): Promise<HeldTarget> {
     const { cluster, runtime, diagnostics } = this.#client.services
-    const isResumed = await this.check()
+    const { partitions, warnings } = await this.#ask((deadline) => ensureTopic(cluster, this.#spec, deadline))
+    for (const warning of warnings) diagnostics.warn({ topic: this.topic }, warning)
+    const isResumed = await this.check(partitions)
     return await this.#ask(async (deadline) => {
-      const { partitions, warnings } = await ensureTopic(cluster, this.#spec, deadline)
-      for (const warning of warnings) diagnostics.warn({ topic: this.topic }, warning)
       await storeInHead(cluster, this.topic, [this.#record(partitions, false)], deadline)
       const storedAt = runtime.monotonicNow()
       const { appendedAt } = await this.#ownImport(partitions, deadline)
@@ -138,6 +138,15 @@ export class ImportTarget {
         deadline,
       )
     })
+  }
+
+  /** Certainty that a topic is missing takes seconds. It is not needed, because `hold` checks again. */
+  async #partitionCount(deadline: Deadline): Promise<number | undefined> {
+    const { cluster, runtime } = this.#client.services
+    const lookup = await retryRequest(runtime, readingOf(this), deadline, () =>
+      cluster.metadata.fetchMetadata(this.topic, cluster.deadline(1)),
+    )
+    return lookup.kind === 'found' ? lookup.topic.partitions.length : undefined
   }
 
   /** A member that found the topic empty may have stored a layout since, or the topic may be a new one. */

@@ -21,7 +21,8 @@ export async function exported(
     await write?.(text)
   }
   const all = { isLive: false, timeoutMs, write: append, ...options }
-  const result = await clock.settle(exportFleet(internalsOf(client), fleet, all).finally(() => client.close()))
+  const result = await clock.settle(exportFleet(internalsOf(client), fleet, all))
+  await clock.settle(client.close())
   return { ...result, text }
 }
 
@@ -32,13 +33,14 @@ export function inPieces(text: string, length = 1_000): BackupText {
 }
 
 /** The clock is not moved. */
-export function importing(
+export async function importing(
   text: string | BackupText,
   { fleet = 'copy', ...options }: Partial<ImportOptions> & { readonly fleet?: string } = {},
   client: CoordinationClient = newClient(),
 ): Promise<Imported | undefined> {
   const pieces = typeof text === 'string' ? inPieces(text) : text
-  return importFleet(client, fleet, pieces, { timeoutMs, ...options }).finally(() => client.close())
+  await using importer = client
+  return await importFleet(importer, fleet, pieces, { timeoutMs, ...options })
 }
 
 export function imported(...given: Parameters<typeof importing>): Promise<Imported | undefined> {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { isCoordinationError } from '../../../src/base/errors.js'
 import { LineReader } from '../../../src/fleet/backup/lines.js'
+import { parseEntityKey } from '../../../src/fleet/backup/record-entries.js'
 import { decodeState, encodedOf } from '../../../src/fleet/durable/encoding.js'
 import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
@@ -165,6 +166,11 @@ export const decoders: readonly Decoder[] = [
     decodeImportRecord,
     backups.imports.map(({ text }) => Buffer.from(text)),
   ),
+  {
+    name: 'key of any record of an entity',
+    samples: ['acme', '/ids/3/acme', '/t/acme', '/m/0/a/acme', '/d/t/a/acme'].map((key) => Buffer.from(key)),
+    decode: (bytes) => parseEntityKey(parseFleetName('accounts'), bytes),
+  },
   {
     name: 'backup',
     samples: backups.files.map(({ text }) => Buffer.from(text)),
