@@ -62,7 +62,7 @@ test('carries what it cannot decode, byte for byte', async () => {
   await clock.settle((await member('first')).client.close())
   const name = nameIn(0)
   const odd = Buffer.of(0xff, 0)
-  const records = [name, `/ids/0/${name}`, `/t/${name}`, `/m/0/x/${name}`].map((key) => ({
+  const records = [name, `/ids/0/${name}`, `/m/0/x/${name}`, `/t/${name}`].map((key) => ({
     ...{ key: Buffer.from(key), value: odd, timestamp: 0n },
     headers: key === name ? [['mandate-ids', odd] as const] : [],
   }))
