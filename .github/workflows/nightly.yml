@@ -110,6 +110,7 @@ jobs:
           - { world: durable, runs: 1000 }
           - { world: partition, runs: 1000 }
           - { world: messages, runs: 1000 }
+          - { world: lifecycle, runs: 1000 }
           - { world: outage, runs: 1000 }
     container:
       image: node:24-trixie

@@ -2,6 +2,7 @@
  * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates services
  * that use a `Fleet`, in place of members that lead roles, and `WORLD=durable` such services with `update`.
  * `WORLD=partition` gives those `placement: 'partition'`, and `WORLD=messages` also messages and timers.
+ * `WORLD=lifecycle` has named timers, `turn.forget` and members of different shapes.
  * `WORLD=outage` crashes a broker under a lease of 2 s.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
@@ -12,6 +13,7 @@ import { runFleetSeed } from './fleet/seed.js'
 import {
   minimumsOfDurable,
   minimumsOfFleets,
+  minimumsOfLifecycles,
   minimumsOfMessages,
   minimumsOfOutages,
   minimumsOfPartitions,
@@ -30,6 +32,7 @@ const worlds = {
   durable: { run: (seed: number) => runFleetSeed(seed, 'durable'), minimums: minimumsOfDurable },
   partition: { run: (seed: number) => runFleetSeed(seed, 'partition'), minimums: minimumsOfPartitions },
   messages: { run: (seed: number) => runFleetSeed(seed, 'messages'), minimums: minimumsOfMessages },
+  lifecycle: { run: (seed: number) => runFleetSeed(seed, 'lifecycle'), minimums: minimumsOfLifecycles },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
 }
 const world = process.env.WORLD ?? 'roles'

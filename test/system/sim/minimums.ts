@@ -197,6 +197,38 @@ export const minimumsOfMessages: Minimums = {
   'message: came back': 50_000,
 }
 
+export const minimumsOfLifecycles: Minimums = {
+  'fault: all members replaced': 150,
+  'named timer: received': 4_000,
+  'named timer: received after a failure': 120,
+  'named timer: cancelled while due': 500,
+  'named timer: cancelled after a failure': 50,
+  'named timer: replaced while due': 1_200,
+  'named timer: replaced after a failure': 50,
+  'named timer: forgotten while due': 200,
+  'named timer: came back': 500,
+  'order: both due, named': 400,
+  'order: both due, one named': 500,
+  'discard: discarded': 150,
+  'discard: too-late': 100,
+  'mark: excepts named timers': 500,
+  'void: deleted without a state': 15,
+  'void: entity made again': 40,
+  'turn.forget: by entity': 150,
+  'turn.forget: by partition': 1_300,
+  'turn.forget: an update waited behind it': 1_500,
+  'turn.forget: an id ran again': 100,
+  'turn.forget: beside a pending message': 500,
+  'erasure: with id records': 900,
+  'unknown commit: of named timers': 150,
+  'unknown commit: of turn.forget': 25,
+  'shape: migration stored': 700,
+  'shape: kept by a write of ids': 3_000,
+  'shape: a newer one was refused': 300,
+  'shape: a migration threw': 200,
+  'deploy: a term began beside an older shape': 450,
+}
+
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,
   "brokers' clocks differ": 400,

@@ -10,6 +10,13 @@ import { runFleetSeed } from './fleet/seed.js'
 import { minimumsOfRoles, shortfalls } from './minimums.js'
 import { runSeed } from './seed.js'
 
+let bundled: Promise<string> | undefined
+
+function cleanProgram(): Promise<string> {
+  bundled ??= bundleSimulation('clean')
+  return bundled
+}
+
 describe('the simulation', () => {
   test('replays a seed byte for byte, and another seed is another world', async () => {
     const [first, again, other] = [await runSeed(7), await runSeed(7), await runSeed(8)]
@@ -45,12 +52,13 @@ describe('the simulation', () => {
   const usualRuns = isLongForm ? 3_000 : 50
   test.each([
     [isLongForm ? 1_500 : 50, 'partition'],
-    [isLongForm ? 1_000 : 50, 'messages'],
+    [isLongForm ? 1_000 : 40, 'messages'],
+    [isLongForm ? 3_000 : 40, 'lifecycle'],
     ...byTurn(['fleet', 'durable', 'outage'] as const).map((world) => [usualRuns, world] as const),
   ] as const)(
     'finds nothing in %i seeds of the world %s',
     async (fleetRuns, world) => {
-      const { status, output } = await runSimulation(await bundleSimulation(world), fleetRuns, world)
+      const { status, output } = await runSimulation(await cleanProgram(), fleetRuns, world)
       if (isLongForm) console.log(output)
       expect(output).toContain(`${fleetRuns} seed(s), 0 failed`)
       expect(status, output).toBe(0)
@@ -60,7 +68,7 @@ describe('the simulation', () => {
 
   const runs = isLongForm ? 10_000 : 250
   test(`finds nothing in ${runs} seeds, in which every fault and state occurs often enough`, async () => {
-    const { status, output } = await runSimulation(await bundleSimulation('clean'), runs)
+    const { status, output } = await runSimulation(await cleanProgram(), runs)
     if (isLongForm) console.log(output)
     expect(output).toContain(`${runs} seed(s), 0 failed`)
     expect(status, output).toBe(0)

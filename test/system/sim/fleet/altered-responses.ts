@@ -1,8 +1,14 @@
-/** Responses about the state topic that differ from its log, which the checkers go on seeing whole. */
-import type { ServedOutcome, ServedResponse, StoredBatch } from '../../../../src/testing/memory/served.js'
+/** Alters requests and responses about the state topic, to imitate a stale replica and release 0.4.0. */
+import type {
+  ServedOutcome,
+  ServedRequest,
+  ServedResponse,
+  StoredBatch,
+} from '../../../../src/testing/memory/served.js'
+import { textOf } from './ledger.js'
 import { stateTopic } from './names.js'
 
-/** The records that a stale replica lacks. */
+/** The records that a stale replica lacks. The checkers go on seeing the whole log. */
 export class LostRecords {
   readonly #places = new Set<string>()
 
@@ -41,4 +47,25 @@ export function withoutStateTopicId<Outcome extends ServedOutcome>(outcome: Outc
   const response = outcome.response as ServedResponse<'Metadata'>
   const topics = response.topics.map((one) => (one.topic === stateTopic ? { ...one, topicId: undefined } : one))
   return { ...outcome, response: { ...response, topics } }
+}
+
+/** No member knows this key. Its tombstone keeps the offsets and sequence numbers of the batch as they were. */
+export const leftTimersKeyOf = (entity: string): string => `/x/${entity}`
+
+/** An erasure by release 0.4.0 leaves the entity's named timers. */
+export function withoutErasureOfTimers<Request>(given: Request): Request {
+  const request = given as ServedRequest
+  if (request.api !== 'Produce') return given
+  const topics = request.topics.map(({ topic, partitions }) => ({
+    topic,
+    partitions: partitions.map((one) => {
+      const erased = one.batch.records.flatMap(({ key, value }) => (value === null ? textOf(key) : []))
+      const records = one.batch.records.map((record) => {
+        const entity = topic === stateTopic ? erased.find((name) => textOf(record.key) === `/t/${name}`) : undefined
+        return entity === undefined ? record : { ...record, key: Buffer.from(leftTimersKeyOf(entity)) }
+      })
+      return { ...one, batch: { ...one.batch, records } }
+    }),
+  }))
+  return { ...given, topics }
 }

@@ -3,6 +3,16 @@
 import { sleep } from '../../../../src/base/runtime.js'
 import { isCoordinationError } from '../../../../src/index.js'
 import type { FleetLife } from './life.js'
+import {
+  bringsTimersBack,
+  deploysNewestShape,
+  endsAllAlarms,
+  leavesNoTrace,
+  readsAllPartitions,
+  readsWithIds,
+  sweepsIds,
+  writesTimersAlone,
+} from './lifecycle/calm.js'
 import { longestHoldMs } from './messages/attempts.js'
 import {
   hasGrownPauses,
@@ -84,11 +94,27 @@ const stepsOfMessages: Steps = {
   'their last marks cover all receipts': marksAllReceipts,
 }
 
+const stepsOfLifecycles: Steps = {
+  'drains are cancelled, and weights are equal': undoesRequests,
+  'the newest shape is deployed': deploysNewestShape,
+  'another entity of each partition is read': readsAllPartitions,
+  'without a caller, all timers and messages are received, and void ones deleted': endsAllAlarms,
+  'nothing is left of the timers': leavesNoTrace,
+  'each entity is read with ids': readsWithIds,
+  'expired ids are swept': sweepsIds,
+  'turns that change only timers are stored': writesTimersAlone,
+  'a stale replica brings timers back, and a new member reads it': bringsTimersBack,
+  'the timer that was kept is received': endsAllAlarms,
+  'nothing is left of the timers that came back': leavesNoTrace,
+  'every redirect ends at an owner that can write': servesAll,
+}
+
 const stepsByKind = {
   fleet: stepsByEntity,
   durable: stepsByEntity,
   partition: stepsByPartition,
   messages: stepsOfMessages,
+  lifecycle: stepsOfLifecycles,
 }
 
 /** Notes the first step that does not come about in time as a violation. */

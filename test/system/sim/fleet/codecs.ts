@@ -7,6 +7,8 @@ export interface Applied {
   last?: number | null
   /** The calls of `receive` that changed the state. Only `plain` runs in the world that has them. */
   receives?: readonly number[]
+  /** The migrations that have run on the state, in the world `lifecycle`. */
+  readonly migrated?: readonly number[]
 }
 
 /** `plain` has no codec. */

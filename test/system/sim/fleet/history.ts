@@ -1,5 +1,6 @@
 /** The calls of a fleet's users and their answers, which the checkers hold against the logs. */
 import type { LastTerm } from '../../../../src/fleet/index.js'
+import type { LifecycleHistory } from './lifecycle/history.js'
 import type { MessageHistory } from './messages/history.js'
 
 /** A term of an entity, as one process knows it. */
@@ -55,7 +56,7 @@ export interface Forget {
   ended?: number
 }
 
-export interface FleetHistory extends MessageHistory {
+export interface FleetHistory extends MessageHistory, LifecycleHistory {
   /** Counts the beginnings and ends of updates and of `forget`, which orders them. */
   events: number
   readonly updates: UpdateCall[]

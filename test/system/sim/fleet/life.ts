@@ -14,6 +14,8 @@ import type { SimulatedProcess } from '../../../support/simulated-process.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
 import { type Applied, codecs, type Version } from './codecs.js'
 import type { Forget, Write } from './history.js'
+import { migratedTo } from './lifecycle/history.js'
+import { migrationsOf, Turns } from './lifecycle/turns.js'
 import type { Letter } from './messages/history.js'
 import { Post } from './messages/post.js'
 import { dataTopic, fleetName } from './names.js'
@@ -23,6 +25,9 @@ import type { FleetWorld } from './world.js'
 
 type Owned = Ownership & Updatable<Applied>
 
+/** The code that a process runs. */
+export type Build = Pick<FleetLife, 'version' | 'shape' | 'isOld'>
+
 /** Thrown by a user. */
 class UserError extends Error {}
 
@@ -31,19 +36,23 @@ export class FleetLife {
   readonly process: SimulatedProcess
   readonly network: SimulatedNetwork
   readonly version: Version
+  /** The number of its migrations. */
+  readonly shape: number
+  readonly hasBrokenMigration: boolean
   readonly fleet: Fleet<undefined, Applied, Letter>
   readonly post: Post
+  readonly turns: Turns
   readonly vices: Vices
   /** The member has no `receive`, as an older version of the service. */
   readonly isDeaf: boolean
-  /** The member neither reads nor writes marks, as one of release 0.4.0. */
+  /** As one of release 0.4.0, the member neither reads nor writes marks, and its `forget` leaves named timers. */
   readonly isOld: boolean
   /** Calls of the API that have no answer yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The process leaves for good, or a later one has its member id. */
   isRetired = false
   readonly #world: FleetWorld
-  readonly #updater: Updater
+  readonly #updater: Pick<Updater | Turns, 'update'>
   /** Entities whose `start` or `finish` runs. */
   readonly #inHook = new Set<string>()
   readonly #exclusive = new Map<string, Ownership>()
@@ -53,8 +62,7 @@ export class FleetLife {
     client: CoordinationClient,
     process: SimulatedProcess,
     network: SimulatedNetwork,
-    version: Version,
-    isOld: boolean,
+    { version, shape, isOld }: Build,
   ) {
     this.isOld = isOld
     this.#world = world
@@ -62,20 +70,29 @@ export class FleetLife {
     this.process = process
     this.network = network
     this.version = version
+    this.shape = shape
+    this.hasBrokenMigration = world.setting.isNewestBroken === true && !world.isWhole && shape === world.newestShape
+    this.turns = new Turns(world, this)
     this.post = new Post(world, this)
     this.vices = new Vices(world, this)
-    this.#updater = new Updater(world, process, version, this.post, this.vices)
+    const isLifecycle = world.kind === 'lifecycle'
+    this.#updater = isLifecycle ? this.turns : new Updater(world, process, version, this.post, this.vices)
     const { isDurable, idMs, cacheBytes, hasHooks, isFirstDeaf, statePartitions, hasGrown } = world.setting
     this.isDeaf = isFirstDeaf === true && world.lives.length === 0
     const receive = world.kind === 'messages' && !this.isDeaf ? this.post.receive : undefined
     const partitions = hasGrown === true ? statePartitions : undefined
     const durable = { initial: () => ({ calls: [] }), codec: codecs[version], idMs, cacheBytes, receive, partitions }
+    const ofLifecycle = isLifecycle && {
+      initial: () => ({ calls: [], migrated: migratedTo(shape) }),
+      migrations: migrationsOf(shape, this.hasBrokenMigration),
+      receive: world.isByPartition ? this.turns.receive : undefined,
+    }
     const timeoutMs = world.setting.siege === undefined ? undefined : hostileTimeoutMs
     this.fleet = new Fleet<undefined, Applied, Letter>({
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
-      durable: isDurable ? { ...durable, timeoutMs } : undefined,
+      durable: isDurable ? { ...durable, ...ofLifecycle, timeoutMs } : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
       start: hasHooks ? (entity, last) => this.#alone(entity, () => this.#start(entity, last)) : undefined,

@@ -3,6 +3,8 @@ import type { Verdict } from '../seed.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { durableFaults, faults } from './faults.js'
+import { violationsOfLifecycles } from './lifecycle/checkers.js'
+import { lifecycleFaultsOf } from './lifecycle/faults.js'
 import { violationsOfMessages } from './messages/checkers.js'
 import { messageFaults } from './messages/faults.js'
 import { fleetPartition, fleetTopic } from './names.js'
@@ -32,7 +34,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   const violations = [
     ...violationsOfMessages(world, ledger),
     ...violationsOf(world, ledger),
-    ...violationsOfState(world),
+    ...(kind === 'lifecycle' ? violationsOfLifecycles(world) : violationsOfState(world)),
     ...violationsOfPartitions(world, ledger),
   ]
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
@@ -43,7 +45,13 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
 /** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
 function schedule(world: FleetWorld): readonly (() => void)[] {
   const { setting, random, counts, clock } = world
-  const byKind = { fleet: faults, durable: durableFaults, partition: partitionFaults, messages: messageFaults }
+  const byKind = {
+    fleet: faults,
+    durable: durableFaults,
+    partition: partitionFaults,
+    messages: messageFaults,
+    lifecycle: lifecycleFaultsOf(world),
+  }
   const choices = byKind[world.kind].flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
   return Array.from({ length: setting.faults }, () => {
     const fault = choices[Math.floor(random() * choices.length)]

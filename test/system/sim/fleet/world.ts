@@ -19,11 +19,12 @@ import { BrokerClocks } from '../broker-clocks.js'
 import { Counts } from '../counts.js'
 import { LogCopy } from '../log-copy.js'
 import { SimulatedNetwork } from '../simulated-network.js'
-import { LostRecords, withoutStateTopicId } from './altered-responses.js'
+import { LostRecords, withoutErasureOfTimers, withoutStateTopicId } from './altered-responses.js'
 import type { Version } from './codecs.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
+import { Transactions } from './lifecycle/transactions.js'
 import { dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
 import type { Vice } from './vices.js'
 
@@ -33,7 +34,7 @@ function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
   return <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
 }
 
-export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages'
+export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle'
 
 export interface FleetSetting {
   readonly seed: number
@@ -88,6 +89,10 @@ export interface FleetSetting {
   readonly hasFlood?: boolean
   /** Set in a hostile world, where functions have vices by chance. After the faults, many entities have this one. */
   readonly siege?: Vice | undefined
+  /** Until the faults are over, processes take these numbers of migrations in turn. */
+  readonly shapes?: readonly number[]
+  /** Until the faults are over, the last migration of the newest shape throws. */
+  readonly isNewestBroken?: boolean
 }
 
 /** Each odd seed has one. In the world of messages, the flood takes the place of the third. */
@@ -136,6 +141,30 @@ function withMessages(seed: number): Partial<FleetSetting> {
   }
 }
 
+/** What differs in the world `lifecycle`. Every fourth seed is owned by entity, and so has no timers. */
+function withLifecycles(seed: number): Partial<FleetSetting> {
+  const pick = pickerOf(seededRandom(seed ^ 0x3c6ef372))
+  const isByPartition = seed % 4 !== 0
+  return {
+    ...(isByPartition && { placement: 'partition', lateIndexMs: pick(0, 0, 50, 400) }),
+    members: 2,
+    // The first and the last share a partition.
+    entities: 3,
+    faultMs: 6_000,
+    faults: pick(2, 3, 5),
+    requestMs: pick(800, 1_500),
+    holdMs: pick(10, 100, 400),
+    idMs: pick(1_000, 2_000, 600_000),
+    versions: ['plain'],
+    hasHooks: false,
+    cacheBytes: pick(0, undefined),
+    hasOldMembers: isByPartition && pick(false, true),
+    shapes: pick([0], [1, 1, 1, 1, 1, 2], [0, 0, 1, 2], [0, 1], [1, 0, 2], [1, 1, 2, 0]),
+    // Only a member that is born later meets a state that it has to migrate.
+    ...(seed % 5 === 0 && { shapes: [0, 0, 1, 1], isNewestBroken: true }),
+  }
+}
+
 /** A timer may be as late as the brokers' clocks differ, and a seed waits for all timers. */
 const spreadsWithTimersMs = [0, 0, 200, 2_000, 2_000]
 
@@ -149,6 +178,8 @@ export class FleetWorld {
   readonly counts: Counts = new Counts()
   readonly logs: LogCopy
   readonly lost: LostRecords = new LostRecords()
+  /** Only the world `lifecycle` feeds it. */
+  readonly transactions: Transactions = new Transactions()
   readonly entities: readonly string[]
   readonly history: FleetHistory = {
     events: 0,
@@ -163,6 +194,9 @@ export class FleetWorld {
     refusals: [],
     discards: new Set(),
     foreignMarks: [],
+    alarms: [],
+    turns: [],
+    requests: [],
     transactionEnds: new Map(),
     violations: [],
   }
@@ -212,6 +246,7 @@ export class FleetWorld {
       hasHooks: true,
       ...((kind === 'partition' || kind === 'messages') && byPartition(seed)),
       ...(kind === 'messages' && withMessages(seed)),
+      ...(kind === 'lifecycle' && withLifecycles(seed)),
     }
     const { brokers, transactionVersion, markerMs, entities, statePartitions, hasGrown = false } = this.setting
     const upTo = (most: number) => () => random() * most
@@ -233,7 +268,8 @@ export class FleetWorld {
         timeoutScanMs: () => 1_000,
       },
     })
-    this.brokerClocks = new BrokerClocks(this.cluster, seed, kind === 'messages' ? spreadsWithTimersMs : undefined)
+    const hasTimers = kind === 'messages' || kind === 'lifecycle'
+    this.brokerClocks = new BrokerClocks(this.cluster, seed, hasTimers ? spreadsWithTimersMs : undefined)
     const configs = {
       'cleanup.policy': 'compact',
       'message.timestamp.type': 'LogAppendTime',
@@ -262,6 +298,10 @@ export class FleetWorld {
 
   get isByPartition(): boolean {
     return this.setting.placement === 'partition'
+  }
+
+  get newestShape(): number {
+    return Math.max(0, ...(this.setting.shapes ?? []))
   }
 
   /** The lives whose process was not killed. */
@@ -321,7 +361,7 @@ export class FleetWorld {
   }
 
   /** Starts a process that joins the fleet. */
-  bear(memberId: string): FleetLife {
+  bear(memberId: string, shape: number = this.#nextShape): FleetLife {
     const { clock, random, counts } = this
     const born = this.lives.length
     const seed = (this.setting.seed * 1_000 + born) | 0
@@ -350,9 +390,10 @@ export class FleetWorld {
       logger: { debug: ignore, info: ignore, warn, error: warn },
       ...{ memberId, leaseMs, requestTimeoutMs },
     })
-    const life = new FleetLife(this, client, process, network, versions[born % versions.length] ?? 'plain', isOld)
+    const version = versions[born % versions.length] ?? 'plain'
+    const life = new FleetLife(this, client, process, network, { version, shape, isOld })
     this.lives.push(life)
-    this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${life.version} codec` : ''}`)
+    this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${version} codec and shape ${shape}` : ''}`)
     void life.live()
     return life
   }
@@ -361,6 +402,11 @@ export class FleetWorld {
     for (let suffix = 0; ; suffix++) {
       if (this.partitionOf(`e${index}.${suffix}`) === partition) return `e${index}.${suffix}`
     }
+  }
+
+  get #nextShape(): number {
+    const { shapes = [0] } = this.setting
+    return this.isWhole ? this.newestShape : (shapes[this.lives.length % shapes.length] ?? 0)
   }
 
   #storeLayout(): void {
@@ -385,7 +431,10 @@ export class FleetWorld {
         const { pollBytes: maxBytes } = this
         const isCut = maxBytes !== undefined && isPollOfState(request as ServedRequest)
         const asked = isCut ? (Object.assign({}, request, { maxBytes }) as typeof request) : request
-        const served = cluster.serve(nodeId, asked, context)
+        const isLifecycle = this.kind === 'lifecycle'
+        const takeOutcome = isLifecycle ? this.transactions.watch(request as ServedRequest) : undefined
+        const served = cluster.serve(nodeId, isLifecycle && isOld ? withoutErasureOfTimers(asked) : asked, context)
+        if (takeOutcome !== undefined) served.then(takeOutcome, ignore)
         const settled = (): void => void this.openRequests.delete(request as ServedRequest)
         this.openRequests.set(request as ServedRequest, process)
         served.then(() => note(request as ServedRequest), ignore)

@@ -20,7 +20,10 @@ export function marksIn(world: FleetWorld, partition: number): readonly LoggedMa
   return records.map((record) => ({ ...JSON.parse(textOf(record.value)), record }))
 }
 
-export function isCovered({ record, dueAt }: LoggedMessage, mark: LoggedMark | undefined): boolean {
+export function isCovered(
+  { record, dueAt }: Pick<LoggedMessage, 'record' | 'dueAt'>,
+  mark: LoggedMark | undefined,
+): boolean {
   const offset = Number(record.offset)
   return mark !== undefined && offset < mark.offset && dueAt < mark.dueAt && !mark.except.includes(offset)
 }
