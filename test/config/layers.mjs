@@ -71,7 +71,7 @@ const layers = {
   'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{handle,idle-list}.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
-  'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages,stored-state}.ts`,
+  'fleet/operate/': `${sendsRequests} fleet/{log,placement,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages,stored-state}.ts`,
   'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets}.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
