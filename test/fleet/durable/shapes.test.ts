@@ -96,7 +96,9 @@ describe('a state that a member cannot bring to its shape', () => {
     await clock.settle(entity.update(() => 'x'.repeat(600), { id: 'a' }))
     await clock.settle(entity.close().then(() => a.client.close()))
     const b = await joined('b', { ...options, migrations: migrations.slice(0, shape) })
-    await outcomes([wallet(b).then((one) => one.update(() => 0).finally(() => one.close()))])
+    const again = await wallet(b)
+    await outcomes([again.update(() => 0)])
+    await clock.settle(again.close())
     await clock.advance(30_000)
     const header = cluster.committed(stateTopic).findLast(({ key }) => String(key) === 'acme')?.headers[idsHeader]
     expect([[...(await stored())], JSON.parse(String(header))]).toMatchObject([
