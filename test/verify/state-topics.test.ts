@@ -155,7 +155,7 @@ describe('a topic that is owned by partition', () => {
   test.each([0, 3])('is no reason to delete a topic with state in partition %i', async (partition) => {
     await prepare(options)
     await overwrite('acme', '{}', partition)
-    await expect(prepare(byPartition)).rejects.toThrow(/'partition', or copy the state to a new fleet/)
+    await expect(prepare(byPartition)).rejects.toThrow(/'partition' .*, or copy the state to a new fleet/)
   })
 
   describe.each([
