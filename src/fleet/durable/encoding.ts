@@ -57,6 +57,14 @@ function encodeState({ codec }: DurableSettings, names: EntityNames, state: unkn
   return withinLimit(names, 'state', codec === undefined ? jsonOf(names, 'state', state) : encodedValue(state, codec))
 }
 
+/** It has no limit of size, so that an update can still shrink the state. @throws what the codec throws; `Error` */
+export function encodeMigrated({ codec }: Pick<DurableSettings, 'codec'>, state: object): Encoded {
+  if (codec !== undefined) return encodedValue(state, codec)
+  const fault = jsonFaultIn(state)
+  if (fault === undefined) return JSON.stringify(state)
+  throw new Error(`state${fault.path.slice(0, maxPathLength)} is ${fault.found}, which JSON would not give back`)
+}
+
 /** @throws what `initial` throws; as `encodeState` */
 export function encodeInitial(settings: DurableSettings, names: EntityNames): ShapedState {
   const state = settings.initial(names.entity)

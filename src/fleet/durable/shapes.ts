@@ -1,8 +1,18 @@
 /** Decodes stored state, and brings it to the shape that this process works on. */
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
-import { decodeState, type EntityNames, isThenable, named, type ShapedState } from './encoding.js'
-import type { DurableSettings, Migration } from './options.js'
+import {
+  decodeState,
+  type Encoded,
+  type EntityNames,
+  encodeMigrated,
+  isThenable,
+  named,
+  type ShapedState,
+} from './encoding.js'
+import type { DurableSettings } from './options.js'
+
+type ShapeSettings = Pick<DurableSettings, 'codec' | 'migrations'>
 
 const refusalMemoryMs = 60_000
 
@@ -33,7 +43,7 @@ export class ShapeRefusals {
 
 /** Returns a promise only if the codec does. @throws `SCHEMA`; as `decodeState` */
 export function currentState(
-  settings: Pick<DurableSettings, 'codec' | 'migrations'>,
+  settings: ShapeSettings,
   names: EntityNames,
   { encoded, shape }: Pick<ShapedState, 'encoded' | 'shape'>,
 ): object | Promise<object> {
@@ -44,22 +54,27 @@ export function currentState(
   }
   const state = decodeState(settings, names, encoded)
   if (shape === migrations.length) return state
-  const migrate = (decoded: object): object => migrated(migrations, names, shape, decoded)
+  // A migration may return objects that are frozen, or that all entities share. The function must get a copy.
+  const migrate = (old: object): object => decodeState(settings, names, migrated(settings, names, shape, old))
   return state instanceof Promise ? state.then(migrate) : migrate(state)
 }
 
-function migrated(migrations: readonly Migration[], names: EntityNames, shape: number, stored: object): object {
+function migrated(settings: ShapeSettings, names: EntityNames, shape: number, stored: object): Encoded {
+  const { migrations } = settings
   let state = stored
-  for (const [index, migration] of migrations.entries()) {
-    if (index < shape) continue
-    try {
+  let step = ''
+  try {
+    for (const [index, migration] of migrations.entries()) {
+      if (index < shape) continue
+      step = `durable.migrations[${index}] has failed`
       state = checked(migration(state as never))
-    } catch (cause) {
-      const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because durable.migrations[${index}] has failed: ${thrownMessage(cause)}. Deploy a corrected migration; nothing is lost until then`
-      throw coordinationError('SCHEMA', message, names, { cause })
     }
+    step = 'the result of durable.migrations cannot be encoded'
+    return encodeMigrated(settings, state)
+  } catch (cause) {
+    const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because ${step}: ${thrownMessage(cause)}. Deploy a corrected migration; nothing is lost until then`
+    throw coordinationError('SCHEMA', message, names, { cause })
   }
-  return state
 }
 
 function checked(result: unknown): object {

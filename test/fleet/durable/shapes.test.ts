@@ -53,6 +53,24 @@ test('in any order of deploys each migration takes effect once, and only a chang
   )
 })
 
+test.each([
+  ['shared', undefined, <T>(list: T) => list],
+  ['frozen', undefined, Object.freeze],
+  ['shared', laterCodec, <T>(list: T) => list],
+])('a function gets its own copy of a %s object from a migration, with the codec %o', async (_, codec, prepare) => {
+  freshCluster(withOrders)
+  const first = await joined('first', { codec })
+  await clock.settle(Promise.all([add(first, 'a', 1), add(first, 'b', 1)]).then(() => first.client.close()))
+  const defaults = { tags: prepare([]) }
+  const next = await joined('next', { codec, migrations: [(old: Wallet) => ({ ...defaults, ...old })] })
+  for (const name of ['a', 'b']) {
+    const entity = await clock.settle(next.fleet.open(name))
+    await clock.settle(entity.update((state) => Reflect.get(state, 'tags').push(name)).then(() => entity.close()))
+  }
+  expect([(await stored()).get('b'), defaults]).toEqual(['{"tags":["b"],"balance":101}', { tags: [] }])
+  await clock.settle(next.client.close())
+})
+
 describe('a state that a member cannot bring to its shape', () => {
   useCluster(withOrders)
 
@@ -64,6 +82,7 @@ describe('a state that a member cannot bring to its shape', () => {
     ['is newer', [], /'acme'.*has shape 1.*only shape 0/],
     ['throws in a migration', [broken, broken], /'acme'.*from shape 1 to shape 2.*\[1\].*No such field/],
     ['gets nothing from a migration', [broken, () => undefined as never], /returned nothing/],
+    ['gets no JSON from a migration', [broken, () => ({ balance: Number.NaN })], /shape 1 to shape 2.*balance is NaN/],
     ['gets a promise from a migration', [broken, async () => broken()], /must be synchronous/],
   ])('lets its timers wait if it %s', async (_, others, reason) => {
     const a = await receiving('a', { migrations: [broken] })
