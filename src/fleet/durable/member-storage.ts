@@ -109,7 +109,7 @@ export class MemberStorage implements EntityStorage {
    * receipt commits with the state's tombstone, and so after those of the messages. False if the request no longer holds.
    */
   async erase(request?: ForgetRequest): Promise<boolean> {
-    const { membership, store } = this.#context
+    const { store } = this.#context
     const place = this.#place
     if (request !== undefined && !(await isInForce(this.#context, place, request))) return false
     const [record, timers] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
@@ -119,10 +119,9 @@ export class MemberStorage implements EntityStorage {
       header = record && headerOf(record)
     } catch (error) {
       if (!isCoordinationError(error, 'FORMAT')) throw error
-      others = idTombstones(membership.fleet, place, store.keysOf(place.partition))
+      others = await idTombstones(this.#context, place)
     }
-    if (request?.withMessages)
-      others = others.concat(messageTombstones(membership.fleet, place, store.keysOf(place.partition)))
+    if (request?.withMessages) others = others.concat(await messageTombstones(this.#context, place))
     try {
       for (let first = 0; first < others.length; first += tombstonesPerWrite) {
         await this.#commitErasure([], others.slice(first, first + tombstonesPerWrite))

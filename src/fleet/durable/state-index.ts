@@ -139,14 +139,7 @@ export class StateIndex {
   async newestOffsetOf(key: Uint8Array, deadline: Deadline): Promise<bigint | undefined> {
     const { follower, partition } = this.#options
     const text = keyText(key)
-    do {
-      // A later index may follow the same partition, so the follower would go on answering.
-      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} is no longer indexed here`)
-      const open = await this.#nextEnd()
-      for (const { offset, producerId } of open.get(text) ?? []) {
-        await follower.readTo(partition, offset, deadline, producerId)
-      }
-    } while (!this.#isComplete)
+    await this.#readPast((open) => open.get(text) ?? [], deadline)
     const offset = this.offsetOf(key)
     if (this.#undecodable === undefined || (offset ?? -1n) > this.#undecodable.offset) return offset
     const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}`
@@ -171,15 +164,36 @@ export class StateIndex {
     values?.clear()
   }
 
-  /** All keys that have a value. The caller must not await anything between two of them. */
-  keys(): Iterable<Uint8Array> {
-    return this.#offsets.keysBelow(Number.POSITIVE_INFINITY)
+  /**
+   * The wanted keys that have a value as of this call. A transaction that looks open may be committed, so it waits for the
+   * marker of each that has such a key. @throws as `newestOffsetOf`
+   */
+  async newestKeys(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<readonly Uint8Array[]> {
+    const wantedIn = (open: OpenRecords): readonly SettledRecord[] =>
+      [...open.values()].flat().filter(({ key }) => key !== null && isWanted(key))
+    await this.#readPast(wantedIn, deadline)
+    const keys: Uint8Array[] = []
+    for (const key of this.#offsets.keysBelow(Number.POSITIVE_INFINITY)) if (isWanted(key)) keys.push(Buffer.from(key))
+    return keys
   }
 
   /** The key's offset as far as the partition was read. */
   offsetOf(key: Uint8Array): bigint | undefined {
     const offset = this.#offsets.get(key)
     return offset === undefined ? undefined : BigInt(offset)
+  }
+
+  /** Reads to an end that is asked for after this call, and on to the markers of the chosen open records. */
+  async #readPast(choose: (open: OpenRecords) => readonly SettledRecord[], deadline: Deadline): Promise<void> {
+    const { follower, partition } = this.#options
+    do {
+      // A later index may follow the same partition, so the follower would go on answering.
+      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} is no longer indexed here`)
+      const open = await this.#nextEnd()
+      for (const { offset, producerId } of choose(open)) {
+        await follower.readTo(partition, offset, deadline, producerId)
+      }
+    } while (!this.#isComplete)
   }
 
   #nextEnd(): Promise<OpenRecords> {

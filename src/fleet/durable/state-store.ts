@@ -142,8 +142,8 @@ export class StateStore {
     return index.erasures
   }
 
-  keysOf(partition: number): Iterable<Uint8Array> {
-    return this.#indexOf(partition).keys()
+  newestKeys(partition: number, isWanted: (key: Uint8Array) => boolean): Promise<readonly Uint8Array[]> {
+    return this.#indexOf(partition).newestKeys(isWanted, this.loadDeadline())
   }
 
   idRecordDatesOf(partition: number): StateIndex['idRecordDates'] {

@@ -5,7 +5,7 @@ import { type AskedErasure, forgetOutcome, requestForget } from '../../../src/fl
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import { rounds } from '../../support/form.js'
-import { clock, cluster, newClient, until, useCluster, values, withOrders } from '../../support/memory.js'
+import { clock, cluster, freshCluster, newClient, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { note, receiving, sender, statsOf } from '../messages/inboxes.js'
 import { add, member, namesIn } from '../partitions/pods.js'
 import { type PodOptions, stateTopic, stored } from './wallets.js'
@@ -159,6 +159,19 @@ describe('pending messages', () => {
     },
     120_000,
   )
+
+  test('go too if they are committed and their marker is late', async () => {
+    let markerMs = 3
+    freshCluster({ ...withOrders, timings: { markerMs: () => markerMs } })
+    const a = await receiving('a')
+    const leader = await sender()
+    markerMs = 2_000
+    await clock.settle(leader.send(a.fleet.message(name, 'late')))
+    markerMs = 3
+    await forget(true)
+    await clock.advance(5_000)
+    expect(await keysLeft()).toEqual([])
+  })
 
   test('that are being received do not bring the entity back', async () => {
     const a = await receiving('a')
