@@ -337,8 +337,8 @@ export class EntityUpdates {
         if (lender !== undefined) lender.hasLentPlace = false
         continue
       }
+      update.stateBytes = state.encoded.length + charactersOfTimers(this.#writes.timers)
       characters += state.encoded.length + 500
-      update.stateBytes = state.encoded.length
       this.#current = update
       const running = this.#run(update, state)
       if (running !== undefined) await this.#withinTime(running)

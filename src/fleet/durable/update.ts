@@ -41,7 +41,7 @@ export class Update {
   isApplied = false
   /** The error that the update's function threw, or the error of its timeout. */
   fault: { readonly error: unknown } | undefined
-  /** The size of the encoded state that its function got. */
+  /** The size of the encoded state and the named timers that its function got. */
   stateBytes = 0
   /** Set if its id was known, so that it resolves with the stored response. */
   isReplay = false

@@ -40,6 +40,7 @@ interface Wait {
 }
 
 const firstBatchSize = 16
+const maxStaleTimers = 32
 const pauses = { firstMs: 100, longestMs: 30_000 }
 /** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
 const longestTimerMs = 600_000
@@ -58,6 +59,8 @@ export class Mailbox implements SlotHolder {
   /** The partition's count of erasures when the batch was taken. */
   #batchErasures = 0
   #batchSize = firstBatchSize
+  /** How many timers were left when the stale ones were last dropped. */
+  #timersKept = 0
   #discards: readonly MessageKey[] = []
   #wait: Timer | undefined
   #isRunning = false
@@ -86,6 +89,7 @@ export class Mailbox implements SlotHolder {
 
   add(ref: MessageRef): void {
     this.#queue.add(ref)
+    this.#dropStaleTimers()
     if (this.#wait === undefined) this.resume()
   }
 
@@ -105,6 +109,14 @@ export class Mailbox implements SlotHolder {
     this.#wait?.cancel()
     this.#requeue(this.#batch)
     this.#context.pending.giveBack(this.#queue.drain(), this.#discards)
+  }
+
+  /** While a named timer waits here, each write of the entity's timers brings a new reference to them. */
+  #dropStaleTimers(): void {
+    const { timers } = this.#queue
+    if (timers.size <= 2 * this.#timersKept + maxStaleTimers) return
+    timers.keepOnly((ref) => this.#context.pending.find(ref) !== undefined)
+    this.#timersKept = timers.size
   }
 
   async #run(): Promise<void> {
@@ -304,8 +316,8 @@ export class Mailbox implements SlotHolder {
       return undefined
     }
     const { error, isCaused } = failure
-    // Counts that could not be loaded must not be replaced by lower ones.
-    const isLoaded = log.isLoaded(message)
+    // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
+    const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
     const before = !isLoaded && this.failure?.id === message.id ? this.failure.attempts : log.of(message)
     const attempts = afterFailure(before, error, isCaused)
     const wait = this.#pauseAfter({ id: message.id, attempts }, error)

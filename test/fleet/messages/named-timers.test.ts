@@ -1,8 +1,10 @@
 /** `turn.setTimer`, `cancelTimer` and `timer`. */
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
+import { MessageHeap } from '../../../src/fleet/durable/message-queue.js'
 import type { EntityChange, EntityTurn, TimerOptions } from '../../../src/fleet/index.js'
+import { Slots } from '../../../src/fleet/messages/slots.js'
 import { fakeEntity } from '../../../src/testing/index.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
@@ -166,6 +168,44 @@ describe('a named timer', () => {
     })
     await clock.advance(120_000)
     expect([calls < 20, statsOf(a)]).toMatchObject([true, { pending: 3, stuck: 1 }])
+  })
+
+  test('that waits behind a failing message takes no memory for each write of the timers', async () => {
+    const a = await receiving('a', { receive: unlessBad })
+    await update(a, (_, turn) => {
+      turn.send(a.fleet.message(name, 'bad'))
+      turn.setTimer('waits', 'waits', { afterMs: 500 })
+    })
+    await clock.advance(1_000)
+    using added = vi.spyOn(MessageHeap.prototype, 'add')
+    for (let round = 0; round < 80; round++) await set(a, 'silent', 60_000)
+    expect(Math.max(...added.mock.contexts.map((heap) => (heap as MessageHeap).size))).toBeLessThan(40)
+  })
+
+  test('counts the other timers of its entity towards the memory of the messages that are being received', async () => {
+    const a = await receiving('a')
+    using noted = vi.spyOn(Slots.prototype, 'noteBytes')
+    await update(a, (state, turn) => {
+      Object.assign(state, { text: 'x'.repeat(990_000) })
+      turn.setTimer('large', 'x'.repeat(990_000), { afterMs: 60_000 })
+      turn.setTimer('small', 'small', { afterMs: 100 })
+    })
+    expect(await notesAfter(500)).toEqual([`${name}:small`])
+    expect(noted.mock.lastCall?.[0]).toBeGreaterThan(1_980_000)
+  })
+
+  test('whose record cannot be read for a while does not count the failures of other entities', async () => {
+    const a = await receiving('a', { cacheBytes: 0, timeoutMs: 1_000 })
+    for (const entity of namesIn(1, 20))
+      await update(a, (_, turn) => turn.setTimer('t', 't', { afterMs: 5_000 }), entity)
+    await clock.advance(1_000)
+    const isOfState = ({ request }: ArrivedRequest): boolean =>
+      request.api === 'Fetch' && request.topics.some(({ topic }) => topic === stateTopic)
+    const late = cluster.rule({ when: isOfState, times: 1_000 }, { do: 'delay', ms: 60_000 })
+    await clock.advance(16_000)
+    expect([a.warnings.at(-1), statsOf(a)?.stuck]).toEqual([expect.stringContaining('has failed once'), 0])
+    late.remove()
+    expect(await notesAfter(30_000)).toHaveLength(20)
   })
 
   test('stores the state that it needs, and no state later', async () => {
