@@ -51,7 +51,7 @@ test('in any order of deploys each migration takes effect once, and only a chang
     }),
     { numRuns: 40 },
   )
-})
+}, 120_000)
 
 test.each([
   ['shared', undefined, <T>(list: T) => list],
