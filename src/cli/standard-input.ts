@@ -59,7 +59,7 @@ async function* textOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined
   try {
     for await (const piece of unpacked(pieces)) {
-      decoder ??= new TextDecoder(utf16In(piece) ?? 'utf-8')
+      decoder ??= new TextDecoder(encodingOf(piece))
       // A decoder that streams is slow, and so is all work on its strings of two bytes for each character.
       yield decoder.encoding === 'utf-8' && isAscii(piece)
         ? piece.toString('latin1')
@@ -70,6 +70,12 @@ async function* textOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
     throw new UnreadableText(`${isOfGzip ? 'its gzip is cut or damaged: ' : ''}${thrownMessage(cause)}`, { cause })
   }
   yield decoder?.decode() ?? ''
+}
+
+/** A backup begins with ASCII, so a zero byte shows UTF-16 that has no byte order mark. */
+function encodingOf(start: Buffer): string {
+  if (start[0] === 0) return 'utf-16be'
+  return utf16In(start) ?? (start[1] === 0 ? 'utf-16le' : 'utf-8')
 }
 
 async function* unpacked(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

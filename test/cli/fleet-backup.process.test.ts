@@ -73,6 +73,11 @@ test('imports from a pipe what PowerShell and gzip have made of the file, and le
   })
 })
 
+test.each(['le', 'be'])('imports UTF-16%s without a byte order mark', async (order) => {
+  const input = Buffer.from(backup, 'utf16le')
+  expect(await importing(order, order === 'be' ? input.swap16() : input)).toMatchObject({ code: 0, stderr: '' })
+})
+
 test('reads a redirected file without a copy', async () => {
   const line =
     'mandate fleet export accounts > file && TMPDIR=missing mandate fleet import redirected < file && rm file'
@@ -99,3 +104,17 @@ test('exits with 1 if its output is closed or full', async () => {
   if (process.platform === 'linux')
     expect(await shell('mandate fleet export accounts > /dev/full')).toMatchObject(failed)
 })
+
+test.runIf(process.platform === 'linux').each(['export', 'state'])(
+  'fleet %s exits with 1 if its file has room for a part of the last write',
+  async (verb) => {
+    const whole = await mandate(words(`${verb} accounts`))
+    // `ulimit -f` counts blocks of 512 bytes.
+    const line = `printf %${4096 - Buffer.byteLength(whole.stdout) + 5}s > full; ulimit -f 8; mandate fleet ${verb} accounts >> full`
+    const result = await shell(line).finally(() => rmSync(join(folder, 'full')))
+    expect(result).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('Standard output cannot be written: EFBIG'),
+    })
+  },
+)
