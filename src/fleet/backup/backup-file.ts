@@ -74,7 +74,8 @@ function checkName(fleet: FleetName, entity: string, line: number): void {
     parseEntityName(fleet, entity)
   } catch (error) {
     if (!isCoordinationError(error, 'CONFIG')) throw error
-    throw lineError(line, `has an entity that the fleet '${fleet}' cannot hold: ${error.message}`)
+    const problem = `has an entity that the fleet '${fleet}' cannot hold (${error.message})`
+    throw lineError(line, problem, 'if the name is too long, import into a fleet with a shorter name')
   }
 }
 

@@ -74,8 +74,11 @@ export class ImportTarget {
       const { layout, lastImport, hasStrayLayout } = await readTopicHead(services.cluster, topic, deadline)
       const isOfFile = lastImport?.file === file
       const anew = 'name another fleet, or delete the topic'
-      if (layout !== undefined && isOfFile)
-        throw this.#refusal('this backup was imported into it completely; start the members')
+      if (layout !== undefined && isOfFile) {
+        throw this.#refusal(
+          `this backup was imported into it completely; start the members. To undo what they have changed since, ${anew}`,
+        )
+      }
       if (hasStrayLayout) throw this.#joinedError()
       if (lastImport?.isDone === false && !isOfFile) {
         throw this.#refusal(`it holds an unfinished import of another backup; import that one, ${anew}`)

@@ -67,8 +67,7 @@ export async function importFleet(
   const backup = await checkBackup(text, fleet, (line) => onProgress(`checking line ${line}`)).catch(
     (error: unknown) => {
       if (!isCoordinationError(error, 'CONFIG')) throw error
-      const message = `${error.message}. This run has written nothing, so you can repeat it with an intact file`
-      throw coordinationError('CONFIG', message, { option: 'backup' })
+      throw coordinationError('CONFIG', `${error.message}. This run has written nothing`, { option: 'backup' })
     },
   )
   const { head, identity: file, isSnapshot, messageLine } = backup

@@ -30,8 +30,8 @@ export class LineWriter {
   }
 }
 
-export function lineError(number: number, problem: string): Error {
-  return coordinationError('CONFIG', `Line ${number} of the backup ${problem}`, { option: 'backup' })
+export function lineError(number: number, problem: string, remedy = 'use an intact file'): Error {
+  return coordinationError('CONFIG', `Line ${number} of the backup ${problem}; ${remedy}`, { option: 'backup' })
 }
 
 export class LineReader {
@@ -81,7 +81,8 @@ export class LineReader {
       )
     }
     if (isWithin(version, backupVersion + 1, Number.MAX_SAFE_INTEGER)) {
-      throw this.#error(`has version ${version}, and this release reads version ${backupVersion}; upgrade mandate`)
+      const problem = `has version ${version}, and this release reads version ${backupVersion}`
+      throw lineError(this.number, problem, 'upgrade mandate')
     }
   }
 

@@ -53,11 +53,14 @@ test('names the line of each cut and each change, and writes nothing', async () 
     damaged.push([text.slice(0, at), lineAt(at)], [`${text.slice(0, at)}~${text.slice(at + 1)}`, lineAt(at)])
   }
   for (const [changed, line] of damaged) {
-    const message = expect.stringMatching(new RegExp(`^Line ${line} of the backup .* repeat it with an intact file$`))
+    const message = expect.stringMatching(
+      new RegExp(`^Line ${line} of the backup .*; use an intact file. This run has written nothing$`),
+    )
     expect(await failure(importing(changed)), changed).toMatchObject({ code: 'CONFIG', message })
   }
   const later = await failure(importing(text.replace('"version":0', '"version":1')))
   expect(later).toMatchObject(refusal('CONFIG', 'Line 1 of the backup has version 1'))
+  expect(later).toMatchObject({ message: expect.stringMatching(/upgrade mandate. This run has written nothing$/) })
   expectNoTopic()
   expect(await imported(inPieces(`${text}\n`.replaceAll('\n', '\r\n'), 1))).toMatchObject({ entities: 2 })
 })
@@ -74,6 +77,9 @@ test('changes the placement, unless the target could not hold the messages or th
   await clock.settle(add(await member('long'), 'n'.repeat(241), 1))
   const withLongName = await failure(importing((await exported()).text, { fleet: 'wallets-2' }))
   expect(withLongName).toMatchObject(refusal('CONFIG', "an entity that the fleet 'wallets-2' cannot hold"))
+  expect(withLongName).toMatchObject({
+    message: expect.stringMatching(/a shorter name. This run has written nothing$/),
+  })
 })
 
 test('refuses a target that has a live member, records or another count, and leaves it as it is', async () => {
@@ -94,7 +100,9 @@ test('refuses a target that has a live member, records or another count, and lea
   expect(await failure(importing(text, { partitions: 5 }))).toMatchObject(refusal('TOPIC', 'it has 3 partitions'))
   expect(cluster.committed(copyTopic)).toEqual([])
   expect(await imported(text)).toMatchObject({ partitions: 3 })
-  expect(await failure(importing(text))).toMatchObject(refusal('TOPIC', 'imported into it completely'))
+  const again = await failure(importing(text))
+  expect(again).toMatchObject(refusal('TOPIC', 'imported into it completely'))
+  expect(again).toMatchObject(refusal('TOPIC', 'To undo what they have changed since, name another fleet'))
 })
 
 test('nobody serves, adopts, lists or sends to an unfinished import, and only its own file finishes it', async () => {
