@@ -151,5 +151,10 @@ async function update(world: FleetWorld, entity: string, plan: Plan): Promise<bo
 
 async function updateAt(life: FleetLife, entity: string, plan: Plan): Promise<boolean> {
   const handle = await life.open(entity)
-  return !(handle instanceof Error) && (await life.turns.update(handle, plan).finally(() => handle.close()))
+  if (handle instanceof Error) return false
+  try {
+    return await life.turns.update(handle, plan)
+  } finally {
+    await handle.close()
+  }
 }
