@@ -18,6 +18,7 @@ import {
   encodeTimers,
   entityBytesOfTimers,
   keyOfTimer,
+  outlineOfTimers,
   parseTimersKey,
   type StoredTimer,
   timersKey,
@@ -72,6 +73,10 @@ test.each(vectors.values)('the value: $name', ({ timers, text }) => {
 
 test.each(vectors.accepted)('the value of another writer: $name', ({ timers, text }) => {
   expect(decodeTimers(Buffer.from(text))).toEqual(timers)
+})
+
+test.each([...vectors.values, ...vectors.accepted])('the outline: $name', ({ timers, text }) => {
+  expect(outlineOfTimers(Buffer.from(text), 7)).toEqual({ count: timers.length, dueAt: timers[0]?.dueAt })
 })
 
 test.each(vectors.invalid)('the invalid value: $name', ({ text, part }) => {

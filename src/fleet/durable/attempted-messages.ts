@@ -1,7 +1,7 @@
 /** Knows which messages of one partition have a record of attempts, so that no such record outlasts its message. No I/O. */
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { StoredTimer } from '../../format/fleet/timers.js'
+import { timersOrUnknown } from '../../format/fleet/timers.js'
 
 export class AttemptedMessages {
   readonly #ids = new Set<string>()
@@ -43,11 +43,12 @@ export class AttemptedMessages {
     if (this.has(message.id)) this.#mayBeGone.set(message.id, message)
   }
 
-  /** Call it with the named timers that an entity has now. */
-  noteTimers(entity: EntityName, timers: readonly Pick<StoredTimer, 'id'>[]): void {
-    for (const attempted of this.#timers.get(entity) ?? []) {
-      if (!timers.some(({ id }) => id === attempted.id)) this.noteDeleted(attempted)
-    }
+  /** Call it with the new value of an entity's record of named timers. */
+  noteTimers(entity: EntityName, value: Uint8Array | null): void {
+    const attempted = this.#timers.size === 0 ? undefined : this.#timers.get(entity)
+    if (attempted === undefined) return
+    const timers = value === null ? [] : timersOrUnknown(value, 0)
+    for (const timer of attempted) if (!timers.some(({ id }) => id === timer.id)) this.noteDeleted(timer)
   }
 
   /** Takes out a message that seems to be gone, but whose record of attempts is left. */

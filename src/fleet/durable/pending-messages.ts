@@ -10,10 +10,11 @@ import { covers, type Mark } from '../../format/fleet/mark.js'
 import { encodeMessageKey, type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
+  entityBytesOfTimers,
   keyOfTimer,
   mayBeTimersKey,
+  outlineOfTimers,
   parseTimersKey,
-  timersOrUnknown,
   unknownTimerId,
 } from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
@@ -162,17 +163,18 @@ export class PendingMessages {
 
   /** As `take`, for a key that `mayBeTimersKey`. */
   takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
-    const entity = parseTimersKey(this.#options.fleet, key)
-    if (entity === undefined || !this.#belongsHere({ entity })) return
+    const { fleet, partition, partitionCount } = this.#options
+    const entity = parseTimersKey(fleet, key)
+    if (entity === undefined || keyPartition(entityBytesOfTimers(key), partitionCount) !== partition) return
+    const { value } = record
     const [offset, appendedAt] = [Number(record.offset), Number(record.appendTime ?? 0)]
-    const timers = record.value === null ? [] : timersOrUnknown(record.value, appendedAt)
-    this.count += timers.length - (replaced === undefined ? 0 : (this.#timerCounts.get(replaced) ?? 1))
+    const { count, dueAt } = value === null ? { count: 0, dueAt: undefined } : outlineOfTimers(value, appendedAt)
+    this.count += count - (replaced === undefined ? 0 : (this.#timerCounts.get(replaced) ?? 1))
     if (replaced !== undefined) this.#timerCounts.delete(replaced)
-    if (record.value === null) this.noteDeleted(offset, appendedAt)
-    else if (timers.length !== 1) this.#timerCounts.set(offset, timers.length)
-    const dueAt = timers[0]?.dueAt
+    if (value === null) this.noteDeleted(offset, appendedAt)
+    else if (count !== 1) this.#timerCounts.set(offset, count)
     if (dueAt !== undefined) this.#queue.add({ isTimer: true, dueAt, offset, hash: this.hashOf(key) })
-    this.#attempted.noteTimers(entity, timers)
+    this.#attempted.noteTimers(entity, value)
     this.#dropSpareRefs()
     this.onChange?.()
   }
@@ -345,7 +347,7 @@ export class PendingMessages {
     return undefined
   }
 
-  #belongsHere({ entity }: Pick<MessageKey, 'entity'>): boolean {
+  #belongsHere({ entity }: MessageKey): boolean {
     return keyPartition(Buffer.from(entity), this.#options.partitionCount) === this.#options.partition
   }
 

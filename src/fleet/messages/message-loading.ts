@@ -84,6 +84,7 @@ export async function namedTimersOf(
 ): Promise<{ readonly key: Uint8Array; readonly offset: number; readonly timers: readonly StoredTimer[] }> {
   const key = utf8(timersKey(entity))
   const record = await store.newest(partition, key, deadline)
-  const timers = record?.value ? timersOrUnknown(record.value, record.timestamp) : []
+  // The index may have read any time from a record that cannot be decoded, and that one must still fail.
+  const timers = record?.value ? timersOrUnknown(record.value, 0) : []
   return { key, offset: Number(record?.offset ?? -1), timers }
 }

@@ -4,7 +4,7 @@
  * They share one record in the entity's partition. It stays, empty, until the entity is forgotten, so that a replica
  * which misses a tombstone cannot bring a cancelled timer back.
  */
-import { utf8Text } from '../bytes.js'
+import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, isWithin } from './document.js'
 import { covers, type Mark } from './mark.js'
@@ -27,6 +27,7 @@ export const maxTimerNameLength = 255
 export const timerIdBytes = 8
 /** The latest time that a `Date` can hold. */
 const latestDueAt = 8_640_000_000_000_000
+const soleTimerStart = utf8(`{"version":${formatVersion},"timers":[[`)
 /** Stands for the timers of a record that has not been read, or cannot be decoded. */
 export const unknownTimerId = 'unknown'
 
@@ -80,6 +81,28 @@ export function timersOrUnknown(bytes: Uint8Array, appendedAt: number): readonly
   } catch {
     return [{ dueAt: appendedAt, name: '', id: unknownTimerId, body: 'null' }]
   }
+}
+
+/** All that an index needs of a record. `dueAt` is that of the first timer. */
+export function outlineOfTimers(
+  bytes: Uint8Array,
+  appendedAt: number,
+): { readonly count: number; readonly dueAt: number | undefined } {
+  const dueAt = dueAtOfSoleTimer(bytes)
+  if (dueAt !== undefined) return { count: 1, dueAt }
+  const timers = timersOrUnknown(bytes, appendedAt)
+  return { count: timers.length, dueAt: timers[0]?.dueAt }
+}
+
+/** Spares the usual record its decoding. Undefined unless it begins as `encodeTimers` does, and has no further list. */
+function dueAtOfSoleTimer(bytes: Uint8Array): number | undefined {
+  let at = 0
+  for (; at < soleTimerStart.length; at++) if (bytes[at] !== soleTimerStart[at]) return undefined
+  let dueAt = 0
+  for (let byte = bytes[at] ?? 0; byte >= 0x30 && byte <= 0x39; byte = bytes[++at] ?? 0)
+    dueAt = 10 * dueAt + byte - 0x30
+  const isSole = bytes[at] === 0x2c && dueAt <= latestDueAt && !bytes.includes(0x5b, at)
+  return isSole ? dueAt : undefined
 }
 
 /** Checks the decoded JSON list of a record. @throws the result of `refusal` */
