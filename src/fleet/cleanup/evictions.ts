@@ -51,6 +51,7 @@ export class Evictions {
   readonly #headStarts = new Map<bigint, number>()
   readonly #stopping = new AbortController()
   #timer: Timer | undefined
+  #coordination: CoordinationLog | undefined
   // After a Kafka outage, live members look dead because they could not renew. So each sign of an outage sets this
   // monotonic time to one renewal interval later, or more with a short lease, which gives them time to renew. This member evicts nobody until it
   // has renewed its own lease after this time, which proves that Kafka works again.
@@ -69,6 +70,23 @@ export class Evictions {
     const absence = this.#absences.get(member)
     if (absence === undefined || absence.session !== sessionOf(log.view, member)) return false
     return absence.since <= services.runtime.monotonicNow()
+  }
+
+  /** Whether half of the peer's lease has passed without a renewal, or more of it if renewals are rarer than by default. */
+  isLate(peer: MemberId): boolean {
+    const { services, log, roleTerm } = this.#options
+    const { leaseMs, renewIntervalMs } = services.settings.policy
+    const now = services.runtime.monotonicNow()
+    const partLeft = Math.min(0.5, 0.75 * (1 - renewIntervalMs / leaseMs))
+    const own = roleTerm()
+    // In an outage all peers look late.
+    if (own === undefined || own.health.confirmedMsAgo > (1 - partLeft) * leaseMs || now < this.#trustedFrom)
+      return false
+    const state = this.#coordination?.stateOf(memberRole(log.view.fleet, peer))
+    if (state === undefined || needsLookup(state)) return false
+    const expiry = expiryOf(state.lease, undefined, leaseMs) ?? this.#absences.get(peer)?.since
+    const lengthMs = state.lease?.kind === 'lease' ? state.lease.lengthMs : leaseMs
+    return expiry !== undefined && expiry - now <= partLeft * lengthMs
   }
 
   /** How many entities and shards belong to other members whose lease has expired. */
@@ -119,6 +137,7 @@ export class Evictions {
     )
     const deadline = services.cluster.deadline(1, this.#stopping.signal)
     const coordination = await services.log(deadline)
+    this.#coordination = coordination
     const unread = peers
       .map((peer) => memberRole(log.view.fleet, peer))
       .filter((role) => coordination.liveSince(role) === undefined)

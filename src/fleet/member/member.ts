@@ -246,6 +246,10 @@ export class Member implements Membership {
     return this.#evictions.isExpired(member)
   }
 
+  isLate(member: MemberId): boolean {
+    return this.#evictions.isLate(member)
+  }
+
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]> {
     return this.#sends.send(records, options, term, this.#serving.signal)
   }

@@ -104,6 +104,8 @@ export interface Membership {
   renew(): Promise<void>
   /** Whether this process has seen another member's lease expire. It is true even before that member is evicted. */
   isExpired(member: MemberId): boolean
+  /** Whether another member has missed a renewal of its lease while Kafka works for this one. It is only a hint. */
+  isLate(member: MemberId): boolean
   /** For how long this member may still act as the owner of its entities, in ms. */
   remainingMs(): number
   /** The broker's time in ms since 1970. It is too low by the delay of a record, and never too high. */

@@ -100,10 +100,10 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     return served
   }
 
-  planned(wanted: ReadonlySet<number>): void {
+  planned(wanted: ReadonlySet<number>, forecast: readonly number[]): void {
     this.#wanted = wanted
     for (const partition of wanted) if (this.#unwantedSince.delete(partition)) this.#served.get(partition)?.stay()
-    this.#options.store.indexOnly(new Set([...wanted, ...this.#served.keys()]))
+    this.#options.store.indexOnly(new Set([...this.#served.keys(), ...wanted, ...forecast]))
     this.#publishReady()
     this.#publishProgress()
     this.changes.notify()

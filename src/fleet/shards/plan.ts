@@ -58,6 +58,15 @@ export function isOwnedUnderOtherNumber(view: FleetView, set: string, shards: nu
   })
 }
 
+/** The participants that take shards while the set has `count` of them. */
+export function takersOf(
+  participants: readonly Participant[],
+  count: number,
+  context: PlanContext,
+): readonly Participant[] {
+  return participants.filter(({ member, row, shards }) => shards === count && !row.isDraining && !context.isOut(member))
+}
+
 export function planOf(
   view: FleetView,
   names: readonly EntityName[],
@@ -71,9 +80,7 @@ export function planOf(
   // decides. A process that restarts with the old count joins last, so it cannot switch the set back to that count.
   const inForce = (participants.find(({ member }) => owning.has(member)) ?? participants[0])?.shards
   if (inForce !== names.length) return { targets: [], inForce, isAnyOwned }
-  const taking = participants.filter(
-    ({ member, row, shards }) => shards === inForce && !row.isDraining && !context.isOut(member),
-  )
+  const taking = takersOf(participants, inForce, context)
   const isNew = ({ row }: Participant): boolean => row.programVersion === taking.at(-1)?.row.programVersion
   const isDeploy = context.isJoinRecent && !taking.every(isNew)
   const recipients = taking.map((one) => ({
@@ -112,7 +119,7 @@ function withoutMovesToOlderShapes(
   return allowed.map((target) => (isShared(target) ? shared.next().value : target))
 }
 
-function weightOf({ row }: Participant): number {
+export function weightOf({ row }: Participant): number {
   return row.isSaturated ? row.weight / 2 : row.weight
 }
 

@@ -7,6 +7,7 @@ import type { MemberId } from '../../format/names.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Membership } from '../member/membership.js'
 import { longestDeployMs } from '../placement/placement.js'
+import { type ForecastContext, forecastOf } from './forecast.js'
 import { isOwnedUnderOtherNumber, participantsIn, planOf, type ShardPlan } from './plan.js'
 import type { ShardTerm } from './shard.js'
 import { type ShardWork, Worker } from './worker.js'
@@ -39,8 +40,8 @@ export interface ShardWorker {
 
 /** The member calls both in each round. */
 export interface MoveRules {
-  /** Gets the numbers of the shards that the plan gives to this member, in rising order. */
-  planned(wanted: ReadonlySet<number>): void
+  /** Gets the numbers of the shards that the plan gives to this member, in rising order, and its `forecast`. */
+  planned(wanted: ReadonlySet<number>, forecast: readonly number[]): void
   /** Whether the handoff of a shard that the plan gives to `target` may begin. */
   mayGo(shard: number, target: MemberId | undefined, isLeaving: boolean): boolean
 }
@@ -95,6 +96,13 @@ export class ShardSet {
     return this.definition.shards.filter((_, number) => targets[number] === this.#membership.member)
   }
 
+  /** The numbers of the further shards that this member will probably get soon, the most urgent first. */
+  get forecast(): readonly number[] {
+    const { view } = this.#membership.log
+    const { name, shards } = this.definition
+    return forecastOf(view, shards, participantsIn(view, name), this.#plan.targets, this.#context)
+  }
+
   targetOf(number: number): MemberId | undefined {
     return this.#plan.targets[number]
   }
@@ -114,6 +122,17 @@ export class ShardSet {
     return this.#cachedPlan
   }
 
+  get #context(): ForecastContext {
+    const membership = this.#membership
+    return {
+      member: membership.member,
+      isOut: (member) => (member === membership.member ? this.#isStopped : membership.isExpired(member)),
+      isLate: (member) => membership.isLate(member),
+      isJoinRecent: this.#services.runtime.monotonicNow() - this.#lastJoin.seenAt < longestDeployMs,
+      holdsState: this.definition.name === partitionSet,
+    }
+  }
+
   #makePlan(): ShardPlan {
     const membership = this.#membership
     const { name, shards } = this.definition
@@ -121,11 +140,7 @@ export class ShardSet {
     const participants = participantsIn(membership.log.view, name)
     const { session = -1n } = participants.at(-1) ?? {}
     if (session > this.#lastJoin.session) this.#lastJoin = { session, seenAt: now }
-    const plan = planOf(membership.log.view, shards, participants, {
-      isOut: (member) => (member === membership.member ? this.#isStopped : membership.isExpired(member)),
-      isJoinRecent: now - this.#lastJoin.seenAt < longestDeployMs,
-      holdsState: name === partitionSet,
-    })
+    const plan = planOf(membership.log.view, shards, participants, this.#context)
     const { inForce = shards.length } = plan
     if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped) {
       const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It begins when they have left`

@@ -208,7 +208,7 @@ export class Shards {
       if (isWithinReach && !this.#moving.has(name)) this.#terms.serve(name, 'share')
     }
     for (const set of this.#sets.values()) {
-      set.definition.moves?.planned(new Set(set.wanted.map((name) => parseShardName(name).number)))
+      set.definition.moves?.planned(new Set(set.wanted.map((name) => parseShardName(name).number)), set.forecast)
     }
     this.#handOff(
       [...this.#terms.values()].map(({ name }) => name).filter((name) => !wanted.has(name) && this.#mayGo(name)),
