@@ -50,6 +50,8 @@ export class StateIndex {
   soleWriter: SoleWriter | undefined
   /** Spares a fleet without named timers the search for them. It is never cleared. */
   mayHaveTimers = false
+  /** Indexes that nobody waits for are built in the order of their ranks. */
+  rank = 0
   readonly messages: PendingMessages
   readonly erasures: Erasures = new Erasures()
   readonly #options: IndexOptions
@@ -104,6 +106,7 @@ export class StateIndex {
         this.#undecodable = { offset, reason }
       },
       isPatient: () => !options.receives,
+      rank: () => this.rank,
     })
   }
 

@@ -192,10 +192,10 @@ export class StateStore {
     return this.#follower.lastAnswerAt(partition)
   }
 
-  /** Begins to index these partitions, and drops all others. */
+  /** Begins to index these partitions in their order, and drops all others. */
   indexOnly(partitions: ReadonlySet<number>): void {
     if (!this.#isUsable) return
-    for (const partition of partitions) this.#indexOf(partition)
+    for (const [rank, partition] of [...partitions].entries()) this.#indexOf(partition).rank = rank
     for (const [partition, index] of this.#indexes) {
       if (partitions.has(partition)) continue
       index.close()

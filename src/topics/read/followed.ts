@@ -23,6 +23,8 @@ export interface PartitionReader {
   undecodable(offset: bigint, reason: string): void
   /** Whether records may come `restMs` later, so that several of them share a Fetch. Default: they may not. */
   isPatient?(): boolean
+  /** Of the first reads that nobody waits for, that of the lowest rank is completed first. Default: 0. */
+  rank?(): number
 }
 
 /** A proof that the partition was read to an end. */
@@ -42,7 +44,9 @@ export interface EndWaiter {
 
 /** A read from the earliest offset, until it has reached the end that was asked for on its way. */
 export interface ReadFromEarliest {
-  readonly startedAt: Instant
+  /** No record of this read was fetched before this instant. */
+  startedAt: Instant
+  hasBatches: boolean
   /** Monotonic instant at which its end was asked for. */
   endAskedAt: number | undefined
   end: bigint | undefined
@@ -103,6 +107,13 @@ export function noteHighWatermark(followed: Followed, end: bigint): void {
     followed.readAsOf = milestone?.at ?? followed.readAsOf
     followed.milestone = { end, at: lastAnswerAt }
   }
+}
+
+/** A read that waits for its turn holds no record whose tombstone it could miss, so that wait does not count as its time. */
+export function noteTurn({ reading, lastAnswerAt }: Followed, hasBatches: boolean): void {
+  if (reading === undefined) return
+  reading.hasBatches ||= hasBatches
+  if (!reading.hasBatches) reading.startedAt = lastAnswerAt
 }
 
 export function hasReached(

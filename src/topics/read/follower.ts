@@ -24,6 +24,7 @@ import { backoffMs } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import { codecError } from '../../kafka/requests/topic.js'
 import { ClearedBits } from './cleared-bits.js'
+import { inFetchOrder } from './fetch-order.js'
 import { bytesOf } from './fetch-size.js'
 import type { FirstReads } from './first-reads.js'
 import {
@@ -34,6 +35,7 @@ import {
   failWaiters,
   hasReached,
   noteHighWatermark,
+  noteTurn,
   type PartitionReader,
   type ReadFromEarliest,
   unreachedError,
@@ -323,7 +325,8 @@ export class Follower {
   }
 
   #readFromEarliest(): ReadFromEarliest {
-    return { startedAt: instantOf(this.#cluster.runtime), endAskedAt: undefined, end: undefined, progress: undefined }
+    const startedAt = instantOf(this.#cluster.runtime)
+    return { startedAt, hasBatches: false, endAskedAt: undefined, end: undefined, progress: undefined }
   }
 
   async #leaderOf(followed: Followed, deadline: Deadline): Promise<PartitionLeader | undefined> {
@@ -402,10 +405,8 @@ export class Follower {
 
   async #run(poll: LongPoll): Promise<void> {
     for (let turn = 1; !this.#closed.signal.aborted; turn++) {
-      const led = this.#targetsOf(poll.node)
-      if (led.length === 0) break
-      // The first partition may fill the answer, and only it is sure to get a batch that is larger than an answer.
-      const targets = [...led.slice(turn % led.length), ...led.slice(0, turn % led.length)]
+      const targets = inFetchOrder(this.#targetsOf(poll.node), turn)
+      if (targets.length === 0) break
       const asked = new Map<number, bigint>()
       for (const { followed, position } of targets) asked.set(followed.partition, position)
       poll.asked = asked
@@ -559,6 +560,7 @@ export class Follower {
         followed.lastAnswerAt = instantOf(runtime)
         followed.attempts = 0
         followed.lastError = undefined
+        noteTurn(followed, answer.batches.length > 0)
         if (answer.highWatermark > followed.holesEnd && hasHoles(followed.position, answer.batches))
           followed.holesEnd = answer.highWatermark
         this.#apply(followed, answer.batches, now)

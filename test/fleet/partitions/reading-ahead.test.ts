@@ -152,3 +152,18 @@ describe('a new member of a deploy', () => {
     expect(indexed(fresh)).toBe((await owners(fresh)).filter((owner) => owner === 'g').length)
   })
 })
+
+test('first reads are completed one after another', async () => {
+  const [a] = (await settled('ab', ofVersion('1'), 60_000)) as [Pod]
+  const begun = new Set<number>()
+  const when: Parameters<typeof cluster.rule>[0]['when'] = ({ request }) => {
+    const asked = request.api === 'Fetch' && request.topics[0]?.topic === stateTopic ? request.topics[0].partitions : []
+    begun.add(asked.filter(({ offset }) => offset > 10n && offset < 100n).length)
+    return asked.some(({ offset }) => offset < 100n)
+  }
+  cluster.rule({ times, when }, { do: 'delay', ms: 500 })
+  const fresh = await join('c', ofVersion('2'))
+  await clock.advanceUntil(() => indexed(fresh) === partitions, 60_000)
+  expect(Math.max(...begun)).toBe(1)
+  expect(await owners(a)).not.toContain('c')
+})

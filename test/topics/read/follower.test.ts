@@ -685,6 +685,58 @@ describe('reading again from earliest', () => {
   })
 })
 
+describe('first reads', () => {
+  /** Each response takes 100 ms, and has one batch, of the first partition that has any. */
+  function narrow(silenceMs: number, sizes: readonly number[]) {
+    const cluster = begin(silenceMs)
+    const { broker, connection, runtime } = cluster
+    const completed: number[] = []
+    for (const [partition, size] of sizes.entries())
+      broker.append(partition, ...Array.from({ length: size }, (_, at) => batch(BigInt(at))))
+    connection.always('Fetch', async ({ request }) => {
+      await new Promise<void>((resolve) => runtime.setTimer(100, resolve))
+      const first = request.partitions.find(({ partition, offset }) => offset < broker.end(partition))
+      const partitions = request.partitions.map((one) =>
+        fetched(one.partition, one === first ? [batch(one.offset)] : []),
+      )
+      return { errorCode: 0, partitions }
+    })
+    const logs = sizes.map(log)
+    const follow = (partition: number, rank = 0): void => {
+      const { reader } = logs[partition] as Log
+      cluster.follower.follow(partition, { ...reader, caughtUp: () => completed.push(partition), rank: () => rank })
+    }
+    return { ...cluster, completed, follow, logs }
+  }
+
+  test('end one after another: the awaited one, then by rank, then the shortest', async () => {
+    const cluster = narrow(longestSilenceMs, [10, 12, 8, 20])
+    for (const [partition, rank] of [1, 0, 1, 2].entries()) cluster.follow(partition, rank)
+    const read = watched(cluster.follower.readToEnd(3, shortly(cluster, 2_500)))
+    await cluster.runtime.advance(6_000)
+    expect([read.now().error, cluster.completed]).toEqual([undefined, [3, 1, 2, 0]])
+  })
+
+  test('are not too slow for the time that they wait for their turn', async () => {
+    const { follow, runtime, completed, logs } = narrow(1_500, [10, 10, 10, 10])
+    for (const partition of [0, 1, 2, 3]) follow(partition, partition)
+    await runtime.advance(4_500)
+    expect(completed).toEqual([0, 1, 2, 3])
+    expect(logs[3]?.events.filter((event) => event === 'started')).toHaveLength(1)
+  })
+
+  test('neither starve a busy partition, nor are starved by it', async () => {
+    const { broker, follower, follow, runtime } = narrow(longestSilenceMs, [0, 100])
+    follow(0)
+    await runtime.advance(200)
+    follow(1)
+    broker.append(0, batch(0n, 1_000))
+    await runtime.advance(4_000)
+    expect(follower.positionOf(0)).toBeGreaterThan(25n)
+    expect(follower.positionOf(1)).toBeGreaterThan(7n)
+  })
+})
+
 describe('closing', () => {
   test('rejects those who wait for an end, and stops asking', async () => {
     const cluster = begin()

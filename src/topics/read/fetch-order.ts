@@ -1,0 +1,35 @@
+/**
+ * Orders the partitions of a Fetch. Pure.
+ *
+ * A broker fills its response from the front, and only the first partition with records is sure to get a batch that is
+ * larger than a response. A partition is of no use until its first read is complete, so those reads go one after another.
+ */
+import type { FetchTarget } from './long-poll.js'
+
+/** In one of so many Fetches the first reads go first, so that busy partitions cannot starve them. */
+const firstReadsEvery = 4
+
+export function inFetchOrder(targets: readonly FetchTarget[], turn: number): readonly FetchTarget[] {
+  const current = targets.filter(({ followed }) => followed.reading === undefined)
+  if (current.length === targets.length) return rotated(current, turn)
+  const reading = targets.filter(({ followed }) => followed.reading !== undefined).sort(byUrgency)
+  // The turns that the first reads take do not count, or some partitions would never be at the front.
+  const others = rotated(current, turn - Math.floor(turn / firstReadsEvery))
+  return turn % firstReadsEvery === 0 ? [...reading, ...others] : [...others, ...reading]
+}
+
+function rotated(targets: readonly FetchTarget[], turn: number): readonly FetchTarget[] {
+  return [...targets.slice(turn % targets.length), ...targets.slice(0, turn % targets.length)]
+}
+
+function byUrgency(a: FetchTarget, b: FetchTarget): number {
+  return rankOf(a) - rankOf(b) || offsetsLeft(a) - offsetsLeft(b)
+}
+
+function rankOf({ followed: { waiters, reader } }: FetchTarget): number {
+  return waiters.size > 0 ? -1 : (reader.rank?.() ?? 0)
+}
+
+function offsetsLeft({ followed, position }: FetchTarget): number {
+  return Number((followed.reading?.end ?? position) - position)
+}
