@@ -162,13 +162,17 @@ export class Accumulator {
     return entry
   }
 
-  #positionsOf({ firstMessage: first, messageCount: count }: Call, offsets: readonly (readonly bigint[])[]): Positions {
+  #positionsOf(
+    { firstMessage: first, messageCount: count, isInternal }: Call,
+    offsets: readonly (readonly bigint[])[],
+  ): Positions {
     const positions = new Array<RecordPosition>(count)
     for (let index = 0; index < count; index++) {
       const entry = this.#entryOf[first + index]
       const offset = entry && offsets[entry.index]?.[this.#indexOf[first + index] ?? -1]
       if (entry === undefined || offset === undefined) throw new Error(`message ${first + index} has no offset`)
-      positions[index] = newWithJson({ topic: entry.topic, partition: entry.partition, offset })
+      const position = { topic: entry.topic, partition: entry.partition, offset }
+      positions[index] = isInternal ? (position as RecordPosition) : newWithJson(position)
     }
     return positions
   }

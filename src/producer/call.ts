@@ -77,6 +77,8 @@ export class Call {
   stamp: EncodedStamp
   /** Whether nobody changes the bytes of `sends` any more, so that they need no copy. */
   isKept = false
+  /** Whether no user gets the positions, so that they need not be frozen or print as JSON. */
+  isInternal = false
   /** About the size on the wire of what the caller gave. */
   bytes: number
   /** How many messages the caller gave. */

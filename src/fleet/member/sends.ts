@@ -119,7 +119,7 @@ export class Sends {
   sendPrepared(sends: readonly PreparedSend[], term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     if (signal.aborted) return Promise.reject(signal.reason)
     const call = new EntityCall(term, signal, this.#caller, sends, this.#stampOf(term))
-    call.isKept = true
+    call.isKept = call.isInternal = true
     return this.#add(call)
   }
 

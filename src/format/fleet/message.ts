@@ -57,6 +57,11 @@ export function mayBeMessageKey(key: Uint8Array): boolean {
   return key[0] === slash && (key[1] === 0x6d || key[1] === 0x64)
 }
 
+/** A quick test for the key of a message without a delay. */
+export function isUndelayedKey(key: Uint8Array): boolean {
+  return key[0] === slash && key[1] === 0x6d && key[3] === 0x30
+}
+
 /** Undefined for any key that neither `encodeMessageKey` nor `encodeDiscardKey` makes. */
 export function parseMessageKey(
   fleet: FleetName,

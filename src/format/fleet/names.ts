@@ -52,6 +52,8 @@ export function parseFleetName(text: string): FleetName {
  * @throws `CONFIG` for an empty name, one with a lone surrogate or a slash in front, or one with which `FLEET/ENTITY` has more than 249 bytes.
  */
 export function parseEntityName(fleet: FleetName, text: string): EntityName {
+  // Each message has its entity's name parsed several times.
+  if (typeof text === 'string' && text.length <= maxBytesIn(fleet) && usualName.test(text)) return text as EntityName
   const rule = ruleInFleet(fleet, 'entity name', 'entity', typeof text === 'string')
   nameBytes(rule, text)
   if (text.startsWith('/')) throw nameError(rule, `${shown(text)} begins with a slash, as only shards do`)
@@ -130,6 +132,9 @@ function ruleInFleet(fleet: FleetName, thing: string, option: string, isInput = 
   const more = (): string => `, because the name and ${shown(`${fleet}/`)} have ${maxNameBytes} together`
   return { thing, option, maxBytes: maxBytesIn(fleet), isInput, more }
 }
+
+/** Printable ASCII that does not begin with a slash. */
+const usualName = /^[ -.0-~][ -~]*$/
 
 function maxBytesIn(fleet: FleetName): number {
   return maxNameBytes - 1 - utf8Length(fleet)

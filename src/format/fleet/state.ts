@@ -76,10 +76,17 @@ const unshapedStart = utf8(`{"version":${formatVersion},`)
 /** Limits the work of a load. An entity with the most ids allowed has fewer id records. */
 export const maxIdRecords = 10_000_000
 
+/** Each message asks for its topic, and the same string then spares later checks and lookups their work. */
+let lastTopic: { coordinationTopic?: string; fleet?: string; topic: string } = { topic: '' }
+
 /** @throws `CONFIG` if the result is no name of a Kafka topic. */
 export function stateTopic(coordinationTopic: string, fleet: FleetName): string {
+  if (lastTopic.fleet === fleet && lastTopic.coordinationTopic === coordinationTopic) return lastTopic.topic
   const topic = stateTopicPrefix(coordinationTopic) + fleet
-  if (/^[a-zA-Z0-9._-]{1,249}$/.test(topic)) return topic
+  if (/^[a-zA-Z0-9._-]{1,249}$/.test(topic)) {
+    lastTopic = { coordinationTopic, fleet, topic }
+    return topic
+  }
   const message = `A durable fleet's name is part of its topic's name, ${JSON.stringify(topic)}; use a-z A-Z 0-9 . _ - and at most 249 characters in all`
   throw coordinationError('CONFIG', message, { option: 'name' })
 }
