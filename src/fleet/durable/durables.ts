@@ -49,13 +49,12 @@ export class Durables {
     return this.#context.store
   }
 
-  get settings(): DurableSettings {
-    return this.#context.settings
+  get context(): StorageContext & UpdatesContext {
+    return this.#context
   }
 
-  /** Whether the functions of updates use up the event loop. */
-  get isBusy(): boolean {
-    return this.#context.pace.isBusy
+  get settings(): DurableSettings {
+    return this.#context.settings
   }
 
   get problem(): string | undefined {

@@ -8,37 +8,28 @@ import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from 
 import { nextTurn, nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
 import type { UserWork } from '../../base/user-work.js'
 import { committedEntity } from './committed-entity.js'
-import { encodeAnswer, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
-import { EntityWrites, type UpdateOutcome } from './entity-writes.js'
+import { encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
+import { EntityWrites } from './entity-writes.js'
 import { charactersOfTimers } from './named-timers.js'
 import { checkUpdate, type DurableSettings, type EntityChange, type UpdateOptions } from './options.js'
 import type { Pace } from './pace.js'
 import type { NewId } from './remembered-ids.js'
-import { looksLikeNewState } from './returned-state.js'
 import { currentState, type ShapeRefusals } from './shapes.js'
 import type { EntityStorage } from './storage.js'
 import { UpdateTurn } from './turn.js'
-import { Update, type UpdateCaller } from './update.js'
+import { abortedError, overdueError, Update, type UpdateCaller } from './update.js'
+import { type OutcomeContext, outcomeOf, type UpdateOutcome } from './update-outcome.js'
 
 /** The context that the updates of all entities of one fleet share. */
-export interface UpdatesContext {
+export interface UpdatesContext extends OutcomeContext {
   readonly settings: DurableSettings
   readonly runtime: Runtime
   readonly failures: FailingCalls
   readonly shapeRefusals?: ShapeRefusals
   readonly pace: Pace
   readonly userWork?: UserWork
-  warn(fields: { readonly fleet: string }, message: string): void
-  hasWarnedOfNewState?: boolean
   /** Set once a function has returned a promise, and from the start if `receive` is async. */
   hasSeenPromise?: boolean
-}
-
-/** The state that a function got. */
-interface GivenState {
-  readonly before: ShapedState
-  readonly decoded: object
-  encode(): ShapedState
 }
 
 /** The update whose function has made a call. */
@@ -419,7 +410,10 @@ export class EntityUpdates {
   #call(update: Update, before: ShapedState, state: object): Promise<void> | undefined {
     const threw = (error: unknown): void => this.#end(update, { kind: 'threw', result: error })
     const returned = (answer: unknown): void =>
-      this.#end(update, this.#outcomeOf(update, { before, decoded: state, encode }, answer))
+      this.#end(
+        update,
+        outcomeOf(this.#context, this.#storage.names, update, { before, decoded: state, encode }, answer),
+      )
     let encode: () => ShapedState
     let answer: unknown
     const outer = onStack
@@ -440,31 +434,6 @@ export class EntityUpdates {
     if (!isThenable(answer)) return void returned(answer)
     this.#context.hasSeenPromise = true
     return Promise.resolve(answer).then(returned, threw)
-  }
-
-  #outcomeOf(update: Update, { before, decoded, encode }: GivenState, answer: unknown): UpdateOutcome {
-    const { id, digest, sends, timers, forgets } = update
-    const { names } = this.#storage
-    if (forgets) return { kind: 'wrote', result: answer }
-    try {
-      const state = encode()
-      if (state === before) this.#warnOfNewState(update, decoded, answer)
-      if (id !== undefined) {
-        return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer), digest } }
-      }
-      if (state !== before) return { kind: 'wrote', result: answer, state }
-      return { kind: sends.length > 0 || timers !== undefined ? 'wrote' : 'read', result: answer }
-    } catch (error) {
-      return { kind: 'threw', result: error }
-    }
-  }
-
-  #warnOfNewState({ given }: Update, state: object, answer: unknown): void {
-    if (this.#context.hasWarnedOfNewState === true || !looksLikeNewState(state, answer, given)) return
-    this.#context.hasWarnedOfNewState = true
-    const { names } = this.#storage
-    const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
-    this.#context.warn(names, message)
   }
 
   #end(update: Update, outcome: UpdateOutcome): void {
@@ -506,14 +475,7 @@ export class EntityUpdates {
   #giveUp({ since, giveUp }: PendingFunction): void {
     const { runtime, settings } = this.#context
     const { names } = this.#storage
-    const aborted = (message: string): Error =>
-      coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
-    const [what, subject] = this.#current?.caller.delivery
-      ? ['`receive`', 'this attempt']
-      : ['The function of an update', 'it']
-    const error = aborted(
-      `${what} of ${named(names)} has run for more than ${settings.timeoutMs} ms, so ${subject} was given up and has no effect; give turn.signal to what it awaits, or raise durable.timeoutMs`,
-    )
+    const error = overdueError(names, settings.timeoutMs, this.#current?.caller.delivery !== undefined)
     this.#noteFailure(error, since)
     this.#cancelRing(this, new Set())
     if (this.#current !== undefined) this.#current.fault = { error }
@@ -523,7 +485,8 @@ export class EntityUpdates {
       if (update.calledAt >= this.#gaveUpAt) break
       this.#waiting.delete(update)
       update.fail(
-        aborted(
+        abortedError(
+          names,
           `An update of ${named(names)} had no effect, because two functions before it ran for more than ${settings.timeoutMs} ms each; retry it`,
         ),
       )

@@ -15,16 +15,7 @@ import { noTimers } from './named-timers.js'
 import { charactersOf, type NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
 import type { Update } from './update.js'
-
-/** How the function of an update ended. */
-export interface UpdateOutcome {
-  readonly kind: Part['kind']
-  /** The answer, or what the function threw. */
-  readonly result: unknown
-  /** Set if it changed, or has to be written for the sake of `id`. */
-  readonly state?: ShapedState
-  readonly id?: NewId
-}
+import { type MergedChanges, merge, type UpdateOutcome } from './update-outcome.js'
 
 export interface WritesOptions {
   readonly storage: EntityStorage
@@ -37,13 +28,9 @@ export interface WritesOptions {
   settled(failure?: { readonly error: unknown; readonly behind: Error }): void
 }
 
-interface Write {
+interface Write extends MergedChanges {
   readonly parts: (Part & { readonly update: Update; readonly result: unknown })[]
-  readonly sends: PreparedSend[]
-  state: ShapedState | undefined
   ids: Map<string, NewId> | undefined
-  timers: readonly StoredTimer[] | undefined
-  forgets: boolean
   idCharacters: number
   bytes: number
   deletion?: Deferred<void>
@@ -115,16 +102,12 @@ export class EntityWrites {
   }
 
   /** Every outcome waits for a commit that begins later. That proves the token, and the updates on which it rests. */
-  add(update: Update, { kind, result, state, id }: UpdateOutcome): void {
+  add(update: Update, outcome: UpdateOutcome): void {
+    const { kind, result, id } = outcome
     const write = this.#nextWrite()
     const sends = kind === 'wrote' ? update.sends : []
     write.parts.push({ update, kind, result, sends })
-    write.state = state ?? write.state
-    if (kind === 'wrote') {
-      write.timers = update.timers ?? write.timers
-      write.forgets = update.forgets
-    }
-    for (const send of sends) write.sends.push(send)
+    merge(write, update, outcome)
     write.bytes += bytesOfSends(sends, noStamp)
     if (id !== undefined) {
       write.ids ??= new Map()
@@ -237,8 +220,7 @@ export class EntityWrites {
 }
 
 interface Part {
-  /** `repeat`: its id was known. `read`: it changed nothing. */
-  readonly kind: 'wrote' | 'repeat' | 'read' | 'threw'
+  readonly kind: UpdateOutcome['kind']
   readonly sends: readonly PreparedSend[]
 }
 

@@ -48,16 +48,17 @@ export class MemberStorage implements EntityStorage {
   readonly #term: EntityTerm
   readonly #place: StatePlace
 
-  constructor(context: StorageContext, term: EntityTerm) {
-    const { membership, store } = context
-    this.names = { fleet: membership.fleet, entity: term.name }
+  constructor(context: StorageContext, term: EntityTerm, place: StatePlace = statePlace(context.store, term.name)) {
+    this.names = { fleet: context.membership.fleet, entity: term.name }
     this.#context = context
     this.#term = term
-    this.#place = statePlace(store, term.name)
+    this.#place = place
   }
 
   load(calledAt: number): Promise<LoadedEntity> {
-    const atOnce = this.#loadFromMemory(calledAt)
+    const inBulk = this.#takeFromBulk()
+    if (inBulk !== undefined) return inBulk.then(() => this.load(calledAt))
+    const atOnce = this.loadFromMemory(calledAt)
     if (atOnce !== undefined) return Promise.resolve(atOnce)
     return this.#reading(async (record, deadline) => {
       const state = record?.value ? await this.#stateOf(record, record.value, calledAt, deadline) : undefined
@@ -111,6 +112,7 @@ export class MemberStorage implements EntityStorage {
   async erase(request?: ForgetRequest): Promise<boolean> {
     const { store } = this.#context
     const place = this.#place
+    for (let inBulk = this.#takeFromBulk(); inBulk !== undefined; inBulk = this.#takeFromBulk()) await inBulk
     if (request !== undefined && !(await isInForce(this.#context, place, request))) return false
     const [record, timers] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
     let header: IdsHeader | undefined
@@ -158,8 +160,16 @@ export class MemberStorage implements EntityStorage {
     }
   }
 
+  /** The wait for the entity's bulk receipt, if one has not settled. No further one begins while the entity has a term. */
+  #takeFromBulk(): Promise<void> | undefined {
+    const { partition, entity } = this.#place
+    const writer = this.#context.store.soleWriterOf(partition)
+    writer?.afterBulk.delete(entity)
+    return writer?.inBulk.get(entity)?.()
+  }
+
   /** Spares most loads their timer and their span. Undefined if a record has to be read. */
-  #loadFromMemory(calledAt: number): LoadedEntity | undefined {
+  loadFromMemory(calledAt: number): LoadedEntity | undefined {
     const { store } = this.#context
     const { partition, key } = this.#place
     const record = store.inMemory(partition, key)

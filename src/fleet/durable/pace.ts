@@ -38,6 +38,16 @@ export class Pace {
     return this.#runtime.monotonicNow() < this.#busyUntil
   }
 
+  /** Whether functions wait for their turn. One that does not queue would overtake them. */
+  get hasQueue(): boolean {
+    return this.#isAdmitting
+  }
+
+  /** Whether a synchronous function may still begin in this turn of the event loop. */
+  get hasTime(): boolean {
+    return !this.#isSliceUsed()
+  }
+
   /** Resolves when the calls that are ready have run. Entities share it, so that their writes share a transaction. */
   nextTurn(): Promise<void> {
     return (this.#slice ?? this.#beginSlice()).over

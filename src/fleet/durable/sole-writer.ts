@@ -5,8 +5,14 @@
  * earlier owners, and after that only the member's own commits can be missing from the index. EndTxn is answered before
  * the marker is written, so they often are.
  */
+import type { EntityName } from '../../format/fleet/names.js'
+import type { CommittedEntity } from './committed-entity.js'
 
 export class SoleWriter {
+  /** The entities that are being received in bulk. Call the function for a promise that resolves when the write has settled. */
+  readonly inBulk: Map<EntityName, () => Promise<void>> = new Map()
+  /** What bulk receipts have committed and the index may lack, oldest first. Whoever else loads an entity deletes it here. */
+  readonly afterBulk: Map<EntityName, CommittedEntity> = new Map()
   /** Counts the events after which an earlier end proves nothing. */
   #doubts = 0
   /** The keys whose transactions were open at the last end that counts. Undefined until there is such an end. */

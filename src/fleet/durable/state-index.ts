@@ -3,7 +3,7 @@ import { type CoordinationError, coordinationError, retriableError } from '../..
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
 import { isMarkKey, markIn } from '../../format/fleet/mark.js'
-import { mayBeMessageKey } from '../../format/fleet/message.js'
+import { isUndelayedKey, mayBeMessageKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { mayBeIdsKey, mayBeLayoutKey } from '../../format/fleet/state.js'
 import { mayBeTimersKey } from '../../format/fleet/timers.js'
@@ -11,6 +11,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import type { Follower } from '../../topics/read/follower.js'
 import { oldestOpenOffset, type SettledRecord } from '../../topics/read/markers.js'
+import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { keyText } from '../../topics/table/judge.js'
 import { Erasures } from './erasures.js'
 import { KeyOffsets } from './key-offsets.js'
@@ -27,6 +28,8 @@ export interface IndexOptions {
   readonly receives: boolean
   readonly runtime: Runtime
   readonly values: PartitionValues | undefined
+  /** Keeps the bodies of undelayed messages, which are due at once. */
+  readonly bodies: PartitionValues | undefined
   /** Gives the deadline of one read to the end. */
   deadline(): Deadline
   ended(error: CoordinationError): void
@@ -90,6 +93,7 @@ export class StateIndex {
         this.soleWriter?.doubt()
         this.messages.clear()
         options.values?.clear()
+        options.bodies?.clear()
       },
       records: (records, settledBelow) => this.#take(records, Number(settledBelow)),
       caughtUp: () => {
@@ -125,8 +129,8 @@ export class StateIndex {
     return Number(oldestOpenOffset(follower.openTransactions(partition)) ?? follower.positionOf(partition) ?? 0)
   }
 
-  get values(): PartitionValues | undefined {
-    return this.#options.values
+  cached(offset: number, key: Uint8Array): FoundRecord | undefined {
+    return (mayBeMessageKey(key) ? this.#options.bodies : this.#options.values)?.get(offset, key)
   }
 
   get size(): number {
@@ -160,11 +164,12 @@ export class StateIndex {
   }
 
   close(): void {
-    const { follower, partition, values } = this.#options
+    const { follower, partition, values, bodies } = this.#options
     this.#isComplete = false
     this.#isClosed = true
     follower.drop(partition)
     values?.clear()
+    bodies?.clear()
   }
 
   /**
@@ -248,7 +253,7 @@ export class StateIndex {
       const replaced = record.value === null ? this.#delete(key, offset) : offsets.set(key, offset)
       if (replaced !== undefined) values?.release(replaced)
       if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
-      if (mayBeMessageKey(key)) this.messages.take(key, record, replaced)
+      if (mayBeMessageKey(key)) this.#takeMessage(key, record, replaced)
       else if (isMarkKey(key)) this.messages.marked = { mark: markIn(record, follower.topicId), offset }
       else values?.add(offset, record)
       if (mayBeAttemptsKey(key)) this.messages.takeAttempts(key, record)
@@ -263,6 +268,13 @@ export class StateIndex {
       if (offset >= settledBelow) break
       this.#tombstones.delete(key)
     }
+  }
+
+  #takeMessage(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
+    const { bodies } = this.#options
+    if (replaced !== undefined) bodies?.release(replaced)
+    if (this.#isComplete && isUndelayedKey(key)) bodies?.add(Number(record.offset), record)
+    this.messages.take(key, record, replaced)
   }
 
   #takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {

@@ -61,6 +61,7 @@ function throwUnlessOutage(error: unknown): void {
 
 /** Callers of a partition that moves wait for this check. */
 const writableCheckMs = 500
+const maxBodyBytes = 32 * 1024 * 1024
 
 export class StateStore {
   readonly topic: string
@@ -78,6 +79,8 @@ export class StateStore {
   readonly #closed = new AbortController()
   readonly #lookup: RecordLookup
   readonly #budget: ValueBudget
+  /** Apart from the states, because a backlog of messages would evict those. */
+  readonly #bodyBudget: ValueBudget
   #unwritable: Promise<readonly number[]> | undefined
   #isLayoutWatched = false
   #hasWarnedOfMisplaced = false
@@ -98,6 +101,7 @@ export class StateStore {
     this.#follower = follower
     this.#timeoutMs = timeoutMs
     this.#budget = new ValueBudget(cacheBytes)
+    this.#bodyBudget = new ValueBudget(this.#receives ? Math.min(cacheBytes / 8, maxBodyBytes) : 0)
     this.#lookup = new RecordLookup(services.cluster, this.topic, this.#closed.signal)
   }
 
@@ -242,7 +246,7 @@ export class StateStore {
     const index = this.#isUsable ? this.#indexes.get(partition) : undefined
     if (index?.isCurrent(key) !== true) return undefined
     const offset = index.offsetOf(key)
-    return offset === undefined ? null : index.values?.get(Number(offset), key)
+    return offset === undefined ? null : index.cached(Number(offset), key)
   }
 
   /** The key's newest committed record as of this call. Undefined only if a complete index has none. */
@@ -288,7 +292,7 @@ export class StateStore {
     offset: bigint,
     deadline: Deadline,
   ): FoundRecord | Promise<FoundRecord | undefined> {
-    const cached = this.#indexes.get(partition)?.values?.get(Number(offset), key)
+    const cached = this.#indexes.get(partition)?.cached(Number(offset), key)
     return cached ?? this.#lookup.find(partition, offset, deadline.expiresAt)
   }
 
@@ -313,6 +317,7 @@ export class StateStore {
       receives: this.#receives,
       runtime: this.#services.runtime,
       values: this.#budget.limit > 0 ? new PartitionValues(this.#budget) : undefined,
+      bodies: this.#bodyBudget.limit > 0 ? new PartitionValues(this.#bodyBudget) : undefined,
       deadline: () => this.loadDeadline(),
       ended: (error) => this.#end(error),
       completed: () => this.onIndexed?.(),

@@ -1,9 +1,11 @@
 /** One call of `update`, from the call until its caller has an answer. */
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
+import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
+import { type EntityNames, named } from './encoding.js'
 import type { EntityChange, UpdateOptions } from './options.js'
 
 /** The handle through which an update was called. */
@@ -122,4 +124,17 @@ export class Update {
     this.unlink?.()
     this.#unlinkOuter?.()
   }
+}
+
+export function abortedError({ fleet, entity }: EntityNames, message: string): Error {
+  return coordinationError('TRANSACTION_ABORTED', message, { role: `${fleet}/${entity}` })
+}
+
+/** The error with which a function is given up. */
+export function overdueError(names: EntityNames, timeoutMs: number, isReceive: boolean): Error {
+  const [what, subject] = isReceive ? ['`receive`', 'this attempt'] : ['The function of an update', 'it']
+  return abortedError(
+    names,
+    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was given up and has no effect; give turn.signal to what it awaits, or raise durable.timeoutMs`,
+  )
 }

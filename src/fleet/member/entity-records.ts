@@ -87,8 +87,8 @@ export class EntityRecords {
     this.#stamps.clear()
   }
 
-  #encode({ name, term }: EntityTerm, token: FencingToken): Stamp {
-    return encodeStamp(stampHeaders({ role: entityRole(this.#fleet, name), term, token }))
+  #encode({ name, term, isBrief }: EntityTerm, token: FencingToken): Stamp {
+    return encodeStamp(stampHeaders({ role: entityRole(this.#fleet, name), term, token }), isBrief)
   }
 
   #sweepLater(): void {

@@ -19,6 +19,8 @@ export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
 /** The entity and term that a `send` belongs to. Pass the same object each time: headers are cached by its identity. */
 export interface EntityTerm {
+  /** Set if this object serves a single write. */
+  readonly isBrief?: true
   readonly name: EntityName
   readonly term: bigint
   /** The shard of the entity's partition, if that has the row and the term. */

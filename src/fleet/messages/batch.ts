@@ -62,13 +62,10 @@ export async function receiveBatch(
     if (!isInOrder || isLate || isStopped()) return undefined
     turns.push(turn)
     endsAt ??= runtime.monotonicNow() + batchMs
-    const stored = typeof value === 'string' ? UpdateTurn.takeTimer(turn, value)?.body : value
+    const stored = takeBody(turn, value)
     began(progressOf(turn).stateBytes + (stored?.length ?? 0))
     if (deletion !== undefined) turn.send(deletion)
-    // An earlier update has cancelled or replaced the timer.
-    if (stored === undefined) return undefined
-    const body: unknown = typeof stored === 'string' ? JSON.parse(stored) : decodeMessageValue(stored)
-    return receive?.(state, body as never, turn as ReceiveTurn<never>)
+    return callReceive(receive, state, stored, turn)
   }
   const results = await Promise.allSettled(
     deliveries.map((one, index) => handle.update((state, turn) => receiveOne(state, turn as ReceiveTurn, one, index))),
@@ -83,4 +80,21 @@ export async function receiveBatch(
     ? deliveries.length === 1 && isOfRecords(error, stateTopic)
     : fault !== undefined && Object.is(fault.error, error) && !isOfOutage(error)
   return { received, failure: { error, isOfFirst: turn !== undefined && !isApplied, isCaused } }
+}
+
+/** Takes a named timer out of the entity's timers. Undefined if an earlier update has cancelled or replaced it. */
+export function takeBody(turn: Turn, value: Delivery['value']): Delivery['value'] | undefined {
+  return typeof value === 'string' ? UpdateTurn.takeTimer(turn, value)?.body : value
+}
+
+/** `stored` is the result of `takeBody`. @throws `FORMAT`; what `receive` throws */
+export function callReceive(
+  receive: DurableSettings['receive'],
+  state: object,
+  stored: Delivery['value'] | undefined,
+  turn: Turn,
+): unknown {
+  if (stored === undefined) return undefined
+  const body: unknown = typeof stored === 'string' ? JSON.parse(stored) : decodeMessageValue(stored)
+  return receive?.(state as never, body as never, turn as ReceiveTurn<never>)
 }

@@ -9,8 +9,9 @@ import { MessageQueue, type MessageRef, type RefVisitor } from '../durable/messa
 import type { DurableSettings } from '../durable/options.js'
 import type { PendingMessage } from '../durable/pending-messages.js'
 import { mailboxRecords } from '../durable/state-records.js'
-import { afterFailure, aloneMsOf, mustRunAlone } from './attempt-rules.js'
+import { afterFailure, aloneMsOf, isOfOutage, mustRunAlone } from './attempt-rules.js'
 import { type BatchFailure, type BatchResult, receiveBatch } from './batch.js'
+import type { Thrown } from './bulk-entity.js'
 import { discardMessage, type Recipients } from './discarding.js'
 import { type LoadedMessage, type LoadingContext, loadMessages } from './message-loading.js'
 import type { SlotHolder, SlotQueue, Slots } from './slots.js'
@@ -61,6 +62,8 @@ export class Mailbox implements SlotHolder {
   #batchSize = firstBatchSize
   /** How many timers were left when the stale ones were last dropped. */
   #timersKept = 0
+  /** The failure of the attempt that the next message has had in bulk. */
+  #thrown: Thrown | undefined
   #discards: readonly MessageKey[] = []
   #wait: Timer | undefined
   #isRunning = false
@@ -91,6 +94,11 @@ export class Mailbox implements SlotHolder {
     this.#queue.add(ref)
     this.#dropStaleTimers()
     if (this.#wait === undefined) this.resume()
+  }
+
+  /** Call it before the messages are added. */
+  noteThrown(thrown: Thrown | undefined): void {
+    this.#thrown = thrown
   }
 
   /** Carries out the request to discard the message as soon as no update receives it. */
@@ -223,7 +231,12 @@ export class Mailbox implements SlotHolder {
     // All bodies of the batch stay in memory, also while the entity's `start` hangs.
     this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
     const [first] = loaded
+    const thrown = this.#thrown
+    this.#thrown = undefined
     if (first === undefined) return void this.#setFailure(undefined)
+    if (thrown?.id === first.id) {
+      return await this.#afterFailure({ error: thrown.error, isOfFirst: true, isCaused: !isOfOutage(thrown.error) })
+    }
     const attempts = log.of(first)
     if (attempts.failures > 0 && this.failure?.id !== first.id) this.#setFailure({ id: first.id, attempts })
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - brokerNow()

@@ -1,4 +1,4 @@
-/** Hands the due messages of a member's partitions to the mailboxes of their entities, a bounded number at a time. */
+/** Hands the due messages of a member's partitions to bulk passes or to mailboxes, a bounded number at a time. */
 
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { staleReplicaRunbook } from '../../base/retention.js'
@@ -9,10 +9,14 @@ import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import { type MessageReport, stoppedText } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import { isThenable } from '../durable/encoding.js'
+import { isAsyncFunction } from '../durable/entity-updates.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { StateStore } from '../durable/state-store.js'
 import type { EntityTerm } from '../member/membership.js'
 import { AttemptLog } from './attempt-log.js'
+import { Bulk } from './bulk.js'
+import type { BulkEntityContext } from './bulk-entity.js'
 import type { Recipients } from './discarding.js'
 import { Mailbox, type MailboxContext, type MailboxFailure } from './mailbox.js'
 import { Marker, type MarkerOptions, markEveryMs } from './marker.js'
@@ -24,14 +28,16 @@ export interface ReceiverOptions extends Recipients {
   readonly store: StateStore
   readonly receive: DurableSettings['receive']
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
-  /** Whether functions use up the event loop. */
-  isBusy(): boolean
+  readonly durables: BulkEntityContext
+  /** Whether nothing but `receive` would notice a term of the entity, and it has none. */
+  isIdle(entity: EntityName): boolean
 }
 
 interface OwnedPartition extends MailboxContext {
   readonly mailboxes: Map<EntityName, Mailbox>
   /** A fleet without `receive` writes no marks. */
   readonly marker: Marker | undefined
+  readonly bulk: Bulk
 }
 
 /** Messages that lie together in a partition share their Fetch and their transaction marker. */
@@ -56,11 +62,14 @@ export class Receiver {
   #markTimer: Timer | undefined
   #isRoundQueued = false
   #hasReportedStopped = false
+  /** Undefined until `receive` has returned. It stays false once it has returned a promise. */
+  #isSynchronous: boolean | undefined
 
   constructor(options: ReceiverOptions) {
     this.#options = options
-    const { runtime, isBusy } = options
-    this.#slots = new Slots({ runtime, isBusy, freed: () => this.wake() })
+    const { runtime, durables, receive } = options
+    this.#slots = new Slots({ runtime, isBusy: () => durables.pace.isBusy, freed: () => this.wake() })
+    if (isAsyncFunction(receive)) this.#isSynchronous = false
     this.#process = Buffer.from(runtime.randomBytes(8)).toString('hex')
   }
 
@@ -76,8 +85,8 @@ export class Receiver {
 
   get stats(): MessageStats {
     let earliest = Number.POSITIVE_INFINITY
-    for (const { pending, mailboxes } of this.#indexed) {
-      earliest = Math.min(earliest, pending.earliestDueAt)
+    for (const { pending, mailboxes, bulk } of this.#indexed) {
+      earliest = Math.min(earliest, pending.earliestDueAt, bulk.earliestDueAt)
       for (const { earliestDueAt } of mailboxes.values()) earliest = Math.min(earliest, earliestDueAt)
     }
     const stuck = this.#stuck
@@ -106,33 +115,52 @@ export class Receiver {
     return { pending, overdueMs, lagMs, stuck, stuckMessages, stopped, partitions: this.#indexed.length }
   }
 
-  /** Call it when the entities of the partition can be opened. The caller ends the term with `Marker.finish`. */
-  start(partition: number, term: EntityTerm, isAfterCrash: boolean): Marker | undefined {
-    const { runtime, store, receive, open, commit, membership, diagnostics } = this.#options
-    const pending = store.messagesOf(partition)
-    if (pending === undefined) return undefined
+  /**
+   * Call it when the entities of the partition can be opened. Returns the function that ends the term, once they have ended.
+   * It gives undefined if there is nothing to await.
+   */
+  start(partition: number, term: EntityTerm, isAfterCrash: boolean): (() => Promise<void> | undefined) | undefined {
+    const { runtime, store, open, commit, membership, diagnostics, durables } = this.#options
+    const [pending, writer] = [store.messagesOf(partition), store.soleWriterOf(partition)]
+    if (pending === undefined || writer === undefined) return undefined
+    const receive = this.#watchedReceive()
     const mailboxes = new Map<EntityName, Mailbox>()
     const walkHandedOut: MarkerOptions['walkHandedOut'] = (visit) => {
       for (const mailbox of mailboxes.values()) mailbox.walk(visit)
+      bulk.walk(visit)
     }
     const marker =
       receive && new Marker({ membership, runtime, store, diagnostics, partition, term, pending, walkHandedOut })
     const shared = { store, partition, pending, commit, brokerNow: () => membership.brokerNow() }
     const uncleanAt = isAfterCrash ? membership.brokerNow() : undefined
-    this.#partitions.set(partition, {
-      ...{ ...shared, runtime, receive, open, mailboxes, marker, slots: this.#slots },
-      attempts: new AttemptLog({ ...shared, process: this.#process, uncleanAt }),
+    const attempts = new AttemptLog({ ...shared, process: this.#process, uncleanAt })
+    const bulk = new Bulk({
+      ...{ ...shared, attempts, durables, writer, term, slots: this.#slots },
+      mayTake: (entity) => this.#isSynchronous === true && !durables.pace.hasQueue && this.#options.isIdle(entity),
+      toMailbox: (entity, refs, thrown) => {
+        const mailbox = this.#mailboxOf(owned, entity)
+        mailbox.noteThrown(thrown)
+        for (const ref of refs) mailbox.add(ref)
+      },
+      wasAsync: () => {
+        this.#isSynchronous = false
+      },
+      wake: () => this.wake(),
+    })
+    const owned: OwnedPartition = {
+      ...{ ...shared, runtime, receive, open, mailboxes, marker, bulk, attempts, slots: this.#slots },
       failureChanged: (mailbox, error) => this.#noteFailure(mailbox, error),
       discardEnded: (message, outcome) => this.#reportDiscard(message, outcome),
       emptied: (mailbox) => {
         mailboxes.delete(mailbox.entity)
         this.#failing.delete(mailbox)
       },
-    })
+    }
+    this.#partitions.set(partition, owned)
     pending.onChange = () => this.wake()
     this.wake()
     if (marker !== undefined) this.#markTimer ??= this.#markLater()
-    return marker
+    return () => bulk.settled?.then(() => marker?.finish()) ?? marker?.finish()
   }
 
   stop(partition: number): void {
@@ -140,6 +168,7 @@ export class Receiver {
     if (owned === undefined) return
     this.#partitions.delete(partition)
     owned.pending.onChange = undefined
+    owned.bulk.stop()
     // All stop first, because a slot that is freed may go to one of them.
     for (const mailbox of owned.mailboxes.values()) mailbox.stop()
     for (const mailbox of owned.mailboxes.values()) {
@@ -228,11 +257,11 @@ export class Receiver {
     this.#timer?.cancel()
     this.#reportStopped()
     for (const owned of this.#indexed) {
-      for (const message of owned.pending.takeDiscards()) this.#mailboxOf(owned, message.entity).discard(message)
+      for (const message of owned.pending.takeDiscards()) this.#discard(owned, message)
       while (this.#slots.hasRoom) {
         const gone = owned.pending.takeGone()
         if (gone === undefined) break
-        this.#mailboxOf(owned, gone.entity).discard(gone)
+        this.#discard(owned, gone)
       }
     }
     if (receive === undefined) return
@@ -241,10 +270,13 @@ export class Receiver {
     for (const owned of this.#indexed) {
       // The next slot that is freed begins another round.
       if (!this.#slots.hasRoom) return
+      // `receive` may have left the fleet.
+      if (this.#partitions.get(owned.partition) !== owned) continue
       const taken = this.#handOut(owned, now)
       steps += taken
-      if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
-      if (steps >= stepsPerTurn) return
+      const isTurnOver = steps >= stepsPerTurn || !this.#hasTime
+      if (taken === stepsPerPartition || isTurnOver) this.wake()
+      if (isTurnOver) return
     }
     const nextAt = this.#indexed.reduce(
       (at, { pending }) => Math.min(at, pending.nextTimerAt),
@@ -257,13 +289,45 @@ export class Receiver {
   /** Gives the partition its turn. Returns the number of steps that it took. */
   #handOut(owned: OwnedPartition, now: number): number {
     let steps = 0
-    this.#partitions.delete(owned.partition)
-    this.#partitions.set(owned.partition, owned)
-    for (const message of owned.pending.due(now)) {
-      if (message !== undefined) this.#mailboxOf(owned, message.entity).add(message.ref)
-      if (++steps === stepsPerPartition || !this.#slots.hasRoom) break
+    const { bulk, mailboxes } = owned
+    const mayGoOn = (): boolean => steps < stepsPerPartition && this.#slots.hasRoom && this.#hasTime
+    while (mayGoOn() && bulk.takeFetched()) steps += 1
+    // The next write in bulk that settles begins another round.
+    for (const message of mayGoOn() && this.#slots.hasRoomInBulk ? owned.pending.due(now) : []) {
+      if (message !== undefined && !bulk.take(message, mailboxes.has(message.entity))) {
+        this.#mailboxOf(owned, message.entity).add(message.ref)
+      }
+      steps += 1
+      if (!mayGoOn() || !this.#slots.hasRoomInBulk || this.#partitions.get(owned.partition) !== owned) break
+    }
+    bulk.flush()
+    // A partition that has found no room keeps its place.
+    if (steps > 0 && this.#partitions.get(owned.partition) === owned) {
+      this.#partitions.delete(owned.partition)
+      this.#partitions.set(owned.partition, owned)
     }
     return steps
+  }
+
+  /** Mailboxes queue for their time by themselves, but a receipt in bulk runs at once. */
+  get #hasTime(): boolean {
+    const { pace } = this.#options.durables
+    return this.#isSynchronous !== true || pace.hasQueue || pace.hasTime
+  }
+
+  /** `receive` for mailboxes. Its first results show whether it may be called in bulk. */
+  #watchedReceive(): DurableSettings['receive'] {
+    const { receive } = this.#options
+    if (receive === undefined) return undefined
+    return (state, body, turn) => {
+      const result = receive(state, body, turn)
+      this.#isSynchronous = this.#isSynchronous !== false && !isThenable(result)
+      return result
+    }
+  }
+
+  #discard(owned: OwnedPartition, message: MessageKey): void {
+    if (!owned.bulk.holds(message)) this.#mailboxOf(owned, message.entity).discard(message)
   }
 
   #mailboxOf(owned: OwnedPartition, entity: EntityName): Mailbox {

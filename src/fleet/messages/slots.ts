@@ -30,6 +30,8 @@ export interface SlotsOptions {
 
 /** The batches of all slots have about as many messages in all, which limits the wait of an `update`. */
 const maxSlots = 512
+/** An entity in bulk costs about a quarter of a mailbox, so an `update` waits as long for these. */
+const maxInBulk = 2_048
 const maxBytesInSlots = 32 * 1024 * 1024
 const slowAfterMs = 1_000
 const maxSlow = 10_000
@@ -40,6 +42,8 @@ const retriesPerSecond = 100
 const alonePhaseMs = 1_000
 
 export class Slots {
+  /** The entities that are being received in bulk. */
+  inBulk = 0
   readonly #options: SlotsOptions
   readonly #holders = new Set<SlotHolder>()
   readonly #ages: IdleList<SlotHolder>
@@ -68,6 +72,10 @@ export class Slots {
 
   get hasRoom(): boolean {
     return this.#phase === undefined && this.#holders.size < this.#limit
+  }
+
+  get hasRoomInBulk(): boolean {
+    return this.inBulk < Math.min(maxInBulk, maxBytesInSlots / this.#meanBytes)
   }
 
   /** How many messages one batch may have now. */

@@ -6,6 +6,7 @@ import { type EntityName, isShard, parseEntityName, partitionShard } from '../..
 import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import { isTraced } from '../../telemetry/tracing.js'
 import type { Durables } from '../durable/durables.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
 import type { Handle } from '../entities/handle.js'
@@ -40,7 +41,8 @@ export class PartitionedEntities<State> extends Entities<State> {
     const { store, settings } = durables
     const receiver = new Receiver({
       ...{ membership, runtime, store, diagnostics, receive: settings.receive },
-      isBusy: () => durables.isBusy,
+      durables: durables.context,
+      isIdle: (entity) => isBare && this.served.get(entity) === undefined && !isTraced(diagnostics, 'entity'),
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),
     })

@@ -13,7 +13,6 @@ import type { StateStore } from '../durable/state-store.js'
 import type { Ownership } from '../entities/handle.js'
 import type { ServedEntities } from '../entities/served-entities.js'
 import type { Membership } from '../member/membership.js'
-import type { Marker } from '../messages/marker.js'
 import type { Receiver } from '../messages/receiver.js'
 import type { MoveRules, SetDefinition, ShardStart } from '../shards/shard-set.js'
 import { ServedPartition } from './served-partition.js'
@@ -85,12 +84,12 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     }
     this.#silence.watch(number)
     const shared = { runtime, terms, isBare, warn, lastFinish: this.#lastFinish }
-    let marker: Marker | undefined
-    const lastWrite = (): Promise<void> | undefined => marker?.finish()
+    let finish: ReturnType<Receiver['start']>
+    const lastWrite = (): Promise<void> | undefined => finish?.()
     const served = new ServedPartition({ ...shared, ownership, closed, lastWrite, idleFinished: replan })
     store.own(number)
     this.#served.set(number, served)
-    if (served.isOpen) marker = receiver.start(number, { name: served.name, term: served.term }, isAfterCrash)
+    if (served.isOpen) finish = receiver.start(number, { name: served.name, term: served.term }, isAfterCrash)
     this.#unwantedSince.delete(number)
     void served.settled.then(() => {
       this.#served.delete(number)

@@ -30,9 +30,9 @@ const maxGrownBytes = 1024 * 1024
 
 export const noStamp: EncodedStamp = encodeStamp([])
 
-export function encodeStamp(headers: readonly RecordHeader[]): EncodedStamp {
-  // Not from Node's pool, all of which a small buffer would keep alive.
-  const bytes = Buffer.allocUnsafeSlow(headersLength(headers))
+export function encodeStamp(headers: readonly RecordHeader[], isBrief = false): EncodedStamp {
+  // Node's pool is much cheaper, but a small buffer keeps all of it alive.
+  const bytes = (isBrief ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow)(headersLength(headers))
   putHeaders(bytes, 0, headers)
   return { count: headers.length, bytes }
 }

@@ -2,6 +2,7 @@
 import { sleep } from '../../../../../src/base/runtime.js'
 import type { EntityTurn, Migration, Updatable } from '../../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../../src/index.js'
+import { countPath } from '../bulk.js'
 import type { Applied } from '../codecs.js'
 import type { FleetLife } from '../life.js'
 import type { Letter } from '../messages/history.js'
@@ -58,7 +59,9 @@ export class Turns {
     if (this.#life.process.isDead) return new Promise(() => undefined)
     const throws = letter.kind === 'bad' || this.#world.clock.wallNow() < letter.failsUntil
     const plan = letter.kind === 'quiet' ? { isQuiet: true } : this.#drawWrite(0.25)
-    return this.#take({ ...plan, throws, pauseMs: letter.pauseMs }, state, turn, letter.number).done
+    countPath(this.#world)
+    const pauseMs = this.#world.setting.isSynchronous === true ? 0 : letter.pauseMs
+    return this.#take({ ...plan, throws, pauseMs }, state, turn, letter.number).done
   }
 
   /** Resolves with whether it was answered. Once the world is whole, the default is a plain change. */

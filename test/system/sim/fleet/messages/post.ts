@@ -3,6 +3,7 @@ import { sleep } from '../../../../../src/base/runtime.js'
 import type { NamedTurn, Ownership, ReceiveTurn } from '../../../../../src/fleet/index.js'
 import { type GuardedRecord, isCoordinationError } from '../../../../../src/index.js'
 import { aborted } from '../../../../support/aborted.js'
+import { countPath } from '../bulk.js'
 import type { Applied } from '../codecs.js'
 import type { FleetLife } from '../life.js'
 import { effectsTopic, feedName } from '../names.js'
@@ -40,6 +41,7 @@ export class Post {
     const { process, vices, name } = this.#life
     // The promises that were ready in a process that has just been killed still run.
     if (process.isDead) return new Promise(() => undefined)
+    countPath(world)
     const { attempt } = turn
     const now = (): number => clock.wallNow() + process.busyMs
     const vice = this.#viceOf(letter)
@@ -58,7 +60,7 @@ export class Post {
       throw new Error(`letter ${letter.number} fails`)
     }
     if (vice !== undefined) return vices.indulge('receive', vice, turn.signal).then(apply)
-    if (letter.pauseMs === 0) return apply()
+    if (letter.pauseMs === 0 || world.setting.isSynchronous === true) return apply()
     if (this.#happens(0.2)) discardWhere(world, (message) => message.letter.number === letter.number)
     this.awaiting += 1
     return sleep(process, letter.pauseMs).then(() => {

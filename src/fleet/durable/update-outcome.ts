@@ -1,0 +1,72 @@
+/** What the function of an update has done, and how that joins the entity's next write. Updates and bulk receipts share it. */
+import type { PreparedSend } from '../../client/internals.js'
+import type { StoredTimer } from '../../format/fleet/timers.js'
+import { type EntityNames, encodeAnswer, named, type ShapedState } from './encoding.js'
+import type { NewId } from './remembered-ids.js'
+import { looksLikeNewState } from './returned-state.js'
+import type { Update } from './update.js'
+
+export interface UpdateOutcome {
+  /** `repeat`: its id was known. `read`: it changed nothing. */
+  readonly kind: 'wrote' | 'repeat' | 'read' | 'threw'
+  /** The answer, or what the function threw. */
+  readonly result: unknown
+  /** Set if it changed, or has to be written for the sake of `id`. */
+  readonly state?: ShapedState
+  readonly id?: NewId
+}
+
+/** The state that a function got. */
+export interface GivenState {
+  readonly before: ShapedState
+  readonly decoded: object
+  encode(): ShapedState
+}
+
+export interface OutcomeContext {
+  warn(fields: { readonly fleet: string }, message: string): void
+  hasWarnedOfNewState?: boolean
+}
+
+/** The changes of the updates that share a write. */
+export interface MergedChanges {
+  state: ShapedState | undefined
+  timers: readonly StoredTimer[] | undefined
+  forgets: boolean
+  readonly sends: PreparedSend[]
+}
+
+/** Call it when the function has returned `answer`. */
+export function outcomeOf(
+  context: OutcomeContext,
+  names: EntityNames,
+  update: Update,
+  { before, decoded, encode }: GivenState,
+  answer: unknown,
+): UpdateOutcome {
+  const { id, digest, sends, timers, forgets, given } = update
+  if (forgets) return { kind: 'wrote', result: answer }
+  try {
+    const state = encode()
+    if (state === before && context.hasWarnedOfNewState !== true && looksLikeNewState(decoded, answer, given)) {
+      context.hasWarnedOfNewState = true
+      const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
+      context.warn(names, message)
+    }
+    if (id !== undefined) {
+      return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer), digest } }
+    }
+    if (state !== before) return { kind: 'wrote', result: answer, state }
+    return { kind: sends.length > 0 || timers !== undefined ? 'wrote' : 'read', result: answer }
+  } catch (error) {
+    return { kind: 'threw', result: error }
+  }
+}
+
+export function merge(changes: MergedChanges, update: Update, { kind, state }: UpdateOutcome): void {
+  if (kind !== 'wrote') return
+  changes.state = state ?? changes.state
+  changes.timers = update.timers ?? changes.timers
+  changes.forgets = update.forgets
+  for (const send of update.sends) changes.sends.push(send)
+}

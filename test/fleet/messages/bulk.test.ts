@@ -1,0 +1,148 @@
+/** Messages to idle entities, which a synchronous `receive` gets in bulk. */
+import { describe, expect, test } from 'vitest'
+import { deferred } from '../../../src/base/deferred.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
+import { clock, cluster, until, useCluster, values, withOrders } from '../../support/memory.js'
+import { type Pod, type PodOptions, stored } from '../durable/wallets.js'
+import { add, namesIn } from '../partitions/pods.js'
+import { note, notesAfter, pendingKeys, type Receive, receiving, sender, statsOf } from './inboxes.js'
+
+useCluster(withOrders)
+
+const [name = '', ...others] = namesIn(1, 200)
+
+/** A member whose first receipt has shown that `receive` is synchronous. `paths` has the bodies that came in bulk. */
+async function member(receive: Receive = note, options: PodOptions = {}) {
+  const inBulk: unknown[] = []
+  const pod = await receiving('a', {
+    ...options,
+    receive(state, body, turn) {
+      if (body === 'first') return undefined
+      if (new Error().stack?.includes('BulkEntity')) inBulk.push(body)
+      return receive(state, body, turn)
+    },
+  })
+  const leader = await sender()
+  const send = (...records: ReturnType<Pod['fleet']['message']>[]) => clock.settle(leader.send(records))
+  await send(pod.fleet.message('warm', 'first'))
+  await clock.advance(200)
+  return {
+    ...pod,
+    inBulk,
+    send,
+    to: (entity: string, body: unknown, afterMs = 0) => pod.fleet.message(entity, body, { afterMs }),
+  }
+}
+
+const hasOrders = ({ request }: ArrivedRequest): boolean =>
+  request.api === 'Produce' && request.topics.some(({ topic }) => topic === 'orders')
+
+test.each([0, 500])(
+  'messages with a delay of %d ms are received in bulk, each with the stamp of its entity',
+  async (afterMs) => {
+    const a = await member()
+    await a.send(...others.map((entity) => a.to(entity, entity, afterMs)))
+    expect(await notesAfter(1_000)).toEqual(others.map((entity) => `${entity}:${entity}`))
+    expect([a.inBulk, await pendingKeys()]).toEqual([others, []])
+    const roles = cluster.committed('orders').map(({ headers }) => String(headers['mandate-role']))
+    expect(roles).toEqual(others.map((entity) => `wallets/${entity}`))
+  },
+)
+
+test('a named timer is received in bulk, and may set the next one', async () => {
+  const a = await member((state, body, turn) => {
+    note(state, body, turn)
+    if (Number(body) < 3) turn.setTimer('tick', Number(body) + 1, { afterMs: 500 })
+  })
+  await a.send(a.to(name, 1))
+  expect([await notesAfter(3_000), a.inBulk]).toEqual([[1, 2, 3].map((body) => `${name}:${body}`), [1, 2, 3]])
+})
+
+test('a chain of messages to one entity sees each state, although the index lags', async () => {
+  const a = await member((state, body, turn) => {
+    state.balance += 1
+    if (Number(body) > 0) turn.send(a.to(name, Number(body) - 1))
+  })
+  await a.send(a.to(name, 20), a.to(name, 20))
+  await clock.advance(5_000)
+  expect([(await stored()).get(name), a.inBulk.length]).toEqual(['{"balance":142}', 42])
+})
+
+test('a throw counts as the first attempt, and the later messages wait in their order', async () => {
+  const attempts: number[] = []
+  const a = await member((state, body, turn) => {
+    note(state, body, turn)
+    if (body === 'bad' && attempts.push(turn.attempt) < 3) throw new Error('Broken')
+  })
+  await a.send(...['before', 'bad', 'after'].map((body) => a.to(name, body)))
+  expect(await notesAfter(3_000)).toEqual(['before', 'bad', 'after'].map((body) => `${name}:${body}`))
+  expect([attempts, a.inBulk]).toEqual([
+    [1, 2, 3],
+    ['before', 'bad'],
+  ])
+})
+
+test('a refused write blocks only its own entity', async () => {
+  const a = await member((state, body, turn) => {
+    note(state, body, turn)
+    if (body === 'bad') turn.send({ topic: 'missing', messages: [{ value: '' }] })
+  })
+  await a.send(a.to(name, 'before'), a.to(name, 'bad'), a.to(name, 'after'), ...others.map((one) => a.to(one, 'good')))
+  await clock.advance(60_000)
+  expect(values().filter((value) => !value.endsWith('good'))).toEqual([`${name}:before`])
+  expect([values().length, statsOf(a)]).toMatchObject([others.length + 1, { pending: 2, stuck: 1 }])
+})
+
+describe('while the write of a bulk receipt is in flight', () => {
+  async function inFlight() {
+    const a = await member()
+    cluster.rule({ when: hasOrders }, { do: 'delay', ms: 700 })
+    await a.send(a.to(name, 'slow'))
+    await until(() => a.inBulk.length === 1)
+    return a
+  }
+
+  test('an update of the entity waits for it', async () => {
+    expect(await clock.settle(add(await inFlight(), name, 10))).toBe(111)
+  })
+
+  test('forget waits for it', async () => {
+    const a = await inFlight()
+    await clock.settle(a.fleet.forget(name))
+    expect([await notesAfter(1_000), (await stored()).has(name)]).toEqual([[`${name}:slow`], false])
+  })
+
+  test('the partition does not move', async () => {
+    const a = await inFlight()
+    const b = await receiving('b')
+    await clock.settle(a.fleet.leave())
+    expect([await clock.settle(add(b, name, 10)), await notesAfter(1_000)]).toEqual([111, [`${name}:slow`]])
+  })
+})
+
+describe('a receive that returns its first promise in bulk', () => {
+  test('is called once, and later messages go to mailboxes', async () => {
+    const gate = deferred<void>()
+    const a = await member((state, body, turn) =>
+      body === 'slow' ? gate.promise.then(() => note(state, body, turn)) : note(state, body, turn),
+    )
+    await a.send(a.to(name, 'slow'), a.to(name, 'later'), a.to('other', 'beside'))
+    expect(await notesAfter(1_000)).toEqual(['other:beside'])
+    gate.resolve()
+    expect(await notesAfter(1_000)).toEqual(['other:beside', `${name}:slow`, `${name}:later`])
+    expect(a.inBulk.filter((body) => body !== 'beside')).toEqual(['slow'])
+  })
+
+  test.each(['its time is up', 'its member leaves'])('is given up when %s', async (event) => {
+    const signals: AbortSignal[] = []
+    const hangsOnce: Receive = (state, body, turn) =>
+      signals.push(turn.signal) === 1 ? new Promise(() => undefined) : note(state, `${body} ${turn.attempt}`, turn)
+    const a = await member(hangsOnce, { timeoutMs: 2_000 })
+    await a.send(a.to(name, 'hangs'))
+    await until(() => signals.length === 1)
+    if (event === 'its member leaves')
+      await clock.settle(a.fleet.leave()).then(() => receiving('b', { receive: hangsOnce }))
+    expect(await notesAfter(4_000)).toEqual([`${name}:hangs ${event === 'its time is up' ? 2 : 1}`])
+    expect([signals[0]?.aborted, a.inBulk]).toEqual([true, ['hangs']])
+  })
+})
