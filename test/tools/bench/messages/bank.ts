@@ -22,7 +22,14 @@ export interface Bank {
 export async function bankOn(
   stage: DurableStage,
   credited?: (name: string, turn: NamedTurn) => unknown,
+  isAsync = false,
 ): Promise<Bank> {
+  const receive = (state: Account, { amount, to }: Booking, turn: NamedTurn): Promise<void> | undefined => {
+    state.balance += to === undefined ? amount : -amount
+    if (to !== undefined) return void turn.send(fleet.message(to, { amount }))
+    const waiting = credited?.(turn.name, turn)
+    return waiting instanceof Promise ? waiting : undefined
+  }
   const client = clientOf(stage, await nameCoordinatedBy(stage.brokers, stage.nodeId, `${stage.fleet}/`))
   const fleet: Bank['fleet'] = new Fleet<undefined, Account, Booking>({
     client,
@@ -31,12 +38,7 @@ export async function bankOn(
     durable: {
       initial: newAccount,
       cacheBytes: stage.cacheBytes,
-      receive(state, { amount, to }, turn) {
-        state.balance += to === undefined ? amount : -amount
-        if (to !== undefined) return turn.send(fleet.message(to, { amount }))
-        const waiting = credited?.(turn.name, turn)
-        return waiting instanceof Promise ? waiting : undefined
-      },
+      receive: isAsync ? async (...given) => await receive(...given) : receive,
     },
   })
   return { client, fleet }

@@ -1,4 +1,5 @@
 /** A topic of transfers between random accounts, the rate at which a subject books them, and the check of its balances. */
+import { setTimeout as delay } from 'node:timers/promises'
 import { kafkaAt } from '../../../support/kafkajs.js'
 import { makeTopics } from '../../../support/topics.js'
 import { accountName, check, shrunk, shrunkAccounts, sumOf } from '../durable/accounts.js'
@@ -30,15 +31,20 @@ export interface Ledger {
 export const feedAccounts = 100_000
 const roundMs = 5_000
 const warmUpRounds = 3
+const longestPauseMs = 100
 const perRequest = 2_000
 
 const randomBelow = (limit: number): number => Math.floor(Math.random() * limit)
 
 /**
  * A round is one transaction of transfers, so the subject gets its whole backlog at once, and the producer is not timed.
- * The last round's rate decides the size of the next.
+ * The last round's rate decides the size of the next. With `sample: 'ms'` a round times single transfers instead.
  */
-export async function withFeed(bench: Bench, open: (feed: Feed) => Promise<Ledger>): Promise<OpenSubject> {
+export async function withFeed(
+  bench: Bench,
+  open: (feed: Feed) => Promise<Ledger>,
+  sample: 'rate' | 'ms' = 'rate',
+): Promise<OpenSubject> {
   const feed = { topic: freshName(), partitions: 4, accounts: shrunkAccounts(bench, feedAccounts) }
   const { topic, accounts } = feed
   await makeTopics(bench.brokers, [{ topic, numPartitions: feed.partitions }])
@@ -57,8 +63,8 @@ export async function withFeed(bench: Bench, open: (feed: Feed) => Promise<Ledge
     return { key: accountName(from), value: JSON.stringify(transfer) }
   }
 
-  async function run(ms: number): Promise<readonly number[]> {
-    const count = Math.ceil((rate * shrunk(bench, ms)) / 1_000)
+  /** Returns the time from the commit of so many transfers until their credits are committed, in ms. */
+  async function timeOf(count: number): Promise<number> {
     const transaction = await producer.transaction()
     for (let left = count; left > 0; left -= perRequest) {
       await transaction.send({ topic, messages: Array.from({ length: Math.min(left, perRequest) }, draw) })
@@ -67,16 +73,32 @@ export async function withFeed(bench: Bench, open: (feed: Feed) => Promise<Ledge
     const startedAt = performance.now()
     await transaction.commit()
     await ledger.credited(sent)
-    const found = (count / (performance.now() - startedAt)) * 1_000
+    return performance.now() - startedAt
+  }
+
+  async function oneByOne(count: number): Promise<readonly number[]> {
+    const times: number[] = []
+    for (let left = shrunk(bench, count); left > 0; left--) {
+      // Without a random pause, each transfer would meet the same phase of a subject's commit interval.
+      await delay(Math.random() * longestPauseMs)
+      times.push(await timeOf(1))
+    }
+    return times
+  }
+
+  async function run(ms: number): Promise<readonly number[]> {
+    const count = Math.ceil((rate * shrunk(bench, ms)) / 1_000)
+    const found = (count / (await timeOf(count))) * 1_000
     // A shrunk round is mostly latency, and would shrink the next one further.
     rate = Math.max(1_000, found)
     await ledger.tidy?.()
     return [found]
   }
 
-  for (let left = shrunk(bench, warmUpRounds); left > 0; left--) await run(roundMs / 2)
+  for (let left = shrunk(bench, warmUpRounds); left > 0; left--)
+    await (sample === 'ms' ? oneByOne(5) : run(roundMs / 2))
   return {
-    round: () => run(roundMs),
+    round: () => (sample === 'ms' ? oneByOne(50) : run(roundMs)),
     async close() {
       const balances = await ledger.balances()
       check('The sum of the money', sumOf([...balances.values()]), accounts * ledger.opening)

@@ -11,10 +11,10 @@ import { bankOn, storedBalances, untilDrained } from './bank.js'
 import { type Feed, feedAccounts, type Ledger, withFeed } from './feed.js'
 import { inPostgresql } from './postgresql.js'
 
-async function inMandate(bench: Bench, { topic, partitions }: Feed): Promise<Ledger> {
+async function inMandate(bench: Bench, { topic, partitions }: Feed, isAsync = false): Promise<Ledger> {
   const { stage } = await storedFleet(bench, { ...byPartition, name: 'transfers', accounts: feedAccounts })
   let credits = 0
-  const bank = await bankOn(stage, () => credits++)
+  const bank = await bankOn(stage, () => credits++, isAsync)
   const { client, fleet } = bank
   await fleet.join()
   const leading = fleet.lead('transfers', partitions, async (shard) => {
@@ -59,9 +59,34 @@ export const transferMeasure: Measure = {
       open: (bench) => withFeed(bench, (feed) => inMandate(bench, feed)),
     },
     {
+      name: 'mandate, with an async receive',
+      missing: missingJava,
+      open: (bench) => withFeed(bench, (feed) => inMandate(bench, feed, true)),
+    },
+    {
       name: 'Kafka Streams, exactly_once_v2, RocksDB',
       missing: missingJava,
       open: (bench) => withFeed(bench, (feed) => inStreams(bench, feed)),
+    },
+  ],
+}
+
+export const transferTimeMeasure: Measure = {
+  name: 'message-transfer-time',
+  title: 'From the commit of a single transfer to the topic, through its debit, until its credit is committed',
+  unit: 'ms',
+  better: 'lower',
+  rounds: 2,
+  subjects: [
+    {
+      name: 'mandate, shards feed the accounts',
+      missing: missingJava,
+      open: (bench) => withFeed(bench, (feed) => inMandate(bench, feed), 'ms'),
+    },
+    {
+      name: 'Kafka Streams, exactly_once_v2, RocksDB',
+      missing: missingJava,
+      open: (bench) => withFeed(bench, (feed) => inStreams(bench, feed), 'ms'),
     },
   ],
 }
