@@ -6,6 +6,7 @@
  * the marker is written, so they often are.
  */
 import type { EntityName } from '../../format/fleet/names.js'
+import { keyText } from '../../topics/table/judge.js'
 import type { CommittedEntity } from './committed-entity.js'
 
 export class SoleWriter {
@@ -47,6 +48,13 @@ export class SoleWriter {
   doubt(): void {
     this.#doubts += 1
     this.#openAtEnd = undefined
+  }
+
+  dropIndexedAfterBulk(): void {
+    for (const entity of this.afterBulk.keys()) {
+      if (!this.isIndexed(keyText(Buffer.from(entity)))) return
+      this.afterBulk.delete(entity)
+    }
   }
 
   /** The index has all records below this offset. */

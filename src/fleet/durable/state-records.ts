@@ -7,7 +7,6 @@ import { keyPartition } from '../../format/partition.js'
 import type { GuardedMessage } from '../../index.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import type { LoadedIds } from './remembered-ids.js'
-import type { StateStore } from './state-store.js'
 import type { StateRecord } from './storage.js'
 
 export interface StatePlace {
@@ -18,7 +17,10 @@ export interface StatePlace {
   readonly key: Uint8Array
 }
 
-export function statePlace({ topic, partitionCount }: StateStore, entity: EntityName): StatePlace {
+export function statePlace(
+  { topic, partitionCount }: { readonly topic: string; readonly partitionCount: number },
+  entity: EntityName,
+): StatePlace {
   const key = Buffer.from(entity)
   return { topic, partition: keyPartition(key, partitionCount), entity, key }
 }

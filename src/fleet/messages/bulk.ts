@@ -9,7 +9,6 @@ import { Notifier } from '../../base/notifier.js'
 import { waitAtMost } from '../../base/runtime.js'
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { keyText } from '../../topics/table/judge.js'
 import { type CommittedEntity, committedEntity } from '../durable/committed-entity.js'
 import { MemberStorage } from '../durable/member-storage.js'
 import type { MessageRef, RefVisitor } from '../durable/message-queue.js'
@@ -127,7 +126,7 @@ export class Bulk {
     if (unflushed.length + unfetched.length === 0) return
     this.#unflushed = []
     this.#unfetched = []
-    this.#dropIndexed()
+    this.#options.writer.dropIndexedAfterBulk()
     for (const stay of unflushed) {
       stay.isFlushed = true
       if (stay.entity !== undefined) void this.#write(stay, stay.entity)
@@ -270,14 +269,6 @@ export class Bulk {
     } else toMailbox(first.entity, refsOf(stay, received), entity?.thrown)
     if (discards !== undefined) pending.giveBack([], discards)
     wake()
-  }
-
-  #dropIndexed(): void {
-    const { writer } = this.#options
-    for (const name of writer.afterBulk.keys()) {
-      if (!writer.isIndexed(keyText(Buffer.from(name)))) return
-      writer.afterBulk.delete(name)
-    }
   }
 }
 
