@@ -112,12 +112,27 @@ describe('while the write of a bulk receipt is in flight', () => {
     expect([await notesAfter(1_000), (await stored()).has(name)]).toEqual([[`${name}:slow`], false])
   })
 
-  test('the partition does not move', async () => {
+  test('a later message waits for it', async () => {
     const a = await inFlight()
-    const b = await receiving('b')
-    await clock.settle(a.fleet.leave())
-    expect([await clock.settle(add(b, name, 10)), await notesAfter(1_000)]).toEqual([111, [`${name}:slow`]])
+    await a.send(a.to(name, 'later'))
+    expect(await notesAfter(3_000)).toEqual([`${name}:slow`, `${name}:later`])
+    expect((await stored()).get(name)).toBe('{"balance":102}')
   })
+})
+
+test('a partition does not move while a bulk write waits for its topic, which the row of the move could overtake', async () => {
+  const toLate: Receive = (_, body, turn) => turn.send({ topic: 'late', messages: [{ value: String(body) }] })
+  const a = await member(toLate)
+  await a.send(a.to(name, 'once'))
+  await until(() => a.inBulk.length === 1)
+  const leaving = a.fleet.leave()
+  await clock.advance(200)
+  expect((await clock.settle(a.fleet.describe('/@state/1'))).owner).toBe('a')
+  cluster.createTopic('late')
+  await clock.settle(leaving)
+  await receiving('b', { receive: toLate })
+  await clock.advance(2_000)
+  expect(values('late')).toEqual(['once'])
 })
 
 describe('a receive that returns its first promise in bulk', () => {
