@@ -411,18 +411,9 @@ export class Follower {
       for (const { followed, position } of targets) asked.set(followed.partition, position)
       poll.asked = asked
       try {
-        const response = await poll.fetch(targets)
-        poll.asked = undefined
-        const doubted = this.#doubtedIn(response)
-        if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
-        for (const { partition, batches } of response.partitions) {
-          const checked = this.#checkBits(partition, batches)
-          const refusal = checked instanceof Promise ? await checked : checked
-          if (refusal !== undefined) this.#stopWith(refusal)
-        }
+        const wasAwaited = await this.#fetchAndTake(poll, targets, asked)
         if (this.#closed.signal.aborted) break
-        this.#take(response, asked)
-        await poll.restUnless(this.isClosed || this.#isAwaited(poll.node))
+        await poll.restUnless(wasAwaited || this.#isAwaited(poll.node))
       } catch (error) {
         poll.asked = undefined
         if (this.#closed.signal.aborted) break
@@ -433,6 +424,24 @@ export class Follower {
       }
     }
     this.#polls.delete(poll.node.id)
+  }
+
+  /**
+   * Resolves with whether somebody waited for the response. In the frame of `#run`, a response would live until the next
+   * one, and the collector would copy its records.
+   */
+  async #fetchAndTake(poll: LongPoll, targets: readonly FetchTarget[], asked: Map<number, bigint>): Promise<boolean> {
+    const response = await poll.fetch(targets)
+    poll.asked = undefined
+    const doubted = this.#doubtedIn(response)
+    if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
+    for (const { partition, batches } of response.partitions) {
+      const checked = this.#checkBits(partition, batches)
+      const refusal = checked instanceof Promise ? await checked : checked
+      if (refusal !== undefined) this.#stopWith(refusal)
+    }
+    if (!this.#closed.signal.aborted) this.#take(response, asked)
+    return this.#isAwaited(poll.node)
   }
 
   #checkBits(partition: number, batches: readonly FetchedBatch[]): ReturnType<ClearedBits['check']> {
