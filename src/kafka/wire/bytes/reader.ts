@@ -11,10 +11,17 @@ export class MalformedError extends Error {
   override readonly name = 'MalformedError'
 }
 
+/** What `subarray` constructs. `subarray` also looks up the buffer's memory in each call, which costs more than the view. */
+const View = (
+  Buffer as unknown as { [Symbol.species]?: new (memory: ArrayBufferLike, at: number, length: number) => Buffer }
+)[Symbol.species]
+
 export class Reader {
   readonly #buffer: Buffer
   readonly #end: number
   #offset: number
+  #memory: ArrayBufferLike | undefined
+  #memoryOffset = 0
 
   constructor(buffer: Buffer, offset = 0, end: number = buffer.length) {
     this.#buffer = buffer
@@ -99,7 +106,13 @@ export class Reader {
   /** The next `length` bytes as a view of the buffer, not a copy. */
   view(length: number): Buffer {
     const start = this.#take(length)
-    return this.#buffer.subarray(start, start + length)
+    // `View` checks the bounds only against the whole memory, which other buffers may share.
+    if (View === undefined || this.#end > this.#buffer.length) return this.#buffer.subarray(start, start + length)
+    if (this.#memory === undefined) {
+      this.#memory = this.#buffer.buffer
+      this.#memoryOffset = this.#buffer.byteOffset
+    }
+    return new View(this.#memory, this.#memoryOffset + start, length)
   }
 
   skip(length: number): void {

@@ -6,7 +6,7 @@
  * trusted (I12). An unreadable batch with a correct checksum is `undecodable`.
  *
  * Each batch is copied out of the response, and keys and values are views of the copy. So a value that is kept holds only its own batch in
- * memory, and not a response of megabytes.
+ * memory, and not a response of megabytes. The batches of a reader that keeps no record share slabs.
  */
 import { gunzipSync } from 'node:zlib'
 import { thrownMessage } from '../../../base/errors.js'
@@ -90,9 +90,30 @@ export function decodeBatches(
   needs?: RecordSelection,
   skipsMarkers = false,
 ): FetchedBatch[] {
+  const allocate = needs === undefined || 'length' in needs ? Buffer.allocUnsafe : slabsFor(bytes.length)
   return splitBatches(bytes, decompressed, skipsMarkers ? 'all' : 'none', (view, at, end, from) =>
-    decodeBatch(bytes, view, at, end, decompressed, needs, skipsMarkers ? end - from : undefined),
+    decodeBatch(bytes, view, at, end, decompressed, needs, skipsMarkers ? end - from : undefined, allocate),
   )
+}
+
+type Allocate = (length: number) => Buffer
+
+const slabBytes = 64 * 1024
+
+/** Node.js pools only buffers below 4 KiB. Memory of its own for each batch costs more than the copy into it. */
+function slabsFor(totalBytes: number): Allocate {
+  if (totalBytes < slabBytes) return Buffer.allocUnsafe
+  let slab: Buffer | undefined
+  let used = 0
+  return (length) => {
+    if (length > slabBytes / 4) return Buffer.allocUnsafe(length)
+    if (slab === undefined || used + length > slabBytes) {
+      slab = Buffer.allocUnsafeSlow(slabBytes)
+      used = 0
+    }
+    used += length
+    return slab.subarray(used - length, used)
+  }
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when its `decode` is called. */
@@ -147,6 +168,7 @@ function decodeBatch(
   decompressed: Decompressed,
   needs?: RecordSelection,
   size?: number,
+  allocate: Allocate = Buffer.allocUnsafe,
 ): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
@@ -156,7 +178,7 @@ function decodeBatch(
   const wanted = typeof needs === 'object' && 'length' in needs ? deltasOf(needs, baseOffset, lastOffset) : needs
   if (Array.isArray(wanted) && wanted.length === 0) return unreadBatch(baseOffset, lastOffset)
   const marker = markerAt(view, at, end)
-  const own = marker === undefined ? checkedCopy(bytes, view, at, end) : undefined
+  const own = marker === undefined ? checkedCopy(bytes, view, at, end, allocate) : undefined
   const attributes = view.getInt16(at + attributesAt)
   const isControl = (attributes & controlBit) !== 0
   const {
@@ -186,8 +208,8 @@ function decodeBatch(
 }
 
 /** A copy of the bytes of a batch that its checksum covers. */
-function checkedCopy(bytes: Buffer, view: DataView, at: number, end: number): Buffer {
-  const own = Buffer.allocUnsafe(end - at - checkedFrom)
+function checkedCopy(bytes: Buffer, view: DataView, at: number, end: number, allocate: Allocate): Buffer {
+  const own = allocate(end - at - checkedFrom)
   bytes.copy(own, 0, at + checkedFrom, end)
   if (view.getUint32(at + crcAt) === crc32c(own)) return own
   throw new MalformedError(`the record batch at offset ${view.getBigInt64(at)} has a wrong checksum`)
