@@ -15,15 +15,20 @@ const secure = { module: https, agent: new https.Agent(pooling), connected: 'sec
 const maxHeaderSize = 256 * 1024
 
 /** Makes a request to the member at `url`. Nothing is sent until `onConnected` writes to it. */
-export function requestTo(url: URL, options: RequestOptions, onConnected: () => void): ClientRequest {
+export function requestTo(
+  url: URL,
+  { method, path, headers }: Pick<RequestOptions, 'method' | 'path' | 'headers'>,
+  onConnected: () => void,
+): ClientRequest {
   const { protocol, port } = url
   const { module, agent, connected } = protocol === 'https:' ? secure : plain
   const hostname = url.hostname.replace(/^\[|\]$/g, '')
   // By default Node checks the certificate against the `Host` header, which is the caller's and not the member's.
   const servername = isIP(hostname) === 0 ? hostname : ''
-  const target = { protocol, hostname, port, servername, agent, maxHeaderSize, setHost: false }
+  // Named one by one, because a spread with further fields is slow.
+  const options = { method, path, headers, protocol, hostname, port, servername, agent, maxHeaderSize, setHost: false }
   // `request` is looked up for each call, because instrumentation may replace it after this module was loaded.
-  const request = module.request({ ...options, ...target })
+  const request = module.request(options)
   return request.on('socket', (socket) => {
     // Interceptors such as msw and nock put in an agent of their own, which connects only once it has the request.
     if (request.reusedSocket || Reflect.get(request, 'agent') !== agent) return onConnected()

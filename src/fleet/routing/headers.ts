@@ -24,26 +24,35 @@ const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade
 // them. Without them the owner would parse the body as a further request. `content-length` goes last: once Node has
 // seen it, Node turns a `Content-Disposition` into Latin-1 bytes and reads those as UTF-8, which corrupts file names.
 const framing = ['trailer', 'transfer-encoding', 'content-length']
-const notCopied = [...hopByHop, ...framing]
+const notCopied = new Set([...hopByHop, ...framing])
 // `relay` sets `expect`, and `requestHeaders` writes the last three anew.
-const notInRequests = [...notCopied, 'proxy-authorization', 'expect', 'x-forwarded-for', routeField, unreachableField]
+const notInRequests = new Set([
+  ...notCopied,
+  'proxy-authorization',
+  'expect',
+  'x-forwarded-for',
+  routeField,
+  unreachableField,
+])
 
-export function hasBody(request: IncomingMessage): boolean {
-  const sent = fieldsOf(request.rawHeaders)
-  return sent.has('transfer-encoding') || Number(sent.get('content-length')?.values[0] ?? 0) > 0
+export function hasBody({ rawHeaders }: IncomingMessage): boolean {
+  return (
+    firstValue(rawHeaders, 'transfer-encoding') !== undefined ||
+    Number(firstValue(rawHeaders, 'content-length') ?? 0) > 0
+  )
 }
 
 /** The headers for the owner: `given` if there are any, or else those that the caller sent. */
 export function requestHeaders(request: IncomingMessage, { given, body }: Changes, hop: Hop): OutgoingHttpHeaders {
   const sent = fieldsOf(request.rawHeaders)
   // The caller's `Connection` header does not apply to `given`, or a caller could remove what a gateway has added.
-  const fields = without(given ?? sent, given === undefined ? [...notInRequests, ...listedIn(sent)] : notInRequests)
+  const fields = without(given ?? sent, notInRequests, given === undefined ? listedIn(sent) : [])
   const set = (name: string, ...values: string[]): void => void fields.set(name, { name, values })
   const { name = 'host', values: [host = hop.url.host] = [] } = (given ?? sent).get('host') ?? {}
   fields.set('host', { name, values: [host] })
   const proxies = given === undefined ? request.headers['x-forwarded-for'] : given.get('x-forwarded-for')?.values
-  set('x-forwarded-for', [proxies ?? [], request.socket.remoteAddress ?? 'unknown'].flat().join(', '))
-  set('via', [...(fields.get('via')?.values ?? []), `${request.httpVersion} mandate`].join(', '))
+  set('x-forwarded-for', listWith(proxies, request.socket.remoteAddress ?? 'unknown'))
+  set('via', listWith(fields.get('via')?.values, `${request.httpVersion} mandate`))
   set(routeField, hop.route)
   if (hop.unreachable !== '') set(unreachableField, hop.unreachable)
   if (body === undefined) copy(sent, fields, sent.has('transfer-encoding') ? framing : ['content-length'])
@@ -59,6 +68,10 @@ export function requestHeaders(request: IncomingMessage, { given, body }: Change
   return objectOf(fields)
 }
 
+function listWith(earlier: string | readonly string[] | undefined, last: string): string {
+  return earlier === undefined ? last : [earlier, last].flat().join(', ')
+}
+
 function inUtf8(contentType: string): string {
   return contentType.replace(/(;\s*charset\s*=\s*)(?!\s|"?utf-8\b)[^;]*/i, '$1utf-8')
 }
@@ -66,7 +79,7 @@ function inUtf8(contentType: string): string {
 /** The owner's response headers. Node refuses `Trailer` in a response that is not chunked. */
 export function answerHeaders(answer: IncomingMessage, isChunked: boolean): OutgoingHttpHeaders {
   const sent = fieldsOf(answer.rawHeaders)
-  const fields = without(sent, [...notCopied, ...listedIn(sent)])
+  const fields = without(sent, notCopied, listedIn(sent))
   copy(sent, fields, isChunked ? ['trailer', 'content-length'] : ['content-length'])
   return objectOf(fields)
 }
@@ -78,17 +91,25 @@ export function changedHeaders({ headers, rawHeaders }: IncomingMessage): string
     const now = Object.hasOwn(headers, key) ? headers[key] : undefined
     const values = sent.get(key)?.values
     if (now === undefined || values === undefined) return now !== values
+    if (now === values[0]) return false
     // Depending on the name, Node keeps the first of repeated lines, joins them, or makes a list.
     return ![values[0], values.join(', '), values.join('; ')].includes([now].flat().join(', '))
   }
   // Node cannot put `__proto__` into `request.headers`.
-  const keys = new Set([...sent.keys(), ...Object.keys(headers)])
-  return [...keys].filter((key) => key !== '__proto__' && !notInRequests.includes(key) && isChanged(key))
+  const keys = [...sent.keys(), ...Object.keys(headers).filter((key) => !sent.has(key))]
+  return keys.filter((key) => key !== '__proto__' && !notInRequests.has(key) && isChanged(key))
 }
 
 /** Names and values from a flat list such as `rawHeaders`. */
 export function pairsOf(raw: readonly string[]): [string, string][] {
-  return Array.from({ length: raw.length / 2 }, (_, index) => [raw[2 * index] ?? '', raw[2 * index + 1] ?? ''])
+  const pairs: [string, string][] = []
+  for (let index = 0; index + 1 < raw.length; index += 2) pairs.push([raw[index] ?? '', raw[index + 1] ?? ''])
+  return pairs
+}
+
+function firstValue(raw: readonly string[], key: string): string | undefined {
+  const index = raw.findIndex((name, at) => at % 2 === 0 && name.length === key.length && name.toLowerCase() === key)
+  return index < 0 ? undefined : raw[index + 1]
 }
 
 function fieldsOf(raw: readonly string[]): HeaderFields {
@@ -103,12 +124,19 @@ function fieldsOf(raw: readonly string[]): HeaderFields {
 }
 
 function listedIn(fields: HeaderFields): string[] {
-  return fields.get('connection')?.values.flatMap((value) => value.toLowerCase().split(/\s*,\s*/)) ?? []
+  return (
+    fields
+      .get('connection')
+      ?.values.join()
+      .toLowerCase()
+      .split(/\s*,\s*/) ?? []
+  )
 }
 
-function without(fields: HeaderFields, keys: readonly string[]): HeaderFields {
-  const rest = new Map(fields)
-  for (const key of keys) rest.delete(key)
+function without(fields: HeaderFields, always: ReadonlySet<string>, listed: readonly string[]): HeaderFields {
+  const rest: HeaderFields = new Map()
+  for (const [key, field] of fields) if (!always.has(key)) rest.set(key, field)
+  for (const key of listed) rest.delete(key)
   return rest
 }
 
