@@ -16,15 +16,21 @@ export interface Job {
 
 export class Lane {
   readonly #urgent: () => Job | undefined
+  readonly #holdsBack: (job: Job) => boolean
   /** The queue is `#front` from its end, then `#back`. `shift` would take time that grows with the length. */
   #front: Job[] = []
   readonly #back: Job[] = []
   readonly #idle = new Notifier()
+  readonly #woken = new Notifier()
   #running = false
   #stopped: { readonly error: unknown } | undefined
 
-  /** `urgent` gives a job that is to go first, if there is one. It is asked before each job, but not twice in a row while others wait. */
-  constructor(urgent: () => Job | undefined) {
+  /**
+   * `urgent` gives a job that is to go first, if there is one. It is asked before each job, but not twice in a row while others wait.
+   * `holdsBack` may keep a job waiting until the next `wake`. It is asked only if that delays no other job.
+   */
+  constructor(urgent: () => Job | undefined, holdsBack: (job: Job) => boolean = () => false) {
+    this.#holdsBack = holdsBack
     this.#urgent = urgent
   }
 
@@ -46,8 +52,9 @@ export class Lane {
     this.wake()
   }
 
-  /** Makes an idle lane ask for an urgent job. */
+  /** Makes a lane with no job in progress ask for an urgent job, and about the job that is held back. */
   wake(): void {
+    this.#woken.notify()
     if (this.#running) return
     this.#running = true
     void this.#run()
@@ -62,6 +69,12 @@ export class Lane {
   stop(error: unknown): void {
     this.#stopped ??= { error }
     for (let job = this.#take(); job !== undefined; job = this.#take()) job.refuse(error)
+    this.#woken.notify()
+  }
+
+  get #isHeldBack(): boolean {
+    const only = this.#front.length + this.#back.length === 1 ? this.last : undefined
+    return only !== undefined && this.#holdsBack(only)
   }
 
   #take(): Job | undefined {
@@ -76,6 +89,11 @@ export class Lane {
     for (;;) {
       const isOthersTurn: boolean = wasUrgent && this.last !== undefined
       const urgent: Job | undefined = this.#stopped === undefined && !isOthersTurn ? this.#urgent() : undefined
+      // On the others' turn an urgent job may be due, which must not wait for a job that is held back.
+      if (urgent === undefined && !isOthersTurn && this.#isHeldBack) {
+        await this.#woken.wait()
+        continue
+      }
       const job = urgent ?? this.#take()
       if (job === undefined) break
       wasUrgent = urgent !== undefined

@@ -19,6 +19,7 @@ import type { Sendable } from './codec.js'
 import { GroupCommit } from './group-commit.js'
 import { GuardedTransaction, type TransactionScope } from './guarded-transaction.js'
 import { type Job, Lane } from './lane.js'
+import { Pacing } from './pacing.js'
 import { ParkedCalls } from './parked-calls.js'
 import type { ProducerParts } from './parts.js'
 import { SendQueue } from './send-queue.js'
@@ -60,9 +61,10 @@ export class Producer {
       size: new TransactionSize(services.runtime, won.policy.renewIntervalMs),
       transactions: this.transactions,
     }
-    this.#lane = new Lane(dueRenewal)
+    const pacing = new Pacing(services.runtime, () => this.#lane.wake())
+    this.#lane = new Lane(dueRenewal, (job) => job instanceof GroupCommit && pacing.holdsBack())
     this.#failures = services.health.writesOf(won.role, won.policy.leaseMs)
-    this.#queue = new SendQueue(this.#parts, this.#lane, this.#failures)
+    this.#queue = new SendQueue(this.#parts, this.#lane, pacing, this.#failures)
     this.#userCaller = {
       committed: plainCaller.committed,
       // Callers recognise the reason of the term's end by its identity, so it is not copied.

@@ -9,11 +9,13 @@ import { Notifier } from '../base/notifier.js'
 import type { Call } from './call.js'
 import { GroupCommit } from './group-commit.js'
 import type { Lane } from './lane.js'
+import type { Pacing } from './pacing.js'
 import type { ProducerParts } from './parts.js'
 
 export class SendQueue {
   readonly #parts: ProducerParts
   readonly #lane: Lane
+  readonly #pacing: Pacing
   readonly #failures: FailingCalls
   readonly #emptied = new Notifier()
   #first: Call | undefined
@@ -23,9 +25,10 @@ export class SendQueue {
   #bytes = 0
   #bytesInLane = 0
 
-  constructor(parts: ProducerParts, lane: Lane, failures: FailingCalls) {
+  constructor(parts: ProducerParts, lane: Lane, pacing: Pacing, failures: FailingCalls) {
     this.#parts = parts
     this.#lane = lane
+    this.#pacing = pacing
     this.#failures = failures
   }
 
@@ -49,6 +52,7 @@ export class SendQueue {
     this.#last = call
     this.#bytes += call.bytes
     backlog.bytes += call.memory
+    this.#pacing.called(call.bytes)
     if (this.#firstWaiting === undefined && this.#fits(call)) {
       this.#enter(call)
       return
@@ -79,6 +83,7 @@ export class SendQueue {
     this.#bytes -= call.bytes
     this.#bytesInLane -= call.bytes
     this.#parts.services.backlog.bytes -= call.memory
+    this.#pacing.settled(call.bytes)
     if (failure === undefined) this.#failures.succeeded(() => sendsLike(call))
     // Those that never entered the lane say nothing new, and may be a million.
     else if (!isOutsideLane) this.#failures.failed(sendsLike(call), failure.error, call.beganAt)
