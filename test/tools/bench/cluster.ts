@@ -8,6 +8,7 @@ import type { Bench, Measure } from './measure.js'
 
 export interface WarmCluster extends AsyncDisposable {
   readonly brokers: readonly string[]
+  readonly brokerPids?: readonly number[]
 }
 
 /** Brokers that have run a thousand transactions: their first ones take several times as long. See `Options.nodes`. */
@@ -37,7 +38,7 @@ export async function* withBenches(
         await own?.[Symbol.asyncDispose]()
         own = await measure.ownCluster?.(bench, signal)
       }
-      yield [measure, { ...bench, brokers: own?.brokers ?? bench.brokers }]
+      yield [measure, own === undefined ? bench : { ...bench, brokers: own.brokers, brokerPids: own.brokerPids }]
     }
   } finally {
     await own?.[Symbol.asyncDispose]()
@@ -56,7 +57,8 @@ async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
     'log.cleaner.dedupe.buffer.size': '134217728',
   }
   const cluster = await startCluster({ nodes, transactionVersion: 2, overrides, signal })
-  return { brokers: cluster.bootstrap, [Symbol.asyncDispose]: () => cluster.stop() }
+  const brokerPids = cluster.nodes.map(({ pid }) => pid)
+  return { brokers: cluster.bootstrap, brokerPids, [Symbol.asyncDispose]: () => cluster.stop() }
 }
 
 export async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {

@@ -68,10 +68,10 @@ The run took ${minutes(performance.now() - startedAt)} minutes, and the load ave
   return tables.flat()
 }
 
-function benchOn({ brokers }: WarmCluster, shrink?: number): Bench {
+function benchOn({ brokers, brokerPids }: WarmCluster, shrink?: number): Bench {
   const shared = mkdtempSync(join(tmpdir(), 'mandate-bench-'))
   process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
-  return { brokers, library: projectRoot, shared, shrink }
+  return { brokers, brokerPids, library: projectRoot, shared, shrink }
 }
 
 function save(file: string, figures: object): void {

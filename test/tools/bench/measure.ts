@@ -55,6 +55,8 @@ export interface OpenSubject {
 export interface Bench {
   /** `host:port` of each broker. */
   readonly brokers: readonly string[]
+  /** Undefined if the benchmark has not started the brokers itself. */
+  readonly brokerPids?: readonly number[] | undefined
   /** The folder of the build to measure, for `loadLibrary`. */
   readonly library: string
   /** A folder for what the subjects of one run share. It is removed after the run. */

@@ -6,6 +6,7 @@ import { followingMeasure } from './durable/following.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
 import { entityMeasures } from './fleet/measures.js'
+import { httpMeasures } from './http/measures.js'
 import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leaseMeasures } from './leases.js'
@@ -30,6 +31,7 @@ export const measures: readonly Measure[] = [
   followingMeasure,
   ...backupMeasures,
   ...idleMeasures,
+  ...httpMeasures,
   ...messageMeasures,
   ...leaseMeasures,
   readBacklog,

@@ -1,7 +1,6 @@
 /** Members of a stored fleet in processes of their own, behind a load balancer that picks one at random. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { deferred } from '../../../../src/base/deferred.js'
 import { accountName, countNotices, shrunk } from '../durable/accounts.js'
 import { Pod } from '../durable/pod.js'
 import { type Ask, connectTo } from '../durable/server.js'
@@ -9,21 +8,12 @@ import type { Stored } from '../durable/stored.js'
 import { clientOf } from '../fleet/stage.js'
 import type { Bench } from '../measure.js'
 import { checkStored } from './bank.js'
+import { atFixedRate, type Outcome, randomBelow } from './fixed-rate.js'
 import { withNewNotices } from './fleets.js'
 
 const requestsPerSecond = 1_000
-/** A machine that falls so far behind does not catch up. */
-const maxInFlight = 10_000
 /** As many as `forward` makes. */
 const maxHops = 5
-
-export interface Outcome {
-  /** From the instant at which the request was due, so a late caller hides no wait. */
-  readonly ms: number
-  readonly hasFailed: boolean
-}
-
-const randomBelow = (limit: number): number => Math.floor(Math.random() * limit)
 
 export class Deployment {
   readonly #stored: Stored
@@ -33,7 +23,6 @@ export class Deployment {
   /** By member id. It includes those that are leaving. */
   readonly #members = new Map<string | undefined, Ask>()
   #requests = 0
-  #inFlight = 0
   #failures = 0
 
   private constructor(stored: Stored, bench: Bench) {
@@ -78,20 +67,8 @@ export class Deployment {
     await this.pods[0]?.ask('settle', this.#ready.size, mayBeSaturated)
   }
 
-  /** Begins requests at a fixed rate until `work` has ended, whether or not earlier ones were answered. */
-  async requestDuring(work: Promise<unknown>): Promise<readonly Outcome[]> {
-    const gapMs = 1_000 / Math.max(100, shrunk(this.#bench, requestsPerSecond))
-    const outcomes: Promise<Outcome>[] = []
-    let dueAt = performance.now()
-    const overload = deferred<never>()
-    const beginDue = (): void => {
-      if (this.#inFlight > maxInFlight) overload.reject(new Error(`Over ${maxInFlight} requests wait for an answer`))
-      for (; dueAt <= performance.now(); dueAt += gapMs) outcomes.push(this.#request(dueAt))
-    }
-    const timer = setInterval(beginDue, 1)
-    await Promise.race([work, overload.promise]).finally(() => clearInterval(timer))
-    beginDue()
-    return await Promise.all(outcomes)
+  requestDuring(work: Promise<unknown>): Promise<readonly Outcome[]> {
+    return atFixedRate(Math.max(100, shrunk(this.#bench, requestsPerSecond)), work, (dueAt) => this.#request(dueAt))
   }
 
   async requestFor(ms: number): Promise<readonly Outcome[]> {
@@ -123,9 +100,7 @@ export class Deployment {
       return undefined
     }
     this.#requests += 1
-    this.#inFlight += 1
     const balance = (await attempt()) ?? (await attempt())
-    this.#inFlight -= 1
     if (balance === undefined) this.#failures += 1
     else checkStored(name, balance)
     return { ms: performance.now() - dueAt, hasFailed: balance === undefined }

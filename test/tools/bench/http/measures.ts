@@ -1,0 +1,132 @@
+/** Deposits over HTTP to any of three pods, which forward them to the owner: their CPU time, and a rolling deploy. */
+import { readFileSync } from 'node:fs'
+import { cpus } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
+import { defaultStage, shrunk, shrunkAccounts, sumOf } from '../durable/accounts.js'
+import type { Stored } from '../durable/stored.js'
+import { byPartition, million, storedFleet } from '../idle/fleets.js'
+import type { Bench, Measure, Subject } from '../measure.js'
+import { sharedRounds } from '../once-per-run.js'
+import { missingJava } from '../writes.js'
+import { Service } from './service.js'
+
+const cpuRate = 1_000
+const deployRate = 500
+
+async function unstored(bench: Bench, accounts: number): Promise<Stored> {
+  return { stage: await defaultStage(bench, 'partition'), accounts: shrunkAccounts(bench, accounts) }
+}
+
+/** Linux counts the user and system time of a process in ticks of 10 ms. */
+function cpuUsOf(pid: number): number {
+  const afterName = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /s, '')
+  return sumOf(afterName.split(' ').slice(11, 13).map(Number)) * 10_000
+}
+
+const cpuSubject: Subject = {
+  name: 'mandate',
+  usesLibrary: true,
+  missing: ({ brokerPids }) =>
+    brokerPids !== undefined && process.platform === 'linux'
+      ? undefined
+      : 'it needs Linux, and brokers that the benchmark starts itself',
+  async open(bench) {
+    const service = await Service.start(await unstored(bench, 10_000), bench)
+    // Cold code would fall behind at the full rate.
+    for (const rate of [cpuRate / 2, cpuRate]) await service.requestDuring(rate, delay(shrunk(bench, 5_000)))
+    const count = async (afterMs: number): ReturnType<Service['count']> => {
+      await delay(shrunk(bench, afterMs))
+      const { requests, cpuUs } = await service.count()
+      return { requests, cpuUs: cpuUs + sumOf(bench.brokerPids?.map(cpuUsOf) ?? []) }
+    }
+    const sample = async (): Promise<number> => {
+      // The members were idle during the turns of other subjects, and need two seconds to notice their load.
+      const [before, after] = [await count(3_000), await count(5_000)]
+      return (after.cpuUs - before.cpuUs) / Math.max(1, after.requests - before.requests)
+    }
+    return {
+      async round() {
+        const sampled = sample()
+        const outcomes = await service.requestDuring(cpuRate, sampled)
+        if (outcomes.some(({ hasFailed }) => hasFailed))
+          throw new Error('A request failed twice; the machine may be too busy for this rate')
+        return [await sampled]
+      },
+      close: () => service.close(),
+    }
+  },
+}
+
+type Deploy = Readonly<Record<'slowest' | 'failed' | 'idle', number>>
+
+function machineTimes(): { readonly idle: number; readonly all: number } {
+  const times = cpus().map((cpu) => cpu.times)
+  return { idle: sumOf(times.map(({ idle }) => idle)), all: sumOf(times.flatMap((ms) => Object.values(ms))) }
+}
+
+async function deploy(stored: Stored, bench: Bench): Promise<Deploy> {
+  const service = await Service.start(stored, bench)
+  // Members that are replaced have usually run for long.
+  await service.requestDuring(deployRate, delay(shrunk(bench, 5_000)))
+  const before = machineTimes()
+  const all = await service.requestDuring(deployRate, service.deploy('v2'))
+  const after = machineTimes()
+  await service.close()
+  return {
+    slowest: all.reduce((slowest, { ms }) => Math.max(slowest, ms), 0),
+    failed: all.filter(({ hasFailed }) => hasFailed).length,
+    idle: (100 * (after.idle - before.idle)) / (after.all - before.all),
+  }
+}
+
+function deployRows(figure: keyof Deploy): readonly Subject[] {
+  const row = (name: string, storedOn: (bench: Bench) => Promise<Stored>): Subject => ({
+    name,
+    async open(bench) {
+      const next = sharedRounds(bench, `http-deploy ${name}`, async () => deploy(await storedOn(bench), bench))
+      return { round: async () => [(await next())[figure]], close: async () => {} }
+    },
+  })
+  return [
+    row('mandate, nothing stored before', (bench) => unstored(bench, million)),
+    { ...row('mandate, a million entities', (bench) => storedFleet(bench, byPartition)), missing: missingJava },
+  ]
+}
+
+export const httpMeasures: readonly Measure[] = [
+  {
+    name: 'http-cpu',
+    title: 'CPU time of three members and the broker for a deposit over HTTP, at 1,000 requests a second',
+    unit: 'µs',
+    better: 'lower',
+    rounds: 3,
+    subjects: [cpuSubject],
+  },
+  {
+    name: 'http-deploy',
+    title:
+      'The slowest request over HTTP, with its retry, in a rolling deploy of the Kubernetes example at 500 requests a second',
+    unit: 'ms',
+    better: 'lower',
+    rounds: 1,
+    subjects: deployRows('slowest'),
+  },
+  {
+    name: 'http-deploy-failed',
+    partOf: 'http-deploy',
+    title: 'The requests of http-deploy that failed after one retry',
+    unit: 'requests',
+    better: 'lower',
+    rounds: 1,
+    subjects: deployRows('failed'),
+  },
+  {
+    name: 'http-deploy-idle',
+    partOf: 'http-deploy',
+    title: "The share of the machine's CPU that was idle during http-deploy",
+    unit: '%',
+    better: 'higher',
+    rounds: 1,
+    subjects: deployRows('idle'),
+  },
+]
