@@ -39,7 +39,7 @@ export interface TermStanding {
   endInDoubt(why: string, cause?: unknown): void
   fence(): Promise<CoordinationError>
   noteFailure(error: unknown): void
-  noteLease(offset: bigint, sentAt: number): void
+  noteLease(offset: bigint, sentAt: Instant): void
 }
 
 /** See `roles/term/lease-clock.ts`. */

@@ -167,7 +167,7 @@ export class Transactions {
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       const leaseOffset = transaction.lastOffset(settings.topic, partition)
       if (leaseSentAt !== undefined && leaseOffset !== undefined) {
-        this.#state.noteLease(leaseOffset, leaseSentAt.monotonic)
+        this.#state.noteLease(leaseOffset, leaseSentAt)
         this.#clock.confirm(leaseSentAt, startedAt)
         const durationMs = runtime.monotonicNow() - startedAt
         const { remainingMs } = this.#clock

@@ -220,8 +220,7 @@ export class Member implements Membership {
   }
 
   latestBrokerNow(): number {
-    const aheadMs = this.#terms.current?.brokerClockAheadAtMostMs
-    return aheadMs === undefined ? this.brokerNow() : this.#client.services.runtime.monotonicNow() + aheadMs
+    return this.#terms.current?.latestBrokerNow ?? this.brokerNow()
   }
 
   termOf(entity: EntityName): bigint | undefined {

@@ -3,7 +3,9 @@
  *
  * It finds the reason where the broker gives none, and sends nothing under the token. `term.ts` handles the end.
  */
+
 import type { CoordinationError, TermDetails } from '../../base/errors.js'
+import type { Instant } from '../../base/runtime.js'
 import { type LossSeen, lossSeen } from '../../election/loss.js'
 import type { Services } from '../../services/services.js'
 import type { TermFields } from '../../telemetry/diagnostics.js'
@@ -26,7 +28,7 @@ export class TermState {
   readonly #onEnd: (error: CoordinationError) => void
   #lastLeaseOffset: bigint
   /** The committed leases, from the newest that was read on. */
-  #leases: readonly { readonly offset: bigint; readonly sentAt: number }[]
+  #leases: readonly { readonly offset: bigint; readonly sentAt: Instant }[]
   #lastFailure: { readonly error: unknown; readonly at: number } | undefined
   #fencing: Promise<CoordinationError> | undefined
   #ended: CoordinationError | undefined
@@ -48,7 +50,7 @@ export class TermState {
     this.#wedge = wedge
     this.#onEnd = onEnd
     this.#lastLeaseOffset = won.term
-    this.#leases = [{ offset: won.term, sentAt: won.leaseSentAt.monotonic }]
+    this.#leases = [{ offset: won.term, sentAt: won.leaseSentAt }]
   }
 
   /** Why the term ended, or undefined while it goes on. */
@@ -79,16 +81,16 @@ export class TermState {
     this.#lastFailure = undefined
   }
 
-  /** A lease of this term was committed at that offset. It was sent no earlier than `sentAt`, in monotonic ms. */
-  noteLease(offset: bigint, sentAt: number): void {
+  /** A lease of this term was committed at that offset. It was sent no earlier than `sentAt`. */
+  noteLease(offset: bigint, sentAt: Instant): void {
     if (offset > this.#lastLeaseOffset) this.#lastLeaseOffset = offset
     const read = this.#won.log.stateOf(this.#won.role)?.lease?.offset ?? -1n
     const first = this.#leases.findLastIndex((lease) => lease.offset <= read)
     this.#leases = [...this.#leases.slice(Math.max(first, 0)), { offset, sentAt }].slice(-maxUnreadLeases)
   }
 
-  /** A monotonic instant before the append of the lease at this offset, which is the newest that was read. */
-  leaseSentAt(offset: bigint): number | undefined {
+  /** An instant before the append of the lease at this offset, which is the newest that was read. */
+  leaseSentAt(offset: bigint): Instant | undefined {
     return this.#leases.findLast((lease) => lease.offset <= offset)?.sentAt
   }
 

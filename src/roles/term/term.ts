@@ -3,8 +3,10 @@
  *
  * Its producer runs all writes, `renewals.ts` renews the lease, and `term-state.ts` knows whether the term goes on.
  */
+
 import { withCallerLines } from '../../base/caller-lines.js'
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { longestSince } from '../../base/runtime.js'
 import { Stalls } from '../../consumer/stalls.js'
 import type { Receipt } from '../../election/receipt.js'
 import type { MemberId, Role } from '../../format/names.js'
@@ -107,11 +109,12 @@ export class Term {
     return this.#won.log.stateOf(this.role)?.lease
   }
 
-  /** The broker's clock minus the monotonic one. It is too high by the time that a lease took to reach the broker. */
-  get brokerClockAheadAtMostMs(): number | undefined {
+  /** The broker's time, too high by the time that a lease took to reach the broker. The wall clock covers a suspended machine. */
+  get latestBrokerNow(): number | undefined {
     const lease = this.newestLease
     const sentAt = lease && this.#state.leaseSentAt(lease.offset)
-    return lease?.appendTime === undefined || sentAt === undefined ? undefined : Number(lease.appendTime) - sentAt
+    if (lease?.appendTime === undefined || sentAt === undefined) return undefined
+    return Number(lease.appendTime) + longestSince(this.#services.runtime, sentAt)
   }
 
   remainingMs(): number {

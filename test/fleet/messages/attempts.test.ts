@@ -213,3 +213,16 @@ test('a request to discard that comes while an attempt succeeds is reported as t
   const request = cluster.committed(stateTopic).findLast(({ key }) => String(key).startsWith('/d/'))
   expect(String(request?.headers['mandate-outcome'])).toBe('too-late')
 })
+
+test('a named timer is not early if it is set just after its machine was suspended', async () => {
+  const { client, process } = startProcess('a', { leaseMs: 30_000 })
+  const durable = { initial: () => ({ balance: 0 }), partitions, receive: note }
+  const fleet = new Fleet<undefined, Wallet>({ client, name: 'wallets', durable })
+  const entity = await clock.settle(fleet.join().then(() => fleet.open('x')))
+  await clock.advance(1_000)
+  process.suspend()
+  await clock.advance(5_000)
+  process.wake()
+  await clock.settle(entity.update((_, turn) => turn.setTimer('bill', 'bill', { afterMs: 60_000 })))
+  expect([await notesAfter(59_800), await notesAfter(400)]).toEqual([[], ['x:bill']])
+})

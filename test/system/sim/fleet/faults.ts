@@ -103,6 +103,7 @@ export function putToSleep(world: FleetWorld, life: FleetLife, isFrozen: boolean
   return () => {
     world.tell(`${life.name} wakes`)
     if (isFrozen) {
+      life.frozenMs += process.wallNow() - wallBefore
       process.stepWall(wallBefore - process.wallNow())
       process.wake()
     } else process.continue()

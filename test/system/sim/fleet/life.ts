@@ -51,6 +51,8 @@ export class FleetLife {
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The process leaves for good, or a later one has its member id. */
   isRetired = false
+  /** For how long all its clocks have stood still. It cannot notice that before it has renewed its lease. */
+  frozenMs = 0
   readonly #world: FleetWorld
   readonly #updater: Pick<Updater | Turns, 'update'>
   /** Entities whose `start` or `finish` runs. */

@@ -69,7 +69,7 @@ function wronglyCalled(
   // A former owner may go on for a while, and commits nothing.
   const end = endedBy.get(alarm.number)
   if (end?.life === life && end.number < number) return [`${name}, which turn ${end.number} had ended`]
-  const earlyMs = alarm.wantedAt - at
+  const earlyMs = alarm.wantedAt - (alarm.unnoticedMs ?? 0) - at
   const mayBeEarlyMs = Math.max(brokerClocks.spreadMs, ...brokerClocks.aheadMs.values()) + roundingMs
   return earlyMs > mayBeEarlyMs ? [`${name} ${earlyMs.toFixed(0)} ms early`] : []
 }

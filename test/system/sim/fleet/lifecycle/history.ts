@@ -14,6 +14,8 @@ export interface Alarm extends Letter {
   readonly dueAt: number | undefined
   /** The true wall time that the user has asked for. */
   readonly wantedAt: number
+  /** It may be so much earlier, because all clocks of its process had stood still. */
+  readonly unnoticedMs?: number
 }
 
 /** One call of `receive`, or of the function of an update. */

@@ -131,7 +131,8 @@ export class Turns {
       logged.timerCalls.push({ name, alarm: body.number })
     }
     const dueAt = name === undefined ? undefined : turn.timer(name)?.dueAt
-    const alarm: Alarm = { ...body, entity, name, setBy: logged.number, dueAt, wantedAt }
+    const unnoticedMs = name === undefined || planned.isAbsolute === true ? 0 : this.#life.frozenMs
+    const alarm: Alarm = { ...body, entity, name, setBy: logged.number, dueAt, wantedAt, unnoticedMs }
     history.alarms.push(alarm)
     this.#world.tell(`turn ${logged.number} sets alarm ${alarm.number} of ${entity}, ${name ?? 'a message'}: ${dueAt}`)
   }
