@@ -43,6 +43,8 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
 
 server.on('request', (request, response) => void serve(request, response).catch(() => response.writeHead(503).end()))
 gracefulShutdown({ client, server, timeoutMs: 20_000 })
+// The input of the commands would keep the process alive after its shutdown.
+process.once('SIGTERM', () => process.stdin.unref())
 
 const commands = {
   /** Resolves with the port. */
