@@ -12,7 +12,8 @@ import { type Feed, feedAccounts, type Ledger, withFeed } from './feed.js'
 import { inPostgresql } from './postgresql.js'
 
 async function inMandate(bench: Bench, { topic, partitions }: Feed, isAsync = false): Promise<Ledger> {
-  const { stage } = await storedFleet(bench, { ...byPartition, name: 'transfers', accounts: feedAccounts })
+  // Subjects with the same name would share their fleet, and so their accounts.
+  const { stage } = await storedFleet(bench, { ...byPartition, name: `transfers of ${topic}`, accounts: feedAccounts })
   let credits = 0
   const bank = await bankOn(stage, () => credits++, isAsync)
   const { client, fleet } = bank
