@@ -92,6 +92,8 @@ export class Bulk {
     const { slots, mayTake } = this.#options
     const known = this.#stays.get(message.entity)
     if (known !== undefined) {
+      // The queue may hold a message twice, and nothing shows the first receipt before its commit.
+      if (!known.isFlushed && known.entity?.messages.at(-1)?.ref.offset === message.ref.offset) return true
       const mayJoin = !known.isFlushed && known.behind === undefined && known.entity?.isOpen === true
       const value = mayJoin && !message.isNamed ? this.#cachedBody(message) : undefined
       if (value !== undefined && known.entity !== undefined && this.#receive(known.entity, message, value)) return true
