@@ -4,7 +4,7 @@ import { type FeedRecord, type PassOptions, passOver, type Services } from '../.
 import type { FleetName } from '../../format/fleet/names.js'
 import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
-import { isHousekeeping, orUndefined, parseEntityKey } from './record-entries.js'
+import { orUndefined, parseEntityKey } from './record-entries.js'
 
 export interface Tail {
   readonly fleet: FleetName
@@ -17,7 +17,7 @@ export async function hasChanged(services: Services, pass: PassOptions, tail: Ta
   const swept = new Set<string>()
   for await (const records of passOver(services, tail.partition, { ...pass, from: tail.from })) {
     for (const { key, value } of records) {
-      const named = key === null || isHousekeeping(key) ? undefined : parseEntityKey(tail.fleet, key)
+      const named = key === null ? undefined : parseEntityKey(tail.fleet, key)
       if (named === undefined) continue
       // The deletion of id records writes the state again behind their tombstones.
       if (named.kind === 'ids' && value === null) swept.add(named.entity)

@@ -181,16 +181,8 @@ function timerEntries(record: StoredRecord): readonly MessageEntry[] {
 export function statusOfMessage(message: StoredMessage): MessageStatus {
   const { id, entity, name, value, sentAt, dueAt, sender, isDiscardRequested, attempts, error, retryAt } = message
   return {
-    ...{
-      id,
-      entity,
-      ...(name !== undefined && { name }),
-      body: bodyOf(value),
-      sentAt,
-      dueAt,
-      sender,
-      isDiscardRequested,
-    },
+    ...{ id, entity, ...(name !== undefined && { name }) },
+    ...{ body: bodyOf(value), sentAt, dueAt, sender, isDiscardRequested },
     ...(attempts !== undefined && { attempts, error: error ?? '' }),
     ...(retryAt !== undefined && { retryAt }),
   }

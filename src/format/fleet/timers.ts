@@ -106,7 +106,7 @@ function dueAtOfSoleTimer(bytes: Uint8Array): number | undefined {
 }
 
 /** Checks the decoded JSON list of a record. @throws the result of `refusal` */
-export function timersIn(list: unknown, refusal: (why: string) => Error): readonly StoredTimer[] {
+function timersIn(list: unknown, refusal: (why: string) => Error): readonly StoredTimer[] {
   if (!Array.isArray(list) || list.length > maxTimers) throw refusal(`it is no list of at most ${maxTimers} timers`)
   const timers: StoredTimer[] = []
   for (const entry of list) {
