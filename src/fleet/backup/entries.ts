@@ -1,4 +1,4 @@
-/** What one line of a backup says, and its JSON. `golden-vectors/backup.md` describes the format. Pure. */
+/** The entries of a backup, one for each line, and their JSON. `golden-vectors/backup.md` describes the format. Pure. */
 import { isUtf8 } from 'node:buffer'
 import { maxInt32 } from '../../format/bytes.js'
 import { isWithin } from '../../format/fleet/document.js'
@@ -146,7 +146,7 @@ export function entryIn(json: unknown): Entry | string {
   return json as Entry
 }
 
-/** It is ASCII, because a shell on Windows may change any other character. */
+/** The JSON of an entry. The text is ASCII, because a shell on Windows may change any other character. */
 export function entryText(entry: Entry): string {
   return JSON.stringify(entry).replace(/[\u007f-\uffff]/g, escaped)
 }

@@ -58,7 +58,7 @@ export class ImportTarget {
     this.topic = spec.topic
   }
 
-  /** It writes nothing. Returns whether the topic has an unfinished import of the file. @throws `TOPIC` */
+  /** Checks the topic without a write. Returns whether it has an unfinished import of the file. @throws `TOPIC` */
   async check(knownCount?: number): Promise<boolean> {
     const { services } = this.#client
     const { fleet, file, partitions: wanted } = this.#options

@@ -1,7 +1,7 @@
 /**
  * Fills the state topic of a new fleet from a backup.
  *
- * It checks the whole file before it writes. It then writes as the leader of a role, so a second import waits, and an
+ * The import checks the whole file before it writes. It then writes as the leader of a role, so a second import waits, and an
  * interrupted one cannot write beside its rerun.
  */
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
@@ -49,7 +49,7 @@ export interface Imported extends Readonly<Counts>, Pick<Head, 'placement' | 'pa
 /** A rerun waits so long for the role of an import that was killed. */
 const leaseMs = 10_000
 
-/** It begins as the roles of members do, so that the same ACLs cover it. */
+/** The role's name begins as those of members do, so that the same ACLs cover it. */
 export function importRole(fleet: string): string {
   return `${fleet}//import`
 }

@@ -1,7 +1,7 @@
 /**
  * Finds the keys that one partition of a state topic has at one instant, with their offsets.
  *
- * It goes by the markers, as a member does. A read up to some offset could end between two batches of one transaction.
+ * The read applies commit markers, as a member does. A read up to some offset could end between two batches of one transaction.
  */
 import { coordinationError } from '../../base/errors.js'
 import { isMarkKey, type Mark, markIn } from '../../format/fleet/mark.js'
@@ -39,7 +39,7 @@ export class PartitionCut {
     this.offsets = new KeyOffsets(options.seed)
   }
 
-  /** It has all that was committed before the call. @throws as `Follower.readToEnd`; `TOPIC` for an unreadable batch. */
+  /** The cut has all that was committed before the call. @throws as `Follower.readToEnd`; `TOPIC` for an unreadable batch. */
   static async read(options: CutOptions): Promise<PartitionCut> {
     const { follower, partition, deadline } = options
     let cut = new PartitionCut(options)

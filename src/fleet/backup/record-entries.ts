@@ -22,7 +22,7 @@ import { datesOf } from '../durable/id-dates.js'
 import { bytesFor, type DatedId, type RecordEntry } from './entries.js'
 import type { PartitionCut } from './partition-cut.js'
 
-/** What the key of an entity's record names. */
+/** The parsed key of a record that belongs to an entity. */
 export type EntityKey = { readonly entity: EntityName } & (
   | { readonly kind: 'state' | 'timers' | 'discard' }
   | { readonly kind: 'ids'; readonly number: number }

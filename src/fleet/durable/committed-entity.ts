@@ -1,4 +1,4 @@
-/** What the topic has of one entity, and the records that change it. No clock and no I/O. */
+/** The committed state, ids and timers of one entity, and the records that change them. No clock and no I/O. */
 import { encodeTimers, type StoredTimer } from '../../format/fleet/timers.js'
 import { type EntityNames, encodedOf, encodeInitial, type ShapedState } from './encoding.js'
 import { noTimers } from './named-timers.js'

@@ -15,7 +15,7 @@ export interface ShapedState {
   readonly encoded: Encoded
   /** The number of migrations that its writer had. */
   readonly shape: number
-  /** It was read from the topic, so another program may have encoded it. */
+  /** Set if the state was read from the topic, so another program may have encoded it. */
   readonly isLoaded: boolean
 }
 
@@ -57,7 +57,7 @@ function encodeState({ codec }: DurableSettings, names: EntityNames, state: unkn
   return withinLimit(names, 'state', codec === undefined ? jsonOf(names, 'state', state) : encodedValue(state, codec))
 }
 
-/** It has no limit of size, so that an update can still shrink the state. @throws what the codec throws; `Error` */
+/** Encodes a migrated state without a limit of size, so that an update can still shrink the state. @throws what the codec throws; `Error` */
 export function encodeMigrated({ codec }: Pick<DurableSettings, 'codec'>, state: object): Encoded {
   if (codec !== undefined) return encodedValue(state, codec)
   const fault = jsonFaultIn(state)

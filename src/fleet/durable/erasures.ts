@@ -1,4 +1,4 @@
-/** What one partition of a state topic shows of erasures: when the last one was, and which requests they served. No I/O. */
+/** Tracks the erasures in one partition of a state topic: the time of the last, and the requests that they served. No I/O. */
 import { forgetWindowMs, parseReceiptKey } from '../../format/fleet/erasure.js'
 
 const slash = 0x2f
