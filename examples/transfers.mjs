@@ -1,5 +1,5 @@
 // Moves money as another team's topic asks. Each command gets one result, however these processes crash. They need the
-// topics `transfers` (12 partitions) and `transfer-results`. docs/guides/messages.md#run-the-examples has the steps.
+// topics `transfers` (12 partitions) and `transfer-results`. The steps: docs/guides/entity-examples.md#transfer-money
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { Fleet } from 'mandate/fleet'
 

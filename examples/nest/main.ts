@@ -9,7 +9,7 @@ import { Accounts, host, port } from './accounts.js'
 import { WalletModule } from './wallet.module.js'
 
 async function bootstrap() {
-  // By default Nest also prints `debug`, which has a line for each request to Kafka.
+  // By default Nest also prints `debug`, which has a line for each transaction and each renewal of a lease.
   const app = await NestFactory.create<NestExpressApplication>(WalletModule, {
     logger: ['log', 'warn', 'error', 'fatal'],
   })

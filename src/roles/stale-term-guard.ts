@@ -28,7 +28,7 @@ export type ConsumedHeaders =
  *
  * - `admitted`: the record's term is at least the greatest that the guard has seen for its role.
  * - `stale`: the record's term is older. This says nothing about whether the record was committed.
- * - `unstamped`: the record has no readable role and term in its headers, so the caller must decide.
+ * - `unstamped`: the record has no readable role, term and token in its headers, so the caller must decide.
  */
 export type Admission = 'admitted' | 'stale' | 'unstamped'
 
