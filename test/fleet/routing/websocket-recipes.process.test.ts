@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import { connect } from 'node:net'
-import { promisify } from 'node:util'
+import { isDeepStrictEqual, promisify } from 'node:util'
 import { io, type Socket } from 'socket.io-client'
 import ts from 'typescript'
 import { expect, onTestFinished, test } from 'vitest'
@@ -33,7 +33,7 @@ const client = new CoordinationClient({ kafka, memberId: process.env.POD_IP })
 
 async function deploy(
   guide: string,
-  heading: string,
+  heading: string | undefined,
   name: string,
 ): Promise<{ url: string; hosts: string[]; fleet: Fleet }> {
   const broker = await startDevBroker({ port: 0 })
@@ -111,6 +111,25 @@ test('a WebSocket is told to reconnect when its room moves, and curl --http2 rea
   await moveAway(fleet, hosts, 'a')
   expect(await Promise.all(sockets.map(({ closed }) => closed))).toEqual([1012, 1012, 1012])
   expect((await eventually(dial)).greeting).not.toBe(sockets[0]?.greeting)
+})
+
+test('clients on any pod get the state when they connect, after each vote, and after a timer', async () => {
+  const { url } = await deploy('push-state.md', undefined, 'polls')
+  const dial = async () => {
+    const webSocket = new WebSocket(`${url}/polls/a`)
+    onTestFinished(() => webSocket.terminate())
+    const states: unknown[] = []
+    webSocket.on('message', (data) => states.push(JSON.parse(String(data))))
+    await once(webSocket, 'message')
+    return { webSocket, states }
+  }
+  const clients = [await eventually(dial), await eventually(dial), await eventually(dial)]
+  expect(clients.map(({ states }) => states[0])).toEqual(Array(3).fill({ votes: 0, isOpen: true }))
+  clients[1]?.webSocket.send('yes')
+  const closed = { votes: 1, isOpen: false }
+  await eventually(() => clients.every(({ states }) => isDeepStrictEqual(states.at(-1), closed)))
+  for (const { states } of clients) expect(states).toContainEqual({ votes: 1, isOpen: true })
+  expect((await dial()).states).toEqual([closed])
 })
 
 test('socket.io clients of each transport hear their own room, also after it has moved', async () => {
