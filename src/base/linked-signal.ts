@@ -69,3 +69,8 @@ export function withSignal<T>(promise: Promise<T>, signal: AbortSignal | undefin
     promise.then(resolve, reject).finally(unlink)
   })
 }
+
+/** Whether the error only reports the abort: it is the signal's reason, or Node's `AbortError` that wraps it. */
+export function isAbortOf(error: unknown, { reason }: AbortSignal): boolean {
+  return error === reason || (error instanceof Error && error.cause === reason)
+}

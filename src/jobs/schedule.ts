@@ -3,6 +3,7 @@ import { dateOf, sleep } from '../base/runtime.js'
 import type { Role } from '../format/names.js'
 import type { RunRow } from '../format/notes/rows.js'
 import type { AcquireOptions } from '../options/call-options.js'
+import { onlyReportsStop } from '../roles/campaign/lead.js'
 import { type Leadership, termOf } from '../roles/term/leadership.js'
 import type { ClientServices } from '../services/services.js'
 import { clockProblem } from './clock-set-back.js'
@@ -67,8 +68,10 @@ export async function scheduledWork(
       await job(leadership, { dueAt: row.dueAt, attempt: row.attempt })
     } catch (error) {
       outcome = signal.aborted ? 'interrupted' : 'failed'
-      const message = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()} failed`
-      if (outcome === 'failed') diagnostics.alert({ role, err: error }, message)
+      const fields = { role, err: error }
+      const subject = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()}`
+      if (outcome === 'failed') diagnostics.alert(fields, `${subject} failed`)
+      else if (!onlyReportsStop(error, leadership)) diagnostics.warn(fields, `${subject} threw while it stopped`)
     }
     const { ended: endOfTerm } = termOf(leadership)
     if (endOfTerm !== undefined) throw endOfTerm

@@ -1,4 +1,5 @@
 /** What goes wrong in other schedulers, tried on whole clients and a cluster in memory. Long waits are steps of all wall clocks. */
+import { once } from 'node:events'
 import { Registry } from 'prom-client'
 import { beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
@@ -9,6 +10,7 @@ import { planFrom } from '../../src/jobs/plan.js'
 import type { DueRun } from '../../src/jobs/runs.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { rounds } from '../support/form.js'
+import { warningsTo, withCause } from '../support/logger.js'
 import { clock, cluster, values } from '../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../support/memory-processes.js'
 
@@ -184,6 +186,25 @@ test("during a deploy the leader's schedule counts, and the new one makes up for
   await until('10-02T10:31')
   expect(dues()).toEqual(['10-02T10:30'])
 })
+
+test.each([
+  ['its own error', () => new Error('flush failed'), [expect.stringMatching(/threw while it stopped flush failed$/)]],
+  ["the signal's reason", (reason: unknown) => reason, []],
+])(
+  'a run that throws %s at a shutdown is interrupted, and only its own error is logged',
+  async (_, errorOf, wanted) => {
+    const warnings: string[] = []
+    const { client } = startProcess('a', { logger: warningsTo(warnings, withCause) })
+    void client.schedule('job', eachMinute, async ({ signal }) => {
+      await once(signal, 'abort')
+      throw errorOf(signal.reason)
+    })
+    await until('10-02T10:00:10')
+    await clock.settle(client.close())
+    expect(warnings).toEqual(wanted)
+    expect(await runs()).toMatchObject([{ outcome: 'interrupted' }])
+  },
+)
 
 test('a job that is gone from the code has no next due time, even while its role is led', async () => {
   const { client } = start('a', eachMinute)

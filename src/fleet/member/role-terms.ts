@@ -78,6 +78,7 @@ export class RoleTerms {
 
   async #lead(): Promise<void> {
     const { services } = this.#client
+    const { signal } = this.#stopping
     const warn = (error: unknown): void =>
       services.diagnostics.warn(
         { role: this.#role, err: error },
@@ -87,9 +88,10 @@ export class RoleTerms {
       runtime: services.runtime,
       acquire: (signal) => this.#client.acquire(this.#role, signal),
       workThrew: warn,
-      workThrewLate: warn,
+      workThrewLate: (error) => {
+        if (!signal.aborted) warn(error)
+      },
     }
-    const { signal } = this.#stopping
     try {
       await leadForEver(tools, (leadership) => this.#use(termOf(leadership)), {
         signal,

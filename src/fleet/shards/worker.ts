@@ -1,6 +1,6 @@
 /** Calls the user's `work` while this process owns a shard, and calls it again if it throws or returns too early. */
 import { coordinationError } from '../../base/errors.js'
-import { linkedSignal } from '../../base/linked-signal.js'
+import { isAbortOf, linkedSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { openShard, type Shard, type ShardTerm } from './shard.js'
@@ -62,7 +62,7 @@ export class Worker {
       const thrown = await this.#call(work)
       const fields = { fleet: reading.fleet, ...thrown }
       if (signal.aborted) {
-        if (thrown !== undefined && !isStop(thrown.err, signal))
+        if (thrown !== undefined && !isAbortOf(thrown.err, signal))
           diagnostics.warn(fields, `${subject} threw while it stopped`)
         break
       }
@@ -90,9 +90,4 @@ export class Worker {
       if (await opened.close(ended)) this.#failuresWithoutCommit += 1
     }
   }
-}
-
-/** Whether the error only reports the abort: it is the signal's reason, or Node's `AbortError` that wraps it. */
-function isStop(error: unknown, { reason }: AbortSignal): boolean {
-  return error === reason || (error instanceof Error && error.cause === reason)
 }

@@ -5,7 +5,7 @@
  */
 
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
-import { withSignal } from '../../base/linked-signal.js'
+import { isAbortOf, withSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
@@ -17,7 +17,7 @@ export interface LeadTools {
   acquire(signal: AbortSignal): Promise<Leadership>
   /** The work threw while the term lasted. The role is given up. */
   workThrew(error: unknown, leaseMs: number): void
-  /** The work threw after its term had ended. `lead` does not reject with that error. */
+  /** The work threw after it was told to stop. `lead` does not reject with that error. */
   workThrewLate(error: unknown): void
 }
 
@@ -52,7 +52,9 @@ export async function leadForEver<T>(
     // Only terms that end early, one after the other, make the pause longer.
     if (tools.runtime.monotonicNow() - ledSince > term.leaseMs) earlyEnds = 0
     const { ended } = term
+    const threwOwnError = settled.kind === 'threw' && !onlyReportsStop(settled.error, leadership)
     if (signal.aborted) {
+      if (threwOwnError) tools.workThrewLate(settled.error)
       await leadership.resign()
       return settled.kind === 'returned' ? settled.value : undefined
     }
@@ -63,12 +65,17 @@ export async function leadForEver<T>(
       if (!retriesWork) throw settled.error
     } else {
       if (isPermanent(ended)) throw ended
-      if (settled.kind === 'threw' && !isCoordinationError(settled.error)) tools.workThrewLate(settled.error)
+      if (threwOwnError) tools.workThrewLate(settled.error)
       if (ended.code === 'TERM_ENDED') continue
     }
     await sleep(tools.runtime, backoffMs(tools.runtime, earlyEnds++, pauses), signal).catch(() => undefined)
   }
   return undefined
+}
+
+/** Whether an error of work that was told to stop follows from the stop, so that nobody needs to see it. */
+export function onlyReportsStop(error: unknown, { signal }: Leadership): boolean {
+  return isCoordinationError(error) || isAbortOf(error, signal)
 }
 
 type SettledWork<T> =

@@ -68,7 +68,8 @@ export class Leads {
           const message = `The work of role '${role}' threw; the role was resigned, and will be led again`
           diagnostics.alert({ role, err: error }, message)
         },
-        workThrewLate: (error) => diagnostics.warn({ role, err: error }, 'a work threw after its term had ended'),
+        workThrewLate: (error) =>
+          diagnostics.warn({ role, err: error }, `The work of role '${role}' threw while it stopped`),
       },
       run,
       { signal, abandoned: lead.abandoned.signal, retriesWork },

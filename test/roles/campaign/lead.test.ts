@@ -191,6 +191,22 @@ describe('lead', () => {
     expect(terms).toHaveLength(3)
   })
 
+  test.each([
+    ['its own error', () => new Error('flush failed'), 1],
+    ["the signal's reason", (reason: unknown) => reason, 0],
+    ['an AbortError', (cause: unknown) => new Error('aborted', { cause }), 0],
+  ])('tells only of its own error if a work that is stopped throws: %s', async (_, errorOf, count) => {
+    const { runtime, abort, dropped, led } = begin(async (term) => {
+      await aborted(term)
+      throw errorOf(term.signal.reason)
+    })
+    await runtime.advance(0)
+    abort.abort(new Error('shutdown'))
+    await runtime.advance(0)
+    expect(dropped).toHaveLength(count)
+    expect(led.now().error).toBeUndefined()
+  })
+
   test('with onError retry leads again after a throw, after pauses that grow to 5 s', async () => {
     const errors = Array.from({ length: 10 }, (_, index) => new Error(`throw ${index}`))
     const works: number[] = []
