@@ -4,13 +4,13 @@
  * Two works of a role never run at the same time.
  */
 
-import { isCoordinationError, isPermanent } from '../../base/errors.js'
-import { isAbortOf, withSignal } from '../../base/linked-signal.js'
+import { isPermanent } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { longestPauseMs } from '../../services/health.js'
-import { type Leadership, termOf } from '../term/leadership.js'
+import { type Leadership, onlyReportsStop, termOf } from '../term/leadership.js'
 
 export interface LeadTools {
   readonly runtime: Runtime
@@ -71,11 +71,6 @@ export async function leadForEver<T>(
     await sleep(tools.runtime, backoffMs(tools.runtime, earlyEnds++, pauses), signal).catch(() => undefined)
   }
   return undefined
-}
-
-/** Whether an error of work that was told to stop follows from the stop, so that nobody needs to see it. */
-export function onlyReportsStop(error: unknown, { signal }: Leadership): boolean {
-  return isCoordinationError(error) || isAbortOf(error, signal)
 }
 
 type SettledWork<T> =

@@ -3,6 +3,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { badValueError } from '../../base/config-errors.js'
+import { isCoordinationError } from '../../base/errors.js'
+import { isAbortOf } from '../../base/linked-signal.js'
 import { noOptions } from '../../base/option-checks.js'
 import { batchesOf } from '../../consumer/batches.js'
 import type { GroupBatch, ReadBatch } from '../../consumer/messages.js'
@@ -265,4 +267,9 @@ export class Leadership implements AsyncDisposable {
   } {
     return { role: this.role, memberId: this.memberId, token: this.token.toString(), term: this.term.toString() }
   }
+}
+
+/** Whether an error of work that was told to stop merely follows from the stop, so that nobody needs to see it. */
+export function onlyReportsStop(error: unknown, { signal }: Leadership): boolean {
+  return isCoordinationError(error) || isAbortOf(error, signal)
 }
