@@ -6,7 +6,7 @@ import type { Result } from './result.js'
 import { jointTableOf } from './table.js'
 
 export const performancePage = 'docs/reference/performance.md'
-/** Its measures take over an hour, so they are run apart. */
+/** Its measures take about 45 minutes, so they are run apart. */
 export const scalePage = 'docs/reference/scale.md'
 
 const table = /^(<!-- bench (.+) -->)\n(?:\n(?:\|.*\n)+)?/gm
