@@ -114,7 +114,11 @@ test('a WebSocket is told to reconnect when its room moves, and curl --http2 rea
 })
 
 test('clients on any pod get the state when they connect, after each vote, and after a timer', async () => {
-  const { url } = await deploy('push-state.md', undefined, 'polls')
+  const { url, fleet } = await deploy('push-state.md', undefined, 'polls')
+  // A partition that moves closes its sockets, and these clients do not reconnect.
+  await eventually(async () =>
+    expect((await fleet.members()).map(({ partitions }) => partitions).toSorted()).toEqual([10, 11, 11]),
+  )
   const dial = async () => {
     const webSocket = new WebSocket(`${url}/polls/a`)
     onTestFinished(() => webSocket.terminate())
