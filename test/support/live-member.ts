@@ -13,8 +13,7 @@ import type { Command, MemberFailure, MemberSetup } from './programs/member.js'
 import { type RawRecord, readCommittedLog } from './raw-log.js'
 import { makeTopics } from './topics.js'
 
-/** The coordination topic's default name and partition count. */
-export const coordinationTopic = '__coordination_state'
+/** The coordination topic's default partition count. */
 const coordinationPartitions = 16
 
 /** The program that a member runs, as its path below `build/`. */
@@ -214,4 +213,18 @@ export function neighbourOf(role: string): string {
     const name = freshName('neighbour')
     if (partitionOfRole(name) === partitionOfRole(role)) return name
   }
+}
+
+/**
+ * A coordination topic for a test that reads a role's history. Kafka's cleaner compacts the shared one after 5 minutes, and
+ * leaves this one alone for a week, which is the broker's default age of a segment.
+ */
+export async function historyTopic(bootstrap: readonly string[]): Promise<string> {
+  const topic = freshName('coordination')
+  const configEntries = [
+    { name: 'cleanup.policy', value: 'compact' },
+    { name: 'message.timestamp.type', value: 'LogAppendTime' },
+  ]
+  await makeTopics(bootstrap, [{ topic, numPartitions: coordinationPartitions, configEntries }])
+  return topic
 }

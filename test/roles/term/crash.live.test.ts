@@ -4,9 +4,9 @@ import { tell } from '../../support/form.js'
 import type { FrameProxy } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import {
-  coordinationTopic,
   discardMembersAfterEach,
   guardedTopic,
+  historyTopic,
   Member,
   monotonicNow,
   neighbourOf,
@@ -67,18 +67,19 @@ describeOnBothVersions('a leader killed in mid-transaction', (cluster) => {
   test('holds up no other role of its partition, and its own until its lease expires', async () => {
     const { bootstrap } = cluster()
     const topic = await guardedTopic(bootstrap, deaths.length)
+    const options = { ...lease, topic: await historyTopic(bootstrap) }
     const held = freshName('crash')
     const free = neighbourOf(held)
-    const standby = await Member.start({ brokers: bootstrap, memberId: 'standby', ...lease })
-    const neighbour = await Member.start({ brokers: bootstrap, memberId: 'neighbour', ...lease })
-    const latecomer = await Member.start({ brokers: bootstrap, memberId: 'latecomer', ...lease })
+    const standby = await Member.start({ brokers: bootstrap, memberId: 'standby', ...options })
+    const neighbour = await Member.start({ brokers: bootstrap, memberId: 'neighbour', ...options })
+    const latecomer = await Member.start({ brokers: bootstrap, memberId: 'latecomer', ...options })
     const holder = await neighbour.acquire(held)
     const proxy = await startFrameProxy(bootstrap)
     try {
       const crashes = await Promise.all(
         deaths.map(async (death, index) => {
           const role = neighbourOf(held)
-          const leader = await Member.start({ brokers: proxy.bootstrap, memberId: `leader-${index}`, ...lease })
+          const leader = await Member.start({ brokers: proxy.bootstrap, memberId: `leader-${index}`, ...options })
           return { death, role, leader, topic: await guardedTopic(bootstrap), term: await leader.acquire(role) }
         }),
       )
@@ -143,7 +144,7 @@ describeOnBothVersions('a leader killed in mid-transaction', (cluster) => {
           ...death.record.map((outcome) => [death.at, outcome]),
           ['of the successor', 'committed'],
         ])
-        const leases = (await readCommittedLog(bootstrap, coordinationTopic)).filter(
+        const leases = (await readCommittedLog(bootstrap, options.topic)).filter(
           ({ partition, key, producerId, producerEpoch, outcome }) =>
             partition === partitionOfRole(role) &&
             key !== null &&

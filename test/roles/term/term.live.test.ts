@@ -3,9 +3,9 @@ import { decodeKey, decodeLease, isTombstone } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import {
   committedRecords,
-  coordinationTopic,
   discardMembersAfterEach,
   guardedTopic,
+  historyTopic,
   Member,
   valuesOf,
 } from '../../support/live-member.js'
@@ -15,8 +15,8 @@ import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** The lease records of a role, in order of offset; a tombstone has a value without bytes. */
-async function leaseRecords(bootstrap: readonly string[], role: string): Promise<readonly RawRecord[]> {
-  const records = await readCommittedLog(bootstrap, coordinationTopic)
+async function leaseRecords(bootstrap: readonly string[], topic: string, role: string): Promise<readonly RawRecord[]> {
+  const records = await readCommittedLog(bootstrap, topic)
   return records.filter(({ key, outcome }) => {
     if (key === null || outcome !== 'committed') return false
     const decoded = decodeKey(key)
@@ -34,8 +34,9 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     const { bootstrap } = cluster()
     const role = freshName('term')
     const topic = await guardedTopic(bootstrap)
-    const leader = await Member.start({ brokers: bootstrap, memberId: 'leader' })
-    const onlooker = await Member.start({ brokers: bootstrap, memberId: 'onlooker' })
+    const history = await historyTopic(bootstrap)
+    const leader = await Member.start({ brokers: bootstrap, topic: history, memberId: 'leader' })
+    const onlooker = await Member.start({ brokers: bootstrap, topic: history, memberId: 'onlooker' })
     const { token, term } = await leader.acquire(role)
 
     const done = await leader.call({ do: 'renewAndWrite', role, topic, times })
@@ -44,7 +45,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     const view = await describeRoles(bootstrap, role)
     expect(`${view.producerId}:${view.producerEpoch}`).toBe(token)
 
-    const leases = await leaseRecords(bootstrap, role)
+    const leases = await leaseRecords(bootstrap, history, role)
     tell(`${leases.length} lease records of one term`)
     expect(leases.length).toBeGreaterThan(times)
     for (const [index, lease] of leases.entries()) {
@@ -107,7 +108,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     }
     expect(await leader.failureOf({ do: 'renew', role })).toMatchObject({ code: 'RESIGNED', token, term })
     expect(await leader.call({ do: 'resign', role })).toBe('resigned')
-    const last = (await leaseRecords(bootstrap, role)).at(-1)
+    const last = (await leaseRecords(bootstrap, '__coordination_state', role)).at(-1)
     expect(last !== undefined && isTombstone(last.value)).toBe(true)
     // The tombstone is written under the sealed pair: the token was dead before it.
     expect(last === undefined ? undefined : batchPair(last)).not.toBe(token)

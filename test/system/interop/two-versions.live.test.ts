@@ -9,6 +9,7 @@ import { kindsOfReleases } from '../../support/kinds.js'
 import {
   discardMembersAfterEach,
   guardedTopic,
+  historyTopic,
   Member,
   memberProgram,
   seenWaiting,
@@ -61,7 +62,8 @@ describe.each(releases)('release $version and this version', (release) => {
             const { bootstrap } = cluster()
             const role = freshName('versions')
             const commands = await guardedTopic(bootstrap)
-            const lease = ending === 'resigns' ? longLease : shortLease
+            const topic = await historyTopic(bootstrap)
+            const lease = { ...(ending === 'resigns' ? longLease : shortLease), topic }
             const observers = [await start('old', 'observer-old', lease), await start('new', 'observer-new', lease)]
             const led: TermText[] = []
             const waits: number[] = []
@@ -117,7 +119,7 @@ describe.each(releases)('release $version and this version', (release) => {
             await leader.call({ do: 'resign', role })
             await Promise.all([leader, ...observers].map((member) => member.end()))
 
-            const order = tokensInOrder(await roleInLog(bootstrap, '__coordination_state', role))
+            const order = tokensInOrder(await roleInLog(bootstrap, topic, role))
             expect(order.map(({ token, term }) => ({ token, term: term.toString() }))).toEqual(
               led.map(({ token, term }) => ({ token, term })),
             )
