@@ -9,6 +9,8 @@ import type { GuardedRecord } from '../../src/index.js'
 import { parseRole, rolePartition } from '../../src/index.js'
 import { freshName } from '../tools/brokers/suites.js'
 import { Child, type ChildEvent } from './child.js'
+import { makeTopic } from './hand-writer.js'
+import { kafkaAt } from './kafkajs.js'
 import type { Command, MemberFailure, MemberSetup } from './programs/member.js'
 import { type RawRecord, readCommittedLog } from './raw-log.js'
 import { makeTopics } from './topics.js'
@@ -219,12 +221,6 @@ export function neighbourOf(role: string): string {
  * A coordination topic for a test that reads a role's history. Kafka's cleaner compacts the shared one after 5 minutes, and
  * leaves this one alone for a week, which is the broker's default age of a segment.
  */
-export async function historyTopic(bootstrap: readonly string[]): Promise<string> {
-  const topic = freshName('coordination')
-  const configEntries = [
-    { name: 'cleanup.policy', value: 'compact' },
-    { name: 'message.timestamp.type', value: 'LogAppendTime' },
-  ]
-  await makeTopics(bootstrap, [{ topic, numPartitions: coordinationPartitions, configEntries }])
-  return topic
+export function historyTopic(bootstrap: readonly string[]): Promise<string> {
+  return makeTopic(kafkaAt(bootstrap), {}, coordinationPartitions)
 }
