@@ -39,11 +39,16 @@ export interface SimulationRun {
   readonly failure: { readonly seed: number; readonly violation: string } | undefined
 }
 
-/** Runs a program of `bundleSimulation` over so many seeds from 1 on, or until one fails. */
-export function runSimulation(program: string, runs: number, world: SimulatedWorld = 'roles'): Promise<SimulationRun> {
+/** Runs a program of `bundleSimulation` over so many seeds from `first` on, or until one fails. */
+export function runSimulation(
+  program: string,
+  runs: number,
+  world: SimulatedWorld = 'roles',
+  first = 1,
+): Promise<SimulationRun> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, ['--enable-source-maps', program], {
-      env: { ...process.env, SEED: '1', RUNS: String(runs), WORLD: world },
+      env: { ...process.env, SEED: String(first), RUNS: String(runs), WORLD: world },
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     let output = ''

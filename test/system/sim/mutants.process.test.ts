@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
-import { bundleSimulation, mutants, patchOf, runSimulation, worldOf } from './bundle.js'
+import { bundleSimulation, mutants, patchOf, worldOf } from './bundle.js'
+import { searchMutant } from './mutant-search.js'
 
 const seedsToFind = 2_000
 /** Found within some fifty seeds. The rest is for the long form. */
@@ -63,15 +64,14 @@ describe('a known fault is found by the simulation', () => {
     expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
   })
 
+  let cleanProgram: Promise<string> | undefined
   test.each(isLongForm ? mutants : foundSoon)(
     '%s',
     async (name) => {
-      const program = await bundleSimulation(name, patchOf(name))
-      const { status, failure } = await runSimulation(program, seedsToFind, worldOf(name))
-      if (isLongForm) console.log(`${name}: seed ${failure?.seed}: ${failure?.violation}`)
-      expect(failure, `not found within ${seedsToFind} seeds`).toBeDefined()
-      expect(failure?.violation, 'the patch is outdated').not.toMatch(/TypeError|ReferenceError/)
-      expect(status).toBe(1)
+      cleanProgram ??= bundleSimulation('unpatched')
+      const { seed, text } = await searchMutant(name, seedsToFind, await cleanProgram)
+      if (isLongForm) console.log(`${name}: seed ${seed}: ${text}`)
+      expect(seed, text).toBeDefined()
     },
     1_200_000,
   )
