@@ -13,7 +13,7 @@ import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { clock, cluster, newClient, useCluster, values, withOrders } from '../../support/memory.js'
-import { type Pod, stateTopic } from '../durable/wallets.js'
+import { type Pod, type PodOptions, stateTopic } from '../durable/wallets.js'
 import { add, member, nameIn, namesIn, partitions } from '../partitions/pods.js'
 import { note, notesAfter, type Receive, receiving, sender, statsOf } from './inboxes.js'
 
@@ -248,6 +248,100 @@ describe('marks', () => {
     rule.remove()
     await clock.advance(11_000)
     expect(marks()).toHaveLength(1)
+  })
+})
+
+describe('a message that is pending when a mark is written is still received', () => {
+  useCluster(withOrders)
+
+  /** Resolves half a second before the member's second mark, which a receipt of the neighbour makes necessary. */
+  async function beforeMark(receive: Receive, options: PodOptions = {}): Promise<Pod> {
+    const a = await receiving('a', { receive, ...options })
+    await send(a, neighbour, ['first'])
+    await clock.advanceUntil(() => marks().length === 1, 11_000)
+    await clock.advance(9_500)
+    await send(a, neighbour, ['second'])
+    return a
+  }
+
+  const notesOfName = (): readonly string[] =>
+    values().flatMap((value) => (value.startsWith(`${name}:`) ? value.slice(name.length + 1) : []))
+
+  async function passMark(): Promise<void> {
+    expect(marks()).toHaveLength(1)
+    await clock.advanceUntil(() => marks().length === 2, 600)
+    await clock.advance(10)
+    expect(notesOfName()).toEqual([])
+  }
+
+  const toLate: Receive = (state, body, turn) => {
+    note(state, body, turn)
+    if (body === 'waits') turn.send({ topic: 'late', messages: [{ value: '' }] })
+  }
+  const toLateAsync: Receive = async (state, body, turn) => toLate(state, body, turn)
+
+  describe.each([
+    ['in bulk', toLate],
+    ['in a mailbox', toLateAsync],
+  ])('if its write waits for a topic %s, and then fails', (_, receive) => {
+    async function notesAfterFailure(): Promise<readonly string[]> {
+      await passMark()
+      await clock.advance(60_000)
+      cluster.createTopic('late')
+      await clock.advance(60_000)
+      return notesOfName()
+    }
+
+    test.each([0, 20])('with a delay of %d ms, as are those in the same write and behind it', async (afterMs) => {
+      const a = await beforeMark(receive)
+      await send(a, name, ['waits', 'beside'], afterMs)
+      await clock.advance(100)
+      await send(a, name, ['behind'], afterMs)
+      expect(await notesAfterFailure()).toEqual(['waits', 'beside', 'behind'])
+    })
+
+    test('as a named timer', async () => {
+      const { fleet } = await beforeMark(receive, { fleet: { idleMs: 0 } })
+      const handle = await clock.settle(fleet.open(name))
+      await clock.settle(handle.update((_state, turn) => turn.setTimer('due', 'waits', { afterMs: 200 })))
+      await clock.settle(handle.close())
+      expect(await notesAfterFailure()).toEqual(['waits'])
+    })
+  })
+
+  test('if its body is being fetched', async () => {
+    const a = await beforeMark(note, { cacheBytes: 0 })
+    await send(a, name, ['fetched'], 200)
+    await clock.advance(100)
+    const isLoad = ({ request }: ArrivedRequest): boolean => request.api === 'Fetch' && request.maxWaitMs === 0
+    cluster.rule({ when: isLoad }, { do: 'delay', ms: 800 })
+    await passMark()
+    await clock.advance(5_000)
+    expect(notesOfName()).toEqual(['fetched'])
+  })
+
+  test('if it is due just after the mark', async () => {
+    await send(await beforeMark(note), name, ['soon'], 2_000)
+    await passMark()
+    await clock.advance(5_000)
+    expect(notesOfName()).toEqual(['soon'])
+  })
+
+  test('if it waits for an earlier timer of an open transaction', async () => {
+    const a = await beforeMark(note)
+    await send(a, name, ['held'], 300)
+    const gate = deferred<void>()
+    const committed = (await sender('slow')).transact(async (transaction) => {
+      await transaction.send(a.fleet.message(name, 'earlier', { afterMs: 1 }))
+      await gate.promise
+    })
+    // The open transaction hides the mark from `marks`.
+    await clock.advance(1_000)
+    expect(notesOfName()).toEqual([])
+    gate.resolve()
+    await clock.settle(committed)
+    await clock.advance(5_000)
+    expect([marks().length, notesOfName()]).toEqual([2, ['earlier', 'held']])
   })
 })
 

@@ -193,6 +193,7 @@ export const minimumsOfMessages: Minimums = {
   'flood: served': 50,
   'fault: mark of another topic': 70,
   'mark: with exceptions': 600,
+  'mark: beside a waiting write': 100,
   'member: of 0.4.0': 150,
   'message: came back': 50_000,
 }

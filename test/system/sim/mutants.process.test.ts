@@ -36,6 +36,7 @@ const foundSoon: readonly string[] = [
   'message-killer-never-alone',
   'message-mark-by-time-alone',
   'message-mark-ignored',
+  'message-mark-passes-a-bulk-write',
   'message-sent-despite-a-throw',
   'newest-first',
   'no-lookup',

@@ -32,6 +32,7 @@ import {
   replacesOld,
   reportsStopped,
   sendsLateTimer,
+  waitsAcrossMark,
 } from './messages/stale-replica.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
 import { withstandsSiege } from './siege.js'
@@ -82,6 +83,8 @@ const stepsOfMessages: Steps = {
   'all those timers are received': receivesAllButStuck,
   'entities with a vice stop no other': withstandsSiege,
   'the members of 0.4.0 are replaced': replacesOld,
+  'writes wait for their topics across a mark': waitsAcrossMark,
+  'their messages are received': receivesAllButStuck,
   'marks cover all receipts': marksAllReceipts,
   'the partitions are shared evenly again': sharesEvenly,
   'each member indexes its own partitions and no others': indexesOwnPartitions,

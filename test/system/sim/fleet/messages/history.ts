@@ -24,6 +24,8 @@ export interface SentLetter extends Letter {
   readonly vice?: Vice | undefined
   /** So many calls of `receive`, from the first on, have the vice. */
   readonly viceCalls?: number
+  /** `receive` sends a record to this topic, which may not exist yet. */
+  readonly lateTopic?: string
 }
 
 /** A call of `receive`. */

@@ -50,6 +50,11 @@ export class Post {
     world.tell(`${name}: receive ${number} of ${turn.name} gets letter ${letter.number} in attempt ${attempt}`)
     const apply = (): void => {
       call.endedAt = now()
+      const topic = history.letters[letter.number]?.lateTopic
+      if (topic !== undefined) {
+        turn.send({ topic, messages: [{ value: '' }] })
+        history.refusals.push(call.at)
+      }
       if (letter.kind === 'quiet') return
       state.receives = [...(state.receives ?? []), number]
       turn.send(effect(causeOfReceive(number)))

@@ -4,7 +4,10 @@ import { effectsTopic } from '../names.js'
 import type { FleetWorld } from '../world.js'
 import type { SentLetter } from './history.js'
 
-export type ChosenLetter = Pick<SentLetter, 'entity' | 'kind' | 'afterMs' | 'pauseMs' | 'vice' | 'viceCalls'>
+export type ChosenLetter = Pick<
+  SentLetter,
+  'entity' | 'kind' | 'afterMs' | 'pauseMs' | 'vice' | 'viceCalls' | 'lateTopic'
+>
 
 /** Sends with an update of `sender`. Resolves with its owner, or with undefined after an error. */
 export async function sendAs(

@@ -18,6 +18,34 @@ export async function replacesOld(world: FleetWorld): Promise<boolean> {
   return true
 }
 
+/**
+ * Until the next mark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
+ * it. The seeds include all that receive in bulk.
+ */
+export async function waitsAcrossMark(world: FleetWorld): Promise<boolean> {
+  const { setting, clock, cluster, history, counts, logs } = world
+  if (setting.isSynchronous !== true && setting.seed % 12 !== 2) return true
+  logs.gather()
+  const before = marksIn(world, 0).length
+  while (marksIn(world, 0).length === before) {
+    const number = history.letters.length
+    const letter = {
+      entity: world.nameIn(0, world.entities.length + number),
+      kind: 'quiet',
+      afterMs: 0,
+      pauseMs: 0,
+    } as const
+    const lateTopic = `late-${history.events++}`
+    await sendAsFirst(world, [{ ...letter, lateTopic }])
+    await sendAsFirst(world, [letter])
+    await sleep(clock, setting.requestTimeoutMs)
+    cluster.createTopic(lateTopic)
+    logs.gather()
+  }
+  if (marksIn(world, 0)[before]?.except.length !== 0) counts.note('mark: beside a waiting write')
+  return true
+}
+
 export function marksAllReceipts(world: FleetWorld): boolean {
   return unmarkedReceipts(world).length === 0
 }
