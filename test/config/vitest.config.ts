@@ -47,6 +47,7 @@ const waiting = [
   'test/system/interop/released-shapes.live.test.ts',
   'test/fleet/durable/erasure.live.test.ts',
   'test/system/interop/released-import.live.test.ts',
+  'test/system/interop/released-attempts.live.test.ts',
 ]
 const deferred = [
   ...ofTools,

@@ -48,6 +48,13 @@ export const messagesRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
+/** The first release of named timers, attempts, shapes, marks and backups. */
+export const timersRelease: Release = {
+  version: '0.5.0',
+  commit: '8396a8a58a77cfca03847e691c680ba6d1aaa1af',
+  memberProgram: 'test/support/programs/member',
+}
+
 /** A compiled file of the release, as the path below `build/` that `Child.start` takes. */
 export function olderPath({ commit }: Release, path: string): string {
   return `older/${commit}/compiled/${path}`

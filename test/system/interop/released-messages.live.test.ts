@@ -1,28 +1,30 @@
-/** Release 0.4.0 and the current build, each as processes: each opens the other's state by partition, messages and timers. */
+/** A release and the current build, each as processes: each opens the other's state by partition, messages and timers. */
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { keyPartition } from '../../../src/format/partition.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
+import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { messagesRelease } from './older-build.js'
+import { messagesRelease, timersRelease } from './older-build.js'
 import { type Build, prepareServices, Service } from './service.js'
 
 /** A member that is killed costs its test one lease. */
 const leaseMs = 12_000
 const dayMs = 86_400_000
 const patient = { timeout: 120_000, interval: 100 }
-const orders: readonly { readonly name: string; readonly first: Build; readonly second: Build }[] = [
-  { name: 'released, current', first: messagesRelease, second: 'current' },
-  { name: 'current, released', first: 'current', second: messagesRelease },
-]
+const releases = byTurn([timersRelease, messagesRelease])
+const orders = releases.flatMap((release): { name: string; first: Build; second: Build }[] => [
+  { name: `${release.version}, current`, first: release, second: 'current' },
+  { name: `current, ${release.version}`, first: 'current', second: release },
+])
 /** One account in each partition of the bank. */
 const [ann = '', bob = ''] = [0, 1].map((partition) =>
   [...'abcdefgh'].find((name) => keyPartition(Buffer.from(name), 2) === partition),
 )
 
 describe.each(kindsByTurn())('$name', ({ kind }) => {
-  describeWithKafka('release 0.4.0 and this version in a fleet by partition', kind, (cluster) => {
-    beforeAll(() => prepareServices(messagesRelease))
+  describeWithKafka('a release and this version in a fleet by partition', kind, (cluster) => {
+    beforeAll(() => Promise.all(releases.map((release) => prepareServices(release))))
 
     async function freshBank(context: TestContext) {
       const brokers = cluster().bootstrap
@@ -70,7 +72,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         expect(await returned.call('bank', 'messages', bob)).toMatchObject({ messages: [tomorrow] })
         await returned.end()
         const mark = (await stored()).findLast(({ key, partition }) => String(key) === '/received' && partition === 1)
-        expect(JSON.parse(String(mark?.value)), 'the mark of this version, before or after 0.4.0').toMatchObject({
+        expect(JSON.parse(String(mark?.value)), 'the mark of this version, before or after the release').toMatchObject({
           topicId: expect.stringMatching(/^[\da-f]{32}$/),
           offset: expect.toSatisfy((offset: number) => offset > Number(lastReceipt?.offset)),
         })

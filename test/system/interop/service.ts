@@ -9,11 +9,11 @@ import type { ServiceSetup, Targets } from './programs/service.js'
 
 export type Build = Release | 'current'
 
-const program = 'test/system/interop/programs/service.js'
-const pathIn = (build: Build, path: string): string => (build === 'current' ? path : olderPath(build, path))
+const serviceProgram = 'test/system/interop/programs/service.js'
+export const pathIn = (build: Build, path: string): string => (build === 'current' ? path : olderPath(build, path))
 
 /** Builds the release, and puts today's program beside it, where its imports lead to the release. */
-export async function prepareServices(release: Release): Promise<void> {
+export async function prepareServices(release: Release, program: string = serviceProgram): Promise<void> {
   await buildOlder(release)
   const target = projectPath('build', pathIn(release, program))
   // Another suite may be starting the program just now.
@@ -28,7 +28,7 @@ export class Service {
   readonly memberId: string
 
   private constructor(build: Build, setup: ServiceSetup) {
-    this.child = Child.start(pathIn(build, program), { arguments: [JSON.stringify(setup)] })
+    this.child = Child.start(pathIn(build, serviceProgram), { arguments: [JSON.stringify(setup)] })
     this.memberId = setup.memberId
   }
 

@@ -18,7 +18,15 @@ import {
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { buildOlder, durableRelease, firstRelease, fleetRelease, messagesRelease, olderPath } from './older-build.js'
+import {
+  buildOlder,
+  durableRelease,
+  firstRelease,
+  fleetRelease,
+  messagesRelease,
+  olderPath,
+  timersRelease,
+} from './older-build.js'
 
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
@@ -34,7 +42,7 @@ const orders: readonly (readonly [Version, Version])[] = [
 ]
 const endings: readonly Ending[] = ['resigns', 'is killed', 'is stopped and wakes']
 
-const releases = [...byTurn([firstRelease, fleetRelease, durableRelease]), messagesRelease]
+const releases = [...byTurn([firstRelease, fleetRelease, durableRelease, messagesRelease]), timersRelease]
 
 describe.each(releases)('release $version and this version', (release) => {
   const programs: Readonly<Record<Version, string>> = {
