@@ -126,6 +126,12 @@ const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
     read: ({ messages }) => messages?.stuck,
   },
   {
+    name: 'mandate_fleet_suspect_entities',
+    help: 'Entities of this process whose next message is suspected of having ended a process.',
+    aggregator: 'sum',
+    read: ({ messages }) => messages?.suspects,
+  },
+  {
     name: 'mandate_fleet_stopped_messages',
     help: 'Messages in the partitions of this process that a stale replica has brought back.',
     aggregator: 'sum',

@@ -62,6 +62,12 @@ const gauges: readonly GaugeDefinition[] = [
     read: ({ stuck }) => stuck,
   },
   {
+    name: 'mandate.fleet.suspect_entities',
+    description: 'Entities of this process whose next message is suspected of having ended a process.',
+    unit: '{entity}',
+    read: ({ suspects }) => suspects,
+  },
+  {
     name: 'mandate.fleet.stopped_messages',
     description: 'Messages in the partitions of this process that a stale replica has brought back.',
     unit: '{message}',

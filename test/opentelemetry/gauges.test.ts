@@ -29,6 +29,7 @@ test('reports pending, overdue and stuck messages until the client is closed', a
     ['mandate.fleet.pending_messages', 2, attributes],
     ['mandate.fleet.oldest_due_message', expect.closeTo(10, 0), attributes],
     ['mandate.fleet.stuck_entities', 1, attributes],
+    ['mandate.fleet.suspect_entities', 0, attributes],
     ['mandate.fleet.stopped_messages', 0, attributes],
   ])
   await clock.settle(client.close())

@@ -1,6 +1,6 @@
 /** What the durable entities of one member share. */
 import { FailingCalls } from '../../base/failing-calls.js'
-import { wallNow } from '../../base/runtime.js'
+import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
@@ -51,6 +51,11 @@ export class Durables {
 
   get context(): StorageContext & UpdatesContext {
     return this.#context
+  }
+
+  /** The runtime that the client was given, which it shares with the other clients of its process. */
+  get processRuntime(): Runtime {
+    return this.#services.settings.runtime
   }
 
   get settings(): DurableSettings {

@@ -9,31 +9,35 @@ import {
 } from '../../format/fleet/attempts.js'
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { Sendable } from '../../index.js'
+import type { GuardedMessage, Sendable } from '../../index.js'
 import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
 import { mailboxRecords } from '../durable/state-records.js'
-import type { StateStore } from '../durable/state-store.js'
-import { afterDeath, announced } from './attempt-rules.js'
+import { afterDeath, announced, type Company } from './attempt-rules.js'
+import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 
-export interface AttemptLogOptions {
-  readonly store: StateStore
-  readonly partition: number
+export interface AttemptLogOptions extends PartitionTerm {
   readonly pending: PendingMessages
-  /** The random name of this member's process. */
-  readonly process: string
+  /** The random name that tells this member's own announcements from those of a process that has died. */
+  readonly process: { readonly name: string; rename(): void }
   /** The brokers' time at the start of this term, if the term before it had no clean end. */
   readonly uncleanAt: number | undefined
   brokerNow(): number
   commit(entity: EntityName, records: Sendable): Promise<unknown>
 }
 
+type AnnouncedMessage = MessageKey & Pick<PendingMessage, 'ref'>
+
 /** The due time comes from another broker than `uncleanAt`, and that one's clock may be ahead. */
 const clockSlackMs = 1_000
+const withdrawalsPerWrite = 1_000
 
 export class AttemptLog {
   readonly #options: AttemptLogOptions
   /** By id, for each message that may have a record. Announcements of this term are left out: this process lives. */
   readonly #known = new Map<string, Attempts>()
+  /** By id, the messages whose newest record may be an announcement of this term. */
+  readonly #announced = new Map<string, AnnouncedMessage>()
+  #isStopped = false
 
   constructor(options: AttemptLogOptions) {
     this.#options = options
@@ -52,8 +56,10 @@ export class AttemptLog {
     return this.#known.has(id)
   }
 
-  /** Whether the message may have been due when the last owner died, so that it may be the cause. */
-  mayHaveKilled({ ref }: PendingMessage): boolean {
+  /** Whether the message may have been due when an owner died, so that it may be the cause. */
+  mayHaveKilled({ id, ref }: PendingMessage): boolean {
+    // A record without a failure stems from an announcement. So a handover does not make the search begin anew.
+    if (this.#known.get(id)?.failures === 0) return true
     const { uncleanAt, brokerNow } = this.#options
     return uncleanAt !== undefined && Math.min(ref.dueAt, brokerNow()) <= uncleanAt + clockSlackMs
   }
@@ -65,16 +71,48 @@ export class AttemptLog {
   }
 
   /** Commits that an attempt of each message begins. The messages belong to one entity. */
-  async announce(messages: readonly MessageKey[], isAlone: boolean, isBesideSlow = false): Promise<void> {
-    for (const message of messages) this.#known.set(message.id, this.of(message))
-    const aloneIn = isAlone ? this.#options.process : undefined
-    await this.#write(messages, (message) => announced(this.of(message), aloneIn, isBesideSlow))
+  async announce(messages: readonly AnnouncedMessage[], company: Company): Promise<void> {
+    if (this.#isStopped) return
+    for (const message of messages) {
+      const { afterMs, id, entity, isNamed, ref } = message
+      this.#known.set(id, this.of(message))
+      // A copy, because the message may hold its body.
+      this.#announced.set(id, { afterMs, id, entity, ref, ...(isNamed && { isNamed }) })
+    }
+    await this.#write(messages, (message) => announced(this.of(message), company, this.#options.process.name))
+  }
+
+  /** Call it when a message that runs alone has blocked the event loop. If that costs the lease, it counts as a death. */
+  noteBlocked(): void {
+    this.#options.process.rename()
+  }
+
+  /** Call it when the term begins no further attempt. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /**
+   * Takes this term's open announcements back, so that the next owner sees no death in them. Call it when all other writes
+   * have settled. Undefined if there is nothing to await. It never rejects, because a suspect only costs time.
+   */
+  withdraw(): Promise<unknown> | undefined {
+    const records = [...this.#announced.values()]
+      .filter(({ isNamed, ref }) => isNamed || this.#options.pending.isUndeleted(ref))
+      .map((message) => recordOf(message, this.of(message)))
+    if (records.length === 0 || !isOwnerOf(this.#options)) return undefined
+    const writes: Promise<unknown>[] = []
+    while (records.length > 0) writes.push(writeIfWritable(this.#options, records.splice(0, withdrawalsPerWrite)))
+    return Promise.allSettled(writes)
   }
 
   /** Never rejects. If the write fails, only this term knows the counts, and the stored ones are still lower bounds. */
   async store(message: MessageKey, attempts: Attempts): Promise<void> {
     this.#known.set(message.id, attempts)
-    await this.#write([message], () => attempts).catch(() => undefined)
+    await this.#write([message], () => attempts).then(
+      () => this.#announced.delete(message.id),
+      () => undefined,
+    )
   }
 
   /** Changes the counts without a write. */
@@ -85,20 +123,25 @@ export class AttemptLog {
   /** Call it when the message is no longer pending. */
   forget(id: string): void {
     this.#known.delete(id)
+    this.#announced.delete(id)
   }
 
   async #read(message: MessageKey): Promise<void> {
     const { store, partition, process, uncleanAt, brokerNow } = this.#options
     const record = await store.newest(partition, utf8(encodeAttemptsKey(message)), store.loadDeadline())
     const { aloneIn, ...attempts } = attemptsIn(record?.value)
-    const hasDied = aloneIn !== undefined && aloneIn !== process && uncleanAt !== undefined
+    const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
     if (hasDied) await this.store(message, afterDeath(attempts, brokerNow()))
     else this.note(message, attempts)
   }
 
   async #write(messages: readonly MessageKey[], attemptsOf: (message: MessageKey) => Attempts): Promise<void> {
     const { store, partition, commit } = this.#options
-    const records = messages.map((one) => ({ key: encodeAttemptsKey(one), value: encodeAttempts(attemptsOf(one)) }))
+    const records = messages.map((one) => recordOf(one, attemptsOf(one)))
     if (messages[0] !== undefined) await commit(messages[0].entity, mailboxRecords(store.topic, partition, records))
   }
+}
+
+function recordOf(message: MessageKey, attempts: Attempts): GuardedMessage {
+  return { key: encodeAttemptsKey(message), value: encodeAttempts(attempts) }
 }

@@ -2,12 +2,21 @@
  * How the record of a message's attempts changes. Pure.
  *
  * A process that dies cannot record why. So after an unclean end, the next owner *announces* each attempt before it
- * begins. A message whose announced attempt has not ended is a suspect, and its next attempt runs alone. Only a death
- * during that attempt counts against the message.
+ * begins. A message whose announced attempt has not ended is a *suspect*. Suspects run in groups, so each further death
+ * leaves fewer of them. The last one runs alone, and only a death during that attempt counts against it.
  */
 import { isCoordinationError, isRetriableTransport, thrownMessage } from '../../base/errors.js'
 import { type Attempts, errorTextOf } from '../../format/fleet/attempts.js'
 
+/** What else may run in the process during an announced attempt. */
+export type Company = 'any' | 'sole suspect' | 'slow calls' | 'none'
+
+/**
+ * Into how many groups the suspects of the first, second and later deaths are split. The first numbers are small, because
+ * most deaths have no deadly message. Their product exceeds 10,000.
+ */
+const splits = [4, 7, 19, 19]
+const maxOneByOne = 100
 const firstHoldMs = 15_000
 const longestHoldMs = 4 * 3_600_000
 const firstAloneMs = 500
@@ -16,8 +25,24 @@ const deathText = 'the process ended or lost its lease while `receive` ran for t
 /** MESSAGE_TOO_LARGE and RECORD_LIST_TOO_LARGE. */
 const tooLarge: ReadonlySet<unknown> = new Set([10, 18])
 
-export function mustRunAlone({ unfinished, deaths }: Attempts): boolean {
+export function isSuspect({ unfinished, deaths }: Attempts): boolean {
   return unfinished > 0 || deaths > 0
+}
+
+export function mustRunAlone({ isSoleSuspect, deaths }: Attempts): boolean {
+  return isSoleSuspect === true || deaths > 0
+}
+
+/** How many of `count` entities with such suspects run at once. A few quick ones run one by one, which saves deaths. */
+export function groupSizeOf(unfinished: number, count: number, areQuick: boolean): number {
+  const groups = splits[unfinished - 1]
+  return groups === undefined || (areQuick && count <= maxOneByOne) ? 1 : Math.ceil(count / groups)
+}
+
+/** A message with a past has an attempt of its own, so that a further failure is certain to be its own. */
+export function mayShareAttempt(first: Attempts, next: Attempts): boolean {
+  const hasPast = first.failures + next.failures > 0 || mustRunAlone(first) || mustRunAlone(next)
+  return !hasPast && first.unfinished === next.unfinished
 }
 
 /**
@@ -28,8 +53,14 @@ export function aloneMsOf({ unfinished }: Attempts): number {
   return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, 0), longestAloneMs)
 }
 
-export function announced(attempts: Attempts, aloneIn: string | undefined, isBesideSlow: boolean): Attempts {
-  return { ...attempts, unfinished: attempts.unfinished + 1, aloneIn, isBesideSlow: isBesideSlow || undefined }
+export function announced(attempts: Attempts, company: Company, process: string): Attempts {
+  return {
+    ...attempts,
+    unfinished: attempts.unfinished + 1,
+    isSoleSuspect: company !== 'any' || undefined,
+    aloneIn: company === 'none' || company === 'slow calls' ? process : undefined,
+    isBesideSlow: company === 'slow calls' || undefined,
+  }
 }
 
 /**

@@ -1,29 +1,34 @@
 /** The due messages of one entity. It receives them in order, and tries a failed one again before any later one. */
-import type { Runtime, Timer } from '../../base/runtime.js'
+import type { Timer } from '../../base/runtime.js'
 import { utf8 } from '../../format/bytes.js'
 import { type Attempts, encodeAttemptsKey, isStuck, noAttempts } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
+import { isThenable } from '../durable/encoding.js'
 import { MessageQueue, type MessageRef, type RefVisitor } from '../durable/message-queue.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { PendingMessage } from '../durable/pending-messages.js'
 import { mailboxRecords } from '../durable/state-records.js'
-import { afterFailure, aloneMsOf, isOfOutage, mustRunAlone } from './attempt-rules.js'
+import { type AnnouncingContext, attemptAnnounced } from './announced-attempt.js'
+import { afterFailure, isOfOutage, isSuspect, mayShareAttempt } from './attempt-rules.js'
 import { type BatchFailure, type BatchResult, receiveBatch } from './batch.js'
 import type { Thrown } from './bulk-entity.js'
 import { discardMessage, type Recipients } from './discarding.js'
 import { type LoadedMessage, type LoadingContext, loadMessages } from './message-loading.js'
+import type { Search, Trial } from './search.js'
 import type { SlotHolder, SlotQueue, Slots } from './slots.js'
 
 /** The context that the mailboxes of one partition share during one term. */
-export interface MailboxContext extends LoadingContext, Recipients {
-  readonly runtime: Runtime
+export interface MailboxContext extends LoadingContext, Recipients, AnnouncingContext {
+  readonly search: Search
   readonly slots: Slots
   readonly receive: DurableSettings['receive']
   brokerNow(): number
   /** Called when `failure` has changed. `error` is set if an attempt has just failed in this process. */
   failureChanged(mailbox: Mailbox, error?: unknown): void
+  /** Called before each attempt of a suspect. */
+  suspected(): void
   emptied(mailbox: Mailbox): void
   discardEnded(message: MessageKey, outcome: DiscardOutcome): void
 }
@@ -41,6 +46,10 @@ interface Wait {
 }
 
 const firstBatchSize = 16
+/** After a death, each message of the sole suspect's batch has to run alone. */
+const maxSuspectsInBatch = 16
+/** A `receive` that is pending for so long is not quick. */
+const quickMs = 10
 const maxStaleTimers = 32
 const pauses = { firstMs: 100, longestMs: 30_000 }
 /** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
@@ -64,6 +73,8 @@ export class Mailbox implements SlotHolder {
   #timersKept = 0
   /** The failure of the attempt that the next message has had in bulk. */
   #thrown: Thrown | undefined
+  /** Set while the next message is a suspect, which waits for its attempt or has it. */
+  #suspect: { readonly id: string; readonly trial: Trial } | undefined
   #discards: readonly MessageKey[] = []
   #wait: Timer | undefined
   #isRunning = false
@@ -77,6 +88,10 @@ export class Mailbox implements SlotHolder {
   /** Infinite if the mailbox has no message. */
   get earliestDueAt(): number {
     return Math.min(this.#batch[0]?.ref.dueAt ?? Number.POSITIVE_INFINITY, this.#queue.earliest.firstDueAt)
+  }
+
+  get hasSuspect(): boolean {
+    return this.#suspect !== undefined
   }
 
   /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */
@@ -93,7 +108,7 @@ export class Mailbox implements SlotHolder {
   add(ref: MessageRef): void {
     this.#queue.add(ref)
     this.#dropStaleTimers()
-    if (this.#wait === undefined) this.resume()
+    if (this.#wait === undefined && !this.hasSuspect) this.resume()
   }
 
   /** Call it before the messages are added. */
@@ -115,6 +130,7 @@ export class Mailbox implements SlotHolder {
   stop(): void {
     this.#isStopped = true
     this.#wait?.cancel()
+    this.#endTrial()
     this.#requeue(this.#batch)
     this.#context.pending.giveBack(this.#queue.drain(), this.#discards)
   }
@@ -146,6 +162,7 @@ export class Mailbox implements SlotHolder {
     }
     this.#isRunning = false
     if (this.#isStopped) return
+    if (wait === undefined || wait.pauseMs !== undefined) this.#endTrial()
     slots.release(this)
     if (wait === undefined) emptied(this)
     else this.#beginWait(wait)
@@ -153,8 +170,28 @@ export class Mailbox implements SlotHolder {
 
   #beginWait({ queue, pauseMs }: Wait): void {
     const { runtime, slots } = this.#context
-    this.#wait =
-      pauseMs === undefined ? slots.enqueue(this, queue) : runtime.setTimer(pauseMs, () => this.#beginWait({ queue }))
+    const state = this.#suspect?.trial.state
+    if (pauseMs !== undefined) this.#wait = runtime.setTimer(pauseMs, () => this.#beginWait({ queue }))
+    else if (state === 'alone') this.resume()
+    else if (state !== 'waiting') this.#wait = slots.enqueue(this, queue)
+  }
+
+  /** The place of the next message in the search. Undefined if that message is no suspect. */
+  #trialOf({ id }: MessageKey, attempts: Attempts): Trial | undefined {
+    if (this.#suspect?.id !== id) this.#endTrial()
+    if (!isSuspect(attempts)) return undefined
+    const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait({ queue: 'turn' }))
+    this.#suspect ??= { id, trial: this.#context.search.join(attempts, admitted) }
+    return this.#suspect.trial
+  }
+
+  #endTrial(): void {
+    this.#suspect?.trial.end()
+    this.#suspect = undefined
+  }
+
+  get #mustStandBack(): boolean {
+    return this.#context.search.stopsOthers && this.#suspect?.trial.state !== 'alone'
   }
 
   async #deleteDiscarded(): Promise<Wait | undefined> {
@@ -177,7 +214,7 @@ export class Mailbox implements SlotHolder {
 
   async #receiveNext(): Promise<Wait | undefined> {
     const { slots } = this.#context
-    if (!slots.mayBegin(this)) return { queue: 'turn' }
+    if (this.#mustStandBack) return { queue: 'turn' }
     slots.take(this)
     const size = this.failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
     const taken = this.#takeBatch(size)
@@ -191,7 +228,6 @@ export class Mailbox implements SlotHolder {
       return await this.#afterFailure({ error, isOfFirst: false, isCaused: false })
     } finally {
       this.#requeue(this.#batch)
-      slots.endAlone(this)
     }
   }
 
@@ -240,51 +276,28 @@ export class Mailbox implements SlotHolder {
     const attempts = log.of(first)
     if (attempts.failures > 0 && this.failure?.id !== first.id) this.#setFailure({ id: first.id, attempts })
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - brokerNow()
-    if (heldMs > 0) return { queue: 'alone', pauseMs: Math.min(heldMs, longestTimerMs) }
-    if (mustRunAlone(attempts) && !slots.isAlone(this)) return { queue: 'alone' }
-    // A message with a past has a batch of its own, so that a further failure is certain to be its own.
-    const firstWithPast = loaded.findIndex((one) => log.of(one).failures > 0 || mustRunAlone(log.of(one)))
-    const batch = firstWithPast < 0 ? loaded : loaded.slice(0, Math.max(1, firstWithPast))
-    const { received, failure } = await this.#attempt(batch, first)
+    if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
+    const trial = this.#trialOf(first, attempts)
+    if (trial?.state === 'waiting' || this.#mustStandBack) return { queue: 'turn' }
+    if (trial !== undefined) this.#context.suspected()
+    const most = trial === undefined ? loaded.length : maxSuspectsInBatch
+    const firstApart = loaded.findIndex((one, at) => at >= most || !mayShareAttempt(attempts, log.of(one)))
+    const batch = firstApart < 0 ? loaded : loaded.slice(0, Math.max(1, firstApart))
+    const { received, failure } = await attemptAnnounced(this.#context, batch, trial, () =>
+      this.#receive(batch, attempts),
+    )
     if (this.#isStopped) return undefined
-    for (const { id } of batch.slice(0, received)) log.forget(id)
     this.#batch = loaded.slice(received)
     if (received > 0 && this.failure !== undefined) slots.retrySucceeded()
     if (received > 0) this.#setFailure(undefined)
     if (failure !== undefined) return await this.#afterFailure(failure, batch.length)
+    this.#endTrial()
     this.#batchSize = Math.max(1, 2 * received)
     return undefined
   }
 
-  /** Announces the attempt, if it may end the process. */
-  async #attempt(batch: readonly LoadedMessage[], first: LoadedMessage): Promise<BatchResult> {
-    const { runtime, attempts: log, slots } = this.#context
-    const attempts = log.of(first)
-    if (!mustRunAlone(attempts)) {
-      const suspects = batch.filter((message) => log.mayHaveKilled(message))
-      if (suspects.length > 0) await log.announce(suspects, false)
-      return await this.#receive(batch, attempts)
-    }
-    await log.announce(batch, true, slots.hasSlowBeside(this))
-    let shared: Promise<void> | undefined
-    const timer = runtime.setTimer(aloneMsOf(attempts), () => {
-      if (this.#isStopped) return
-      // Other messages go on only once a death would no longer count against this one.
-      shared = log.announce(batch, false).then(
-        () => slots.endAlone(this),
-        () => undefined,
-      )
-    })
-    try {
-      return await this.#receive(batch, attempts)
-    } finally {
-      timer.cancel()
-      await shared
-    }
-  }
-
   async #receive(batch: readonly LoadedMessage[], { failures, caused }: Attempts): Promise<BatchResult> {
-    const { runtime, store, partition, pending, receive, open, attempts, slots } = this.#context
+    const { runtime, store, partition, pending, open, attempts, slots } = this.#context
     if (this.#isStopped) return { received: 0 }
     const handle = await open(this.entity)
     // `open` waits for an erasure of the entity, which may have deleted these messages. They would bring the entity back.
@@ -304,9 +317,9 @@ export class Mailbox implements SlotHolder {
     try {
       // The handle may belong to a later term of the partition, which has a mailbox of its own.
       if (this.#isStopped) return { received: 0 }
-      return await receiveBatch(handle, deliveries, {
+      const result = await receiveBatch(handle, deliveries, {
         runtime,
-        receive,
+        receive: this.#watchedReceive(),
         stateTopic: store.topic,
         isStopped: () => this.#isStopped,
         began: (bytes) => {
@@ -314,8 +327,23 @@ export class Mailbox implements SlotHolder {
           slots.noteBytes(bytes)
         },
       })
+      for (const { id } of batch.slice(0, result.received)) attempts.forget(id)
+      return result
     } finally {
       await handle.close()
+    }
+  }
+
+  /** Tells the search if a suspect's `receive` is not quick. */
+  #watchedReceive(): DurableSettings['receive'] {
+    const { runtime, receive } = this.#context
+    const trial = this.#suspect?.trial
+    if (trial === undefined) return receive
+    return (state, body, turn) => {
+      const result = receive?.(state, body, turn)
+      if (!isThenable(result)) return result
+      const timer = runtime.setTimer(quickMs, trial.noteSlow)
+      return Promise.resolve(result).finally(() => timer.cancel())
     }
   }
 
@@ -334,7 +362,7 @@ export class Mailbox implements SlotHolder {
     const before = !isLoaded && this.failure?.id === message.id ? this.failure.attempts : log.of(message)
     const attempts = afterFailure(before, error, isCaused)
     const wait = this.#pauseAfter({ id: message.id, attempts }, error)
-    if (isLoaded && (isCaused || isStuck(attempts) || mustRunAlone(attempts))) await log.store(message, attempts)
+    if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
     else if (isLoaded) log.note(message, attempts)
     return wait
   }

@@ -5,19 +5,12 @@ import { encodeMark, type Mark, markKey, markKeyBytes } from '../../format/fleet
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { RefVisitor } from '../durable/message-queue.js'
 import { type PendingMessages, unmarked } from '../durable/pending-messages.js'
-import { mailboxRecords } from '../durable/state-records.js'
-import type { StateStore } from '../durable/state-store.js'
-import type { EntityTerm, Membership } from '../member/membership.js'
 import { isBeyond, type MarkBounds, nextMark } from './mark-rules.js'
+import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 
-export interface MarkerOptions {
-  readonly membership: Pick<Membership, 'fleet' | 'brokerNow' | 'termOf' | 'prepare' | 'sendOnce'>
+export interface MarkerOptions extends PartitionTerm {
   readonly runtime: Runtime
-  readonly store: StateStore
   readonly diagnostics: Pick<Diagnostics, 'warn'>
-  readonly partition: number
-  /** The term of the partition's shard. */
-  readonly term: EntityTerm
   readonly pending: PendingMessages
   /** Walks over the messages that `pending` has handed out. */
   walkHandedOut(visit: RefVisitor): void
@@ -56,37 +49,23 @@ export class Marker {
     return this.#writing
   }
 
-  get #isOwner(): boolean {
-    const { membership, term } = this.#options
-    return membership.termOf(term.name) === term.term
-  }
-
   get #stored(): Mark | undefined {
     const { marked } = this.#options.pending
     return (marked.offset < this.#written.offset ? this.#written : marked).mark
   }
 
   #write(): void {
-    const { membership, runtime, store, partition, term } = this.#options
-    const mark = this.#isOwner ? this.#next() : undefined
+    const { runtime } = this.#options
+    const mark = isOwnerOf(this.#options) ? this.#next() : undefined
     if (mark === undefined) return
-    const commit = async (): Promise<void> => {
-      // Once a transaction has named such a partition, the member can commit nothing until the partition is back.
-      if ((await store.isUnwritable(partition)) || !this.#isOwner) return
-      const records = mailboxRecords(store.topic, partition, [{ key: markKey, value: encodeMark(mark) }])
-      const [position] = await membership.sendOnce(membership.prepare(records, term), term)
-      this.#written = { mark, offset: Number(position?.offset) }
-    }
-    this.#writing = commit().then(
-      () => {
+    this.#writing = writeIfWritable(this.#options, [{ key: markKey, value: encodeMark(mark) }]).then(
+      ([position]) => {
+        if (position !== undefined) this.#written = { mark, offset: Number(position.offset) }
         this.#writing = undefined
         this.#failure = undefined
       },
       (error: unknown) => {
         this.#writing = undefined
-        // The mark may have been committed all the same.
-        store.soleWriterOf(partition)?.doubt()
-        void store.reachableIndexOf(partition)?.catchUp()
         const pauseMs = Math.min(2 * (this.#failure?.pauseMs ?? markEveryMs / 4), longestPauseMs)
         this.#failure = { error, pauseMs, at: runtime.monotonicNow() }
       },

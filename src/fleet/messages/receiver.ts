@@ -14,18 +14,20 @@ import { isAsyncFunction } from '../durable/entity-updates.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { StateStore } from '../durable/state-store.js'
 import type { EntityTerm } from '../member/membership.js'
-import { AttemptLog } from './attempt-log.js'
+import { AttemptLog, type AttemptLogOptions } from './attempt-log.js'
 import { Bulk } from './bulk.js'
 import type { BulkEntityContext } from './bulk-entity.js'
 import type { Recipients } from './discarding.js'
 import { Mailbox, type MailboxContext, type MailboxFailure } from './mailbox.js'
 import { Marker, type MarkerOptions, markEveryMs } from './marker.js'
+import type { Search } from './search.js'
 import { Slots } from './slots.js'
 
 export interface ReceiverOptions extends Recipients {
   readonly membership: MarkerOptions['membership']
   readonly runtime: Runtime
   readonly store: StateStore
+  readonly search: Search
   readonly receive: DurableSettings['receive']
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
   readonly durables: BulkEntityContext
@@ -48,6 +50,7 @@ const longestSleepMs = 10_000
 /** Kafka ends the transaction of a crashed sender sooner, unless its lease is as long. */
 const longestHoldMs = 60_000
 const maxNamed = 10
+const searchWarningEveryMs = 30_000
 
 export class Receiver {
   readonly #options: ReceiverOptions
@@ -56,8 +59,8 @@ export class Receiver {
   /** The mailboxes whose next message has failed, in the order of their first failures. */
   readonly #failing = new Set<Mailbox>()
   readonly #slots: Slots
-  /** Tells this member's own announcements from those of a process that has died. */
-  readonly #process: string
+  readonly #process: AttemptLogOptions['process']
+  #nextSearchWarningAt = Number.NEGATIVE_INFINITY
   #timer: Timer | undefined
   #markTimer: Timer | undefined
   #isRoundQueued = false
@@ -67,10 +70,12 @@ export class Receiver {
 
   constructor(options: ReceiverOptions) {
     this.#options = options
-    const { runtime, durables, receive } = options
-    this.#slots = new Slots({ runtime, isBusy: () => durables.pace.isBusy, freed: () => this.wake() })
+    const { runtime, durables, receive, search } = options
+    this.#slots = new Slots({ runtime, search, isBusy: () => durables.pace.isBusy, freed: () => this.wake() })
     if (isAsyncFunction(receive)) this.#isSynchronous = false
-    this.#process = Buffer.from(runtime.randomBytes(8)).toString('hex')
+    const newName = (): string => Buffer.from(runtime.randomBytes(8)).toString('hex')
+    const named = { name: newName(), rename: () => void Object.assign(named, { name: newName() }) }
+    this.#process = named
   }
 
   get problem(): string | undefined {
@@ -85,15 +90,20 @@ export class Receiver {
 
   get stats(): MessageStats {
     let earliest = Number.POSITIVE_INFINITY
+    let suspects = 0
     for (const { pending, mailboxes, bulk } of this.#indexed) {
       earliest = Math.min(earliest, pending.earliestDueAt, bulk.earliestDueAt)
-      for (const { earliestDueAt } of mailboxes.values()) earliest = Math.min(earliest, earliestDueAt)
+      for (const { earliestDueAt, hasSuspect } of mailboxes.values()) {
+        earliest = Math.min(earliest, earliestDueAt)
+        suspects += Number(hasSuspect)
+      }
     }
     const stuck = this.#stuck
     return {
       pending: this.#pending,
       overdueMs: Math.max(0, this.#options.membership.brokerNow() - earliest),
       stopped: this.#stopped,
+      suspects,
       stuck: stuck.length,
       stuckEntities: stuck.slice(0, maxNamed).map(({ entity }) => entity),
     }
@@ -133,7 +143,7 @@ export class Receiver {
       receive && new Marker({ membership, runtime, store, diagnostics, partition, term, pending, walkHandedOut })
     const shared = { store, partition, pending, commit, brokerNow: () => membership.brokerNow() }
     const uncleanAt = isAfterCrash ? membership.brokerNow() : undefined
-    const attempts = new AttemptLog({ ...shared, process: this.#process, uncleanAt })
+    const attempts = new AttemptLog({ ...shared, membership, term, process: this.#process, uncleanAt })
     const bulk = new Bulk({
       ...{ ...shared, attempts, durables, writer, term, slots: this.#slots },
       mayTake: (entity) => this.#isSynchronous === true && !durables.pace.hasQueue && this.#options.isIdle(entity),
@@ -149,6 +159,9 @@ export class Receiver {
     })
     const owned: OwnedPartition = {
       ...{ ...shared, runtime, receive, open, mailboxes, marker, bulk, attempts, slots: this.#slots },
+      search: this.#options.search,
+      leaseMs: membership.leaseMs,
+      suspected: () => this.#reportSearch(),
       failureChanged: (mailbox, error) => this.#noteFailure(mailbox, error),
       discardEnded: (message, outcome) => this.#reportDiscard(message, outcome),
       emptied: (mailbox) => {
@@ -157,10 +170,15 @@ export class Receiver {
       },
     }
     this.#partitions.set(partition, owned)
+    this.#options.search.workloads.add(this.#slots)
     pending.onChange = () => this.wake()
     this.wake()
     if (marker !== undefined) this.#markTimer ??= this.#markLater()
-    return () => bulk.settled?.then(() => marker?.finish()) ?? marker?.finish()
+    const writeLast = (): Promise<void> | undefined => {
+      const [withdrawn, marked] = [attempts.withdraw(), marker?.finish()]
+      return withdrawn?.then(() => marked) ?? marked
+    }
+    return () => bulk.settled?.then(writeLast) ?? writeLast()
   }
 
   stop(partition: number): void {
@@ -168,6 +186,7 @@ export class Receiver {
     if (owned === undefined) return
     this.#partitions.delete(partition)
     owned.pending.onChange = undefined
+    owned.attempts.stop()
     owned.bulk.stop()
     // All stop first, because a slot that is freed may go to one of them.
     for (const mailbox of owned.mailboxes.values()) mailbox.stop()
@@ -180,6 +199,7 @@ export class Receiver {
     this.#markTimer?.cancel()
     this.#markTimer = undefined
     this.#slots.rest()
+    this.#options.search.workloads.delete(this.#slots)
   }
 
   close(): void {
@@ -250,6 +270,16 @@ export class Receiver {
     const problem = this.#stoppedProblem
     if (problem !== undefined && !this.#hasReportedStopped) diagnostics.alert({ fleet: membership.fleet }, problem)
     this.#hasReportedStopped = problem !== undefined
+  }
+
+  #reportSearch(): void {
+    const { diagnostics, membership, runtime } = this.#options
+    const now = runtime.monotonicNow()
+    if (now < this.#nextSearchWarningAt) return
+    this.#nextSearchWarningAt = now + searchWarningEveryMs
+    const message =
+      'Searching for a message that ends its process: owners have died repeatedly while some messages were due, so these suspects run in groups and take longer; see docs/reference/messages.md#a-message-that-ends-its-process'
+    diagnostics.warn({ fleet: membership.fleet }, message)
   }
 
   #round(): void {

@@ -5,6 +5,7 @@
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { IdleList } from '../entities/idle-list.js'
+import type { Search, Workload } from './search.js'
 
 export interface SlotHolder {
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
@@ -14,14 +15,14 @@ export interface SlotHolder {
 }
 
 /**
- * - `turn`: the mailbox has stood back for one that runs alone.
+ * - `turn`: the mailbox has stood back for the search for a deadly message.
  * - `retry`, `stuck`: its message has failed a few times, or many times.
- * - `alone`: no other mailbox may receive beside it.
  */
-export type SlotQueue = 'turn' | 'retry' | 'stuck' | 'alone'
+export type SlotQueue = 'turn' | 'retry' | 'stuck'
 
 export interface SlotsOptions {
   readonly runtime: Runtime
+  readonly search: Search
   /** Whether functions use up the event loop. Further mailboxes would then only wait for it. */
   isBusy(): boolean
   /** Called when `hasRoom` may have become true. */
@@ -38,10 +39,8 @@ const maxSlow = 10_000
 const maxSlowBytes = 64 * 1024 * 1024
 /** A retry that succeeds does not count, so that a member recovers at full speed once the cause is gone. */
 const retriesPerSecond = 100
-/** Mailboxes run alone one after the other for this long. Then the others get as much time as those have taken. */
-const alonePhaseMs = 1_000
 
-export class Slots {
+export class Slots implements Workload {
   /** The entities that are being received in bulk. */
   inBulk = 0
   /** Those of them whose write has been in flight for `slowAfterMs`. */
@@ -54,17 +53,12 @@ export class Slots {
     turn: new Set(),
     retry: new Set(),
     stuck: new Set(),
-    alone: new Set(),
   }
   #slowBytes = 0
   /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
   #meanBytes = 1_000_000
   #retries = { left: retriesPerSecond, at: 0 }
   #isTurnOfStuck = false
-  #alone: SlotHolder | undefined
-  /** Set while other mailboxes stand back. `since` is when the first one began to run alone. */
-  #phase: { since?: number } | undefined
-  #nextPhaseAt = Number.NEGATIVE_INFINITY
   #timer: Timer | undefined
 
   constructor(options: SlotsOptions) {
@@ -73,7 +67,7 @@ export class Slots {
   }
 
   get hasRoom(): boolean {
-    return this.#phase === undefined && this.#holders.size < this.#limit
+    return !this.#options.search.stopsOthers && this.#holders.size < this.#limit
   }
 
   get hasRoomInBulk(): boolean {
@@ -92,22 +86,16 @@ export class Slots {
 
   /** Set while so many mailboxes are slow that further ones keep their slots. */
   get problem(): string | undefined {
-    if (this.#hasRoomForSlow || this.hasRoom) return undefined
+    if (this.#hasRoomForSlow || this.#holders.size < this.#limit) return undefined
     return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been receiving for over a second, so other messages wait; give what \`receive\` awaits a timeout, or lower durable.timeoutMs`
   }
 
-  isAlone(holder: SlotHolder): boolean {
-    return this.#alone === holder
+  get isQuiet(): boolean {
+    return this.#holders.size === 0
   }
 
-  /** Slow mailboxes have no slot, so they run on beside one that runs alone. */
-  hasSlowBeside(holder: SlotHolder): boolean {
-    return this.#slow.size > Number(this.#slow.has(holder))
-  }
-
-  /** Whether the holder may begin a batch. If not, it must queue for its `turn`. */
-  mayBegin(holder: SlotHolder): boolean {
-    return this.#phase === undefined || this.#alone === holder
+  get hasSlow(): boolean {
+    return this.#slow.size > 0
   }
 
   /** Gives the holder a slot, also if there is no room, or lets its slot begin anew. */
@@ -122,22 +110,15 @@ export class Slots {
     this.#dropSlow(holder)
     this.#holders.delete(holder)
     this.#ages.delete(holder)
-    if (this.#alone === holder) this.#alone = undefined
-    this.#grant()
+    this.grant()
   }
 
   /** Returns the way to leave the queue. */
   enqueue(holder: SlotHolder, queue: SlotQueue): Timer {
     this.#queues[queue].add(holder)
     // The caller stores the result before its holder is resumed.
-    queueMicrotask(() => this.#grant())
+    queueMicrotask(() => this.grant())
     return { cancel: () => void this.#queues[queue].delete(holder) }
-  }
-
-  endAlone(holder: SlotHolder): void {
-    if (this.#alone !== holder) return
-    this.#alone = undefined
-    this.#grant()
   }
 
   noteBytes(bytes: number): void {
@@ -172,7 +153,7 @@ export class Slots {
     this.#slow.set(holder, holder.bytes)
     this.#slowBytes += holder.bytes
     this.noteBytes(holder.bytes)
-    this.#grant()
+    this.grant()
   }
 
   #dropSlow(holder: SlotHolder): void {
@@ -180,33 +161,16 @@ export class Slots {
     this.#slow.delete(holder)
   }
 
-  #grant(): void {
-    const { turn, retry, stuck, alone } = this.#queues
-    if (this.#phase !== undefined || alone.size > 0) this.#grantAlone()
+  grant(): void {
+    const { turn, retry, stuck } = this.#queues
+    if (this.isQuiet) this.#options.search.noteQuiet()
     while (this.hasRoom && turn.size > 0) this.#resumeFirstOf(turn)
     while (this.hasRoom && retry.size + stuck.size > 0 && this.#takeRetry()) {
       this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
       this.#resumeFirstOf(this.#isTurnOfStuck ? stuck : retry)
     }
-    if (retry.size + stuck.size + alone.size > 0) this.#grantLater()
+    if (retry.size + stuck.size > 0) this.#grantLater()
     if (this.hasRoom) this.#options.freed()
-  }
-
-  #grantAlone(): void {
-    const now = this.#options.runtime.monotonicNow()
-    if (this.#alone !== undefined || now < this.#nextPhaseAt) return
-    const [next] = this.#queues.alone
-    const tookMs = now - (this.#phase?.since ?? now)
-    if (next === undefined || tookMs >= alonePhaseMs) {
-      this.#phase = undefined
-      this.#nextPhaseAt = now + tookMs
-      return
-    }
-    this.#phase ??= {}
-    if (this.#holders.size > 0) return
-    this.#phase.since ??= now
-    this.#alone = next
-    this.#resumeFirstOf(this.#queues.alone)
   }
 
   #takeRetry(): boolean {
@@ -220,7 +184,7 @@ export class Slots {
   #grantLater(): void {
     this.#timer ??= this.#options.runtime.setTimer(100, () => {
       this.#timer = undefined
-      this.#grant()
+      this.grant()
     })
   }
 

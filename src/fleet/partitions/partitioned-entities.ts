@@ -14,6 +14,7 @@ import { ServedEntities } from '../entities/served-entities.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
 import { partitionOf } from '../log/partitions.js'
 import { Receiver } from '../messages/receiver.js'
+import { searchOf } from '../messages/search.js'
 import { joinedIn } from '../placement/placement.js'
 import { Partitions } from './partitions.js'
 
@@ -42,6 +43,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const receiver = new Receiver({
       ...{ membership, runtime, store, diagnostics, receive: settings.receive },
       durables: durables.context,
+      search: searchOf(durables.processRuntime),
       isIdle: (entity) => isBare && this.served.get(entity) === undefined && !isTraced(diagnostics, 'entity'),
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
       commit: (entity, records) => this.#commit(entity, records),

@@ -17,6 +17,8 @@ export interface Attempts {
   readonly deaths: number
   /** The attempts in a row that were announced, and whose end was not recorded. */
   readonly unfinished: number
+  /** Set if the last announced attempt began while no other entity's suspect of as many deaths could run. */
+  readonly isSoleSuspect?: true | undefined
   /** Set while an announced attempt runs alone. It is the random name of the member's process. */
   readonly aloneIn?: string | undefined
   /** Set with `aloneIn` if slow calls that began earlier still ran. A death may then be their doing. */
@@ -58,9 +60,9 @@ export function parseAttemptsKey(fleet: FleetName, key: Uint8Array): MessageKey 
 }
 
 export function encodeAttempts(attempts: Attempts): string {
-  const { failures, caused, deaths, unfinished, aloneIn, isBesideSlow, retryAt, error } = attempts
+  const { failures, caused, deaths, unfinished, isSoleSuspect, aloneIn, isBesideSlow, retryAt, error } = attempts
   const counts = { failures, caused, deaths, unfinished }
-  return JSON.stringify({ version: formatVersion, ...counts, aloneIn, isBesideSlow, retryAt, error })
+  return JSON.stringify({ version: formatVersion, ...counts, isSoleSuspect, aloneIn, isBesideSlow, retryAt, error })
 }
 
 /** @throws `FORMAT` */
@@ -79,6 +81,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
     caused: count('caused'),
     deaths: count('deaths'),
     unfinished: count('unfinished'),
+    ...(fields.isSoleSuspect === true && { isSoleSuspect: true }),
     aloneIn: text('aloneIn'),
     ...(fields.isBesideSlow === true && { isBesideSlow: true }),
     retryAt: fields.retryAt === undefined ? undefined : count('retryAt'),

@@ -3,46 +3,16 @@ import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
-import { warningsTo } from '../../support/logger.js'
 import { clock, cluster, until, values, withOrders } from '../../support/memory.js'
-import { type ClientProcess, killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
+import { startProcess, useProcesses } from '../../support/memory-processes.js'
 import { overwrite, stateTopic, stored, type Wallet } from '../durable/wallets.js'
 import { add, namesIn, partitions } from '../partitions/pods.js'
 import { note, notesAfter, pendingKeys, type Receive, receiving, sender } from './inboxes.js'
+import { leaseMs, service } from './mortal-pods.js'
 
 useProcesses(withOrders)
 
-const leaseMs = 4_000
 const attemptKeys = async (): Promise<string[]> => [...(await stored()).keys()].filter((key) => key.startsWith('/a/'))
-
-/** One member at a time, which is started again when it has died. `die` ends the process that calls it. */
-function service(receiveWith: (die: () => Promise<never>) => Receive) {
-  const warnings: string[] = []
-  const deaths: number[] = []
-  let current!: ClientProcess & { readonly fleet: Fleet<undefined, Wallet> }
-  const start = (): void => {
-    const started = startProcess(`pod-${deaths.length}`, { leaseMs, logger: warningsTo(warnings) })
-    const die = (): Promise<never> => {
-      if (started.process.isRunning) {
-        killProcess(started)
-        deaths.push(clock.monotonicNow())
-        clock.setTimer(100, start)
-      }
-      return new Promise(() => undefined)
-    }
-    const durable = { initial: () => ({ balance: 0 }), partitions, receive: receiveWith(die) }
-    const fleet = new Fleet<undefined, Wallet>({
-      client: started.client,
-      name: 'wallets',
-      placement: 'partition',
-      durable,
-    })
-    current = { ...started, fleet }
-    void fleet.join()
-  }
-  start()
-  return { warnings, deaths, current: () => current }
-}
 
 describe('turn.attempt', () => {
   test('counts failures across owners, lets receive give up, and leaves no record', async () => {
@@ -129,7 +99,7 @@ describe('a message that ends its process', () => {
     records.splice(30, 0, fleet.message('killer', 'kill'))
     await clock.settle((await sender()).send(records))
     await until(() => pods.warnings.some((line) => /to 'killer' has failed once: the process ended/.test(line)), 90_000)
-    expect(pods.deaths).toHaveLength(afterMs === 0 ? 3 : 5)
+    expect(pods.deaths).toHaveLength(afterMs === 0 ? 4 : 5)
     expect([...(await notesAfter(5_000))].sort()).toEqual(good.map((name) => `${name}:good`).sort())
     expect(pods.current().fleet.health().problem).toMatch(/to 'killer' .* tried again in \d+ s/)
     expect([...attempts]).toEqual(['good 1'])
@@ -159,22 +129,22 @@ describe('a message that ends its process', () => {
     })
     await clock.advance(1_000)
     await clock.settle((await sender()).send(['kill', 'good'].map((body) => pods.current().fleet.message('x', body))))
-    await until(() => pods.deaths.length === 5, 200_000)
+    await until(() => pods.deaths.length === 6, 200_000)
     await clock.advance(60_000)
-    expect(attempts).toEqual([1, 1, 1, 2, 3])
-    const [, , third = 0, fourth = 0, fifth = 0] = pods.deaths
-    expect([fourth - third > 15_000, fifth - fourth > 60_000]).toEqual([true, true])
+    expect(attempts).toEqual([1, 1, 1, 1, 2, 3])
+    const [fourth = 0, fifth = 0, sixth = 0] = pods.deaths.slice(3)
+    expect([fifth - fourth > 15_000, sixth - fifth > 60_000]).toEqual([true, true])
     const id = (await pendingKeys())[0]?.split('/')[3] ?? ''
     await clock.settle(pods.current().fleet.discard('x', id))
     expect(await notesAfter(2_000)).toEqual(['x:good'])
-    expect([pods.deaths.length, await attemptKeys()]).toEqual([5, []])
+    expect([pods.deaths.length, await attemptKeys()]).toEqual([6, []])
   })
 
   test('and later only hangs delays the others by less than a second', async () => {
     let hangs = 0
     const pods = service((die) => (state, body, turn) => {
       if (body === 'good') return note(state, body, turn)
-      if (pods.deaths.length < 3) return die()
+      if (pods.deaths.length < 4) return die()
       hangs += 1
       return new Promise(() => undefined)
     })
@@ -186,8 +156,8 @@ describe('a message that ends its process', () => {
     expect(await notesAfter(900)).toEqual(['y:good'])
   })
 
-  test('by chance, three times in a row, is received after one pause', async () => {
-    const pods = service((die) => (state, body, turn) => (pods.deaths.length < 3 ? die() : note(state, body, turn)))
+  test('by chance, four times in a row, is received after one pause', async () => {
+    const pods = service((die) => (state, body, turn) => (pods.deaths.length < 4 ? die() : note(state, body, turn)))
     await clock.advance(1_000)
     await clock.settle((await sender()).send(pods.current().fleet.message('x', 1)))
     await until(() => values().length === 1, 60_000)

@@ -28,7 +28,7 @@ for (const { name: kindName, kind } of kindsByTurn()) {
       const good = Array.from({ length: 40 }, (_, n) => `e${n}`)
       await leader.send([fleet.message('killer', how), ...good.map((entity) => fleet.message(entity, 'good'))])
 
-      // A slow machine may withdraw the announcement of an attempt before it kills, which costs one more death.
+      // A slow machine runs the suspects in groups, or ends the time alone too soon, which costs further deaths.
       let deaths = 0
       const received = async () => (await committedRecords(brokers, output)).map(({ value }) => String(value)).sort()
       const isDone = eventually(async () => expect(await received()).toContain('killer 2'))
@@ -38,8 +38,8 @@ for (const { name: kindName, kind } of kindsByTurn()) {
         child = start()
       }
       await isDone
-      expect(deaths).toBeGreaterThanOrEqual(3)
-      expect(deaths).toBeLessThanOrEqual(6)
+      expect(deaths).toBeGreaterThanOrEqual(4)
+      expect(deaths).toBeLessThanOrEqual(7)
       const expected = [...good.map((entity) => `${entity} 1`), 'killer 2'].sort()
       await eventually(async () => expect(await received()).toEqual(expected))
     })

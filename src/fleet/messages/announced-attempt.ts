@@ -1,0 +1,67 @@
+/** Runs an attempt that may end the process. The log says beforehand what a death during the attempt would prove. */
+import type { Runtime, Timer } from '../../base/runtime.js'
+import type { PendingMessage } from '../durable/pending-messages.js'
+import type { AttemptLog } from './attempt-log.js'
+import { aloneMsOf } from './attempt-rules.js'
+import type { Trial } from './search.js'
+
+export interface AnnouncingContext {
+  readonly runtime: Runtime
+  readonly attempts: AttemptLog
+  readonly leaseMs: number
+}
+
+/** `trial` is undefined if the messages are no suspects. */
+export async function attemptAnnounced<Result>(
+  context: AnnouncingContext,
+  batch: readonly PendingMessage[],
+  trial: Trial | undefined,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  const { attempts: log } = context
+  if (trial?.state === 'alone' && batch[0] !== undefined) return await attemptAlone(context, batch[0], trial, attempt)
+  const doubted = trial === undefined ? batch.filter((message) => log.mayHaveKilled(message)) : batch
+  if (doubted.length > 0) await log.announce(doubted, trial?.isSole === true ? 'sole suspect' : 'any')
+  return await attempt()
+}
+
+async function attemptAlone<Result>(
+  { runtime, attempts: log, leaseMs }: AnnouncingContext,
+  message: PendingMessage,
+  trial: Trial,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  await log.announce([message], trial.isBesideSlow ? 'slow calls' : 'none')
+  const loop = watchEventLoop(runtime, leaseMs / 2, () => log.noteBlocked())
+  let shared: Promise<void> | undefined
+  const timer = runtime.setTimer(aloneMsOf(log.of(message)), () => {
+    loop.cancel()
+    // Other messages go on only once a death would no longer count against this one.
+    shared = log.announce([message], 'sole suspect').then(trial.share, () => undefined)
+  })
+  try {
+    return await attempt()
+  } finally {
+    loop.cancel()
+    timer.cancel()
+    await shared
+  }
+}
+
+/** Calls `blocked` if the event loop stands still for `limitMs` before the watch is cancelled. */
+function watchEventLoop(runtime: Runtime, limitMs: number, blocked: () => void): Timer {
+  let seenAt = 0
+  let timer: Timer | undefined
+  const cancel = (): void => {
+    if (timer !== undefined && runtime.monotonicNow() - seenAt >= limitMs) blocked()
+    timer?.cancel()
+    timer = undefined
+  }
+  const look = (): void => {
+    cancel()
+    seenAt = runtime.monotonicNow()
+    timer = runtime.setTimer(limitMs / 4, look)
+  }
+  look()
+  return { cancel }
+}

@@ -1,0 +1,188 @@
+/** What the search for a deadly message costs, with and without such a message. All times are virtual. */
+import { Registry } from 'prom-client'
+import { describe, expect, test } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
+import { collectMetrics } from '../../../src/metrics/index.js'
+import { isLongForm } from '../../support/form.js'
+import { clock, freshCluster, until, values, withOrders } from '../../support/memory.js'
+import { killProcess, useProcesses } from '../../support/memory-processes.js'
+import { stored } from '../durable/wallets.js'
+import { note, sender } from './inboxes.js'
+import { leaseMs, type MortalPod, service } from './mortal-pods.js'
+
+useProcesses(withOrders)
+
+const patient = { timeout: 300_000 }
+const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `e${n}`)
+const blamedBy = ({ warnings }: MortalPod): string[] => [
+  ...new Set(warnings.flatMap((line) => /to '(.*)' has failed .*: the process ended/.exec(line)?.[1] ?? [])),
+]
+
+/** Each message has the name of its entity as its body. */
+async function sendTo(pod: MortalPod, entities: readonly string[]): Promise<void> {
+  await clock.advance(3_000)
+  const leader = await sender()
+  await clock.settle(leader.send(entities.map((name) => pod.current().fleet.message(name, name))))
+}
+
+/** Looks at the condition ten times a second, because it may read a whole topic. */
+async function stepUntil(isMet: () => boolean): Promise<void> {
+  for (let step = 0; step < 6_000 && !isMet(); step++) await clock.advance(100)
+  expect(isMet()).toBe(true)
+}
+
+describe('a backlog of good messages', () => {
+  /** The time to the last commit, without the time from each kill until the next owner has its first partition. */
+  async function backlogMs(kills: number, callMs: number, entities: readonly string[]): Promise<number> {
+    freshCluster(withOrders)
+    const starts: number[] = []
+    const pod = service((die, process) => async (state, body, turn) => {
+      if (starts.length === pod.deaths.length && starts.push(clock.monotonicNow()) <= kills) {
+        process.setTimer(Math.min(0.9 * callMs, 2_000), die)
+      }
+      await sleep(process, callMs)
+      note(state, `${body} ${turn.attempt}`, turn)
+    })
+    await sendTo(pod, entities)
+    await stepUntil(() => values().length >= entities.length)
+    expect([...values()].sort()).toEqual(entities.map((name) => `${name}:${name} 1`).sort())
+    expect([pod.deaths.length, blamedBy(pod)]).toEqual([kills, []])
+    killProcess(pod.current())
+    const gapsMs = pod.deaths.map((at, n) => Math.min((starts[n + 1] ?? 0) - at, leaseMs + 1_000))
+    return clock.monotonicNow() - (starts[0] ?? 0) - gapsMs.reduce((sum, ms) => sum + ms, 0)
+  }
+
+  test.each([
+    { callMs: 200, count: 300, each: 1 },
+    { callMs: 200, count: 100, each: 10 },
+    { callMs: 8_000, count: 300, each: 1 },
+    { callMs: 8_000, count: 20, each: 5 },
+  ])('takes 2, 5 and 12 times as long at most after 1, 2 and 3 kills: %j', patient, async ({ callMs, count, each }) => {
+    const entities = names(each).flatMap(() => names(count))
+    const times: number[] = []
+    for (const kills of [0, 1, 2, 3]) times.push(await backlogMs(kills, callMs, entities))
+    const [none = 0, one = 0, two = 0, three = 0] = times
+    expect(one / none).toBeLessThanOrEqual(2)
+    expect(two / one).toBeLessThanOrEqual(5)
+    expect(three / one).toBeLessThanOrEqual(12)
+  })
+
+  test('begins at once on a pod that has restarted, although the survivor had begun it', patient, async () => {
+    const begun = new Map<string, number>()
+    const start = (name: string): MortalPod =>
+      service(
+        (_, process) => async (state, body, turn) => {
+          begun.set(process.name, (begun.get(process.name) ?? 0) + 1)
+          await sleep(process, 20_000, turn.signal)
+          note(state, body, turn)
+        },
+        { name, restartMs: 2 * leaseMs },
+      )
+    const [a, b] = [start('a'), start('b')]
+    await sendTo(a, names(400))
+    await clock.advance(2_000)
+    a.current().die()
+    await until(() => begun.has('a-1'), 20_000)
+    await clock.advance(3_000)
+    expect(begun.get('b-0')).toBe(400)
+    expect(begun.get('a-1')).toBeGreaterThan(180)
+    await clock.advance(21_000)
+    expect(values()).toHaveLength(400)
+    expect([...a.warnings, ...b.warnings].join()).not.toContain('Searching')
+  })
+
+  test('has no suspect after a clean stop', async () => {
+    const pod = service((_, process) => (_state, _body, turn) => sleep(process, 25_000, turn.signal))
+    const unfinished = async (): Promise<unknown[]> =>
+      [...(await stored())].filter(([key]) => key.startsWith('/a/')).map(([, value]) => JSON.parse(value).unfinished)
+    await sendTo(pod, names(3))
+    pod.current().die()
+    await clock.advance(2 * leaseMs)
+    expect(await unfinished()).toEqual([1, 1, 1])
+    await clock.settle(pod.current().client.close())
+    expect(await unfinished()).toEqual([0, 0, 0])
+  })
+
+  test('shows its search in the log and a metric, stays healthy, and holds no other message up', async () => {
+    const pod = service((_, process) => async (state, body, turn) => {
+      if (body !== 'new') await sleep(process, 8_000)
+      note(state, body, turn)
+    })
+    await sendTo(pod, names(40))
+    for (const _ of [1, 2]) {
+      pod.current().die()
+      await clock.advance(2 * leaseMs)
+    }
+    const [{ client, fleet }, registry] = [pod.current(), new Registry()]
+    collectMetrics({ client, registry })
+    const gauge = (): Promise<string> => registry.getSingleMetricAsString('mandate_fleet_suspect_entities')
+    expect(await gauge()).toMatch(/ 40$/)
+    expect(pod.warnings.filter((line) => line.startsWith('Searching'))).toHaveLength(1)
+    expect(fleet.health().problem).toBeUndefined()
+    await clock.settle((await sender('other')).send(fleet.message('x', 'new')))
+    await until(() => values().includes('x:new'), 100)
+    await clock.advance(32_000)
+    expect([values().length, await gauge()]).toEqual([41, expect.stringMatching(/ 0$/)])
+  })
+})
+
+describe('a deadly message', () => {
+  test.each([
+    { count: 3, callMs: 200, mostDeaths: 4 },
+    { count: 300, callMs: 8_000, mostDeaths: 6 },
+    ...(isLongForm ? [{ count: 9_999, callMs: 28_000, mostDeaths: 8 }] : []),
+  ])('is the only one that is blamed: %j', patient, async ({ count, callMs, mostDeaths }) => {
+    const attempts = new Set<number>()
+    const pod = service((die, process) => async (_state, body, turn) => {
+      attempts.add(turn.attempt)
+      // It dies late, so that all the others have begun.
+      await sleep(process, body === 'killer' ? 0.9 * callMs : callMs)
+      if (body === 'killer') await die()
+    })
+    const entities = names(count)
+    entities.splice(Math.ceil(count / 100), 0, 'killer')
+    await sendTo(pod, entities)
+    for (let second = 0; second < 3_000 && blamedBy(pod).length === 0; second++) await clock.advance(1_000)
+    expect([blamedBy(pod), [...attempts]]).toEqual([['killer'], [1]])
+    expect(pod.deaths.length).toBeLessThanOrEqual(mostDeaths)
+  })
+
+  test.each([0, 300, 3_000])('that kills after %i ms costs no attempt in another fleet of the process', async (ms) => {
+    const pod = service(
+      (die, process) => async (state, body, turn) => {
+        await sleep(process, body === 'good' ? 6_000 : ms)
+        return body === 'good' ? note(state, turn.attempt, turn) : die()
+      },
+      { hasSecond: true },
+    )
+    await clock.advance(1_000)
+    const { fleet, second = fleet } = pod.current()
+    const records = [second.message('x', 'good'), fleet.message('killer', 'kill', { afterMs: 100 })]
+    await clock.settle((await sender()).send(records))
+    await stepUntil(() => blamedBy(pod).length > 0 && values().length > 0)
+    expect([blamedBy(pod), values()]).toEqual([['killer'], ['x:1']])
+  })
+
+  test.each([
+    { kind: 'named timer', awaitsMs: 1 },
+    { kind: 'named timer', awaitsMs: 1_500 },
+    { kind: 'message', awaitsMs: 1 },
+    { kind: 'message', awaitsMs: 0 },
+  ])('that blocks the event loop of the only member is held back: %j', async ({ kind, awaitsMs }) => {
+    const attempts: number[] = []
+    const pod = service((_, process) => (_state, _body, turn) => {
+      attempts.push(turn.attempt)
+      const block = (): void => process.compute(1.5 * leaseMs)
+      return awaitsMs === 0 ? block() : sleep(process, awaitsMs).then(block)
+    })
+    if (kind === 'message') await sendTo(pod, ['x'])
+    else {
+      await clock.advance(1_000)
+      const entity = await clock.settle(pod.current().fleet.open('x'))
+      await clock.settle(entity.update((_, turn) => turn.setTimer('bill', 1, { afterMs: 100 })))
+      await clock.settle(entity.close())
+    }
+    await clock.advance(90_000)
+    expect([blamedBy(pod), attempts]).toEqual([['x'], [1, 1, 1, 1, 2]])
+  })
+})
