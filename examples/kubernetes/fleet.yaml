@@ -17,8 +17,8 @@ spec:
     metadata:
       labels: { app: counters, version: v1 }
     spec:
-      # 5 s of preStop, 20 s of STOP_MS, and 5 s to spare.
-      terminationGracePeriodSeconds: 30
+      # 5 s of preStop, 120 s of STOP_MS, and 5 s to spare.
+      terminationGracePeriodSeconds: 130
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -42,7 +42,8 @@ spec:
             - { name: PORT, value: "3000" }
             # The time until another pod takes over from one that does not come back.
             - { name: LEASE_MS, value: "15000" }
-            - { name: STOP_MS, value: "20000" }
+            # A stopping pod serves on while others read its partitions, for up to half of this time. It exits when done.
+            - { name: STOP_MS, value: "120000" }
             # The member id. A restarted container keeps it, and so does not wait for its old lease.
             - name: POD_NAME
               valueFrom:

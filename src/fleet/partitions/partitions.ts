@@ -30,10 +30,19 @@ export interface PartitionsOptions<State> {
   alert(message: string): void
 }
 
-/** How long the source of a move waits for a target that shows no progress. If the source leaves, progress adds no time. */
+/** How long the source of a move waits for a target that shows no progress. The deadline of a `leave` can end the wait sooner. */
 const longestWaitMs = 30_000
 /** How often the target of a move shows progress. A shorter read costs no write. */
 const progressEveryMs = 10_000
+/** A handoff that began while this member's row showed the partition as ready arrives within this time. */
+const longestHandoffMs = 10_000
+
+/** Since when (monotonic ms) a move has this target, and the target shows this progress. */
+interface TargetWait {
+  readonly at: number
+  readonly target: MemberId | undefined
+  readonly progress: number | undefined
+}
 
 export class Partitions<State> implements SetDefinition, MoveRules {
   readonly name: string = partitionSet
@@ -44,8 +53,10 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   readonly #options: PartitionsOptions<State>
   /** A partition stays here until it has settled. */
   readonly #served = new Map<number, ServedPartition<State>>()
-  /** The served partitions that the plan gives to another member: since when (monotonic ms) the target shows this progress. */
-  readonly #unwantedSince = new Map<number, { readonly at: number; readonly progress: number | undefined }>()
+  /** The served partitions that the plan gives to another member. */
+  readonly #unwantedSince = new Map<number, TargetWait>()
+  /** The partitions that this member has shown as ready, and has not got yet: when it last showed each, in monotonic ms. */
+  readonly #expected = new Map<number, number>()
   readonly #silence: StateSilence
   readonly #lastFinish = { at: Number.NEGATIVE_INFINITY }
   #wanted: ReadonlySet<number> = new Set()
@@ -79,6 +90,10 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     return this.#wanted.has(partition)
   }
 
+  isExpected(partition: number): boolean {
+    return this.#expected.has(partition)
+  }
+
   start(ownership: Ownership, { number, isAfterCrash, replan }: ShardStart): ServedPartition<State> {
     const { runtime, terms, isBare, warn, store, receiver } = this.#options
     const closed = (): void => {
@@ -95,6 +110,7 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     this.#served.set(number, served)
     if (served.isOpen) finish = receiver.start(number, { name: served.name, term: served.term }, isAfterCrash)
     this.#unwantedSince.delete(number)
+    this.#expected.delete(number)
     void served.settled.then(() => {
       this.#served.delete(number)
       store.disown(number)
@@ -106,7 +122,9 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   planned(wanted: ReadonlySet<number>, forecast: readonly number[]): void {
     this.#wanted = wanted
     for (const partition of wanted) if (this.#unwantedSince.delete(partition)) this.#served.get(partition)?.stay()
-    this.#options.store.indexOnly(new Set([...this.#served.keys(), ...wanted, ...forecast]))
+    const now = this.#options.runtime.monotonicNow()
+    for (const [partition, at] of this.#expected) if (now - at >= longestHandoffMs) this.#expected.delete(partition)
+    this.#options.store.indexOnly(new Set([...this.#served.keys(), ...wanted, ...this.#expected.keys(), ...forecast]))
     this.#publishReady()
     this.#publishProgress()
     this.changes.notify()
@@ -115,15 +133,15 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     if (silence !== undefined) this.#options.alert(silence)
   }
 
-  mayGo(partition: number, target: MemberId | undefined, isLeaving: boolean): boolean {
+  mayGo(partition: number, target: MemberId | undefined): boolean {
     const { membership, runtime, store } = this.#options
     const served = this.open(partition)
     if (served === undefined) return true
     const now = runtime.monotonicNow()
     const row = target === undefined ? undefined : membership.log.view.members.newest.get(target)?.row
     const known = this.#unwantedSince.get(partition)
-    const keepsWait = known !== undefined && (isLeaving || known.progress === row?.readProgress)
-    const since = keepsWait ? known : { at: now, progress: row?.readProgress }
+    const keepsWait = known !== undefined && known.target === target && known.progress === row?.readProgress
+    const since = keepsWait ? known : { at: now, target, progress: row?.readProgress }
     this.#unwantedSince.set(partition, since)
     const isTargetReady = target === undefined || row?.readyPartitions?.includes(partition)
     // Without its own index this member answers nobody, so waiting would gain nothing.
@@ -143,12 +161,13 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   }
 
   #publishReady(): void {
-    const { membership, store } = this.#options
+    const { membership, runtime, store } = this.#options
     const isComing = (partition: number): boolean => {
       const owner = membership.log.ownerOf(partitionShard(partition))?.member
       return owner !== undefined && owner !== membership.member
     }
     const ready = [...this.#wanted].filter((partition) => store.isIndexed(partition) && isComing(partition))
+    for (const partition of ready) this.#expected.set(partition, runtime.monotonicNow())
     if (ready.join() === this.#ready.join()) return
     this.#ready = ready
     void membership.updateRow({ readyPartitions: ready })

@@ -6,9 +6,10 @@ import { type EntityName, type FleetName, partitionSet, shardName } from '../../
 import type { MemberId } from '../../format/names.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Membership } from '../member/membership.js'
+import { ofNewestShape } from '../placement/newest-shape.js'
 import { longestDeployMs } from '../placement/placement.js'
 import { type ForecastContext, forecastOf } from './forecast.js'
-import { isOwnedUnderOtherNumber, participantsIn, planOf, type ShardPlan } from './plan.js'
+import { isOwnedUnderOtherNumber, participantsIn, planOf, type ShardPlan, takersOf } from './plan.js'
 import type { ShardTerm } from './shard.js'
 import { type ShardWork, Worker } from './worker.js'
 
@@ -38,14 +39,16 @@ export interface ShardWorker {
   halt?(): Promise<void>
 }
 
-/** The member calls both functions in each round. */
+/** The member calls these functions in each round. */
 export interface MoveRules {
   /** Whether a handoff runs none of the user's hooks. */
   readonly isBare: boolean
   /** Gets the numbers of the shards that the plan gives to this member, in rising order, and its `forecast`. */
   planned(wanted: ReadonlySet<number>, forecast: readonly number[]): void
   /** Whether the handoff of a shard that the plan gives to `target` may begin. */
-  mayGo(shard: number, target: MemberId | undefined, isLeaving: boolean): boolean
+  mayGo(shard: number, target: MemberId | undefined): boolean
+  /** Whether this member has told the shard's owner that it is ready, so that a handoff may be under way. */
+  isExpected(shard: number): boolean
 }
 
 const maxShards = 10_000
@@ -107,6 +110,13 @@ export class ShardSet {
 
   targetOf(number: number): MemberId | undefined {
     return this.#plan.targets[number]
+  }
+
+  /** Whether a prepared move to the member may be completed, even if the plan has changed. */
+  mayReceive(member: MemberId): boolean {
+    const { name, shards } = this.definition
+    const taking = takersOf(participantsIn(this.#membership.log.view, name), shards.length, this.#context)
+    return ofNewestShape(taking).some((one) => one.member === member)
   }
 
   /** Excludes this member from the plan, so that its shards go to others. */

@@ -36,7 +36,8 @@ export class Shards {
   // The worker that runs the user's `work`, by shard name. It stays here until `work` has settled, even if the shard
   // was lost before. If this member gets the shard again, the new worker can then wait for the old one.
   readonly #workers = new Map<string, ShardWorker>()
-  readonly #moving = new Set<EntityName>()
+  // The shards whose handoffs have begun. A prepared move keeps its target, because no other member has read the shard.
+  readonly #moving = new Map<EntityName, MemberId | undefined>()
   readonly #roundEnded = new Notifier()
   readonly #closed = new AbortController()
   readonly #unlisten: readonly (() => void)[]
@@ -207,6 +208,7 @@ export class Shards {
       this.#replan()
     })
     const wanted = new Set([...this.#sets.values()].flatMap((set) => set.wanted))
+    for (const { name } of this.#terms.values()) if (this.#isExpected(name)) wanted.add(name)
     for (const name of wanted) {
       const isWithinReach = this.#terms.get(name) !== undefined || this.#member.log.ownerOf(name) === undefined
       if (isWithinReach && !this.#moving.has(name)) this.#terms.serve(name, 'share')
@@ -222,7 +224,13 @@ export class Shards {
 
   #mayGo(name: EntityName): boolean {
     const { set, number } = this.#find(name)
-    return set?.definition.moves?.mayGo(number, set.targetOf(number), set.isStopped) ?? true
+    return set?.definition.moves?.mayGo(number, set.targetOf(number)) ?? true
+  }
+
+  /** This member serves such a shard whatever the plan says, so that a further move is prepared too. */
+  #isExpected(name: EntityName): boolean {
+    const { set, number } = this.#find(name)
+    return set?.definition.moves?.isExpected(number) === true && set.mayReceive(this.#member.member)
   }
 
   #handOff(names: readonly EntityName[]): void {
@@ -230,7 +238,8 @@ export class Shards {
       .filter((name) => !this.#moving.has(name))
       .map((entity) => ({ entity, to: () => this.#targetOf(entity) }))
     for (const { entity } of moves) {
-      this.#moving.add(entity)
+      const { set, number } = this.#find(entity)
+      this.#moving.set(entity, set?.definition.moves && set.targetOf(number))
       // Stop all workers at once, so that their last sends share a transaction.
       this.#workers.get(entity)?.stop()
     }
@@ -245,7 +254,8 @@ export class Shards {
     if (ownership.signal.aborted || this.#moving.has(name)) return
     // This member can be handed a shard that its own plan does not give it, for example by a member that has not yet
     // read that this one stopped serving the set. Pass such a shard on without running `work`.
-    if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
+    const isWanted = set?.targetOf(number) === this.#member.member || this.#isExpected(name)
+    if (set === undefined || !isWanted) return this.#handOff([name])
     const worker = set.definition.start(ownership, {
       number,
       isAfterCrash,
@@ -260,7 +270,8 @@ export class Shards {
 
   #targetOf(name: EntityName): MemberId | undefined {
     const { set, number } = this.#find(name)
-    return set?.targetOf(number)
+    const prepared = this.#moving.get(name)
+    return prepared !== undefined && set?.mayReceive(prepared) === true ? prepared : set?.targetOf(number)
   }
 
   #find(name: EntityName): { readonly set: ShardSet | undefined; readonly number: number } {

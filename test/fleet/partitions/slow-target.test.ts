@@ -59,10 +59,13 @@ test('the move goes on when the read has stood still for 30 s', async () => {
   expect(await ownerOfLarge(a)).toBe('b')
 })
 
-test('an old owner that leaves does not wait for the read, however much time it has', async () => {
-  const { a } = await slowPair()
-  await clock.advance(15_000)
-  expect(await durationOf(a.fleet.leave({ timeoutMs: 600_000 }))).toBeLessThan(35_000)
+test('an old owner that leaves serves on while the read makes progress', async () => {
+  const { a, b } = await slowPair()
+  const leaving = a.fleet.leave({ timeoutMs: 600_000 })
+  await clock.advance(100_000)
+  expect(await durationOf(add(a, nameIn(large), 1))).toBeLessThan(1_000)
+  expect(await durationOf(leaving)).toBeLessThan(60_000)
+  expect(await durationOf(add(b, nameIn(large), 1))).toBeLessThan(1_000)
 })
 
 test('an old owner without hooks serves until 3 s before the end of its leave', async () => {

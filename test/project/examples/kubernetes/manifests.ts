@@ -52,3 +52,19 @@ export function manifestOf(name: string): Manifest {
   const documents = parseAllDocuments(textOfManifest(name)).map((document) => document.toJS())
   return Object.fromEntries(documents.map(({ kind, spec }) => [kind, spec])) as Manifest
 }
+
+/** The settings that decide the course of a rolling deploy. */
+export function rolloutOf(
+  name: string,
+): Record<'replicas' | 'minReadyMs' | 'preStopMs' | 'stopMs' | 'leaseMs', number> {
+  const { replicas, minReadySeconds, template } = manifestOf(name).Deployment
+  const [{ env, lifecycle }] = template.spec.containers
+  const numberOf = (variable: string): number => Number(env.find((entry) => entry.name === variable)?.value)
+  return {
+    replicas,
+    minReadyMs: minReadySeconds * 1_000,
+    preStopMs: (lifecycle?.preStop.sleep.seconds ?? 0) * 1_000,
+    stopMs: numberOf('STOP_MS'),
+    leaseMs: numberOf('LEASE_MS'),
+  }
+}

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
+import { rolloutOf } from '../../../project/examples/kubernetes/manifests.js'
 import { defaultStage, shrunk, shrunkAccounts, sumOf } from '../durable/accounts.js'
 import type { Stored } from '../durable/stored.js'
 import { byPartition, million, storedFleet } from '../idle/fleets.js'
@@ -9,13 +10,14 @@ import { indexAll } from '../idle/indexing.js'
 import type { Bench, Measure, Subject } from '../measure.js'
 import { sharedRounds } from '../once-per-run.js'
 import { missingJava } from '../writes.js'
-import { replicas, Service } from './service.js'
+import { Service } from './service.js'
 
+const { replicas } = rolloutOf('fleet')
 const cpuRate = 1_000
 /** On two cores it leaves a third of the CPU idle. */
 const deployRate = 100
-/** At this rate a pod needs about 14 s to read its third of a million entities, which is 225 MB. */
-const slowMegabits = 125
+/** At this rate a pod needs about 30 s to read its third of a million entities, which is 225 MB. */
+const slowMegabits = 60
 const slowRow = `mandate, a million entities, ${slowMegabits} Mbit/s from Kafka to each pod`
 
 async function unstored(bench: Bench, accounts: number): Promise<Stored> {
@@ -106,7 +108,7 @@ function deployRows(figure: keyof Deploy): readonly Subject[] {
     row('mandate, nothing stored before', (bench) => unstored(bench, million)),
     stored('mandate, a million entities'),
     stored(slowRow, { megabits: slowMegabits }),
-    stored(`${slowRow}, STOP_MS of 30 s`, { megabits: slowMegabits, stopMs: 30_000 }),
+    stored(`${slowRow}, STOP_MS of 20 s`, { megabits: slowMegabits, stopMs: 20_000 }),
   ]
 }
 

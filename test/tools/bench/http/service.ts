@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { Agent, request } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
+import { rolloutOf } from '../../../project/examples/kubernetes/manifests.js'
 import { accountName, countNotices, shrunk, sumOf } from '../durable/accounts.js'
 import type { Stored } from '../durable/stored.js'
 import { clientOf } from '../fleet/stage.js'
@@ -11,10 +12,7 @@ import type { Bench } from '../measure.js'
 import { Remote } from '../remote.js'
 import type { Commands, Setup } from './member.js'
 
-export const replicas = 3
-const minReadyMs = 10_000
-const preStopMs = 5_000
-const exampleStopMs = 20_000
+const { replicas, minReadyMs, preStopMs, stopMs: exampleStopMs } = rolloutOf('fleet')
 
 export class Service {
   readonly #stored: Stored
