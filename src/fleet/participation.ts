@@ -161,6 +161,8 @@ export class Participation<State> {
     this.#client.closing.throwIfAborted()
     if (this.#attempt === undefined) {
       if (this.#leftEntities !== undefined) return this.#leftEntities
+      // During a shutdown, `join` resolves without joining.
+      if (this.#client.isShuttingDown()) throw leftError(this.#settings.fleet)
       throw coordinationError('CONFIG', `${noMember}; call join() first`, { option: 'fleet' })
     }
     const deadline = firstReads.deadline(workTimeoutMs(settings.policy.leaseMs), { ...(signal && { signal }) })

@@ -39,7 +39,8 @@ export function gracefulShutdown(options: ShutdownOptions): () => Promise<Shutdo
   const client = internalsOf(options.client)
   const { runtime, diagnostics } = client.services
   const servers = [server].flat()
-  const drain = servers.length === 0 ? undefined : new ServerDrain(runtime, servers)
+  const alert = (message: string): void => diagnostics.alert({}, message)
+  const drain = servers.length === 0 ? undefined : new ServerDrain(runtime, servers, { maxMs: timeoutMs / 2, alert })
   let result: Promise<ShutdownResult> | undefined
 
   function stop(): Promise<ShutdownResult> {
@@ -50,7 +51,8 @@ export function gracefulShutdown(options: ShutdownOptions): () => Promise<Shutdo
   const stopListening = exitOnSignals(signals, {
     run: async () => (await stop()).isClean,
     running: () => drain?.running ?? 0,
-    alert: (message) => diagnostics.alert({}, message),
+    alert,
+    reportEndedWait: (err) => diagnostics.debug({ err }, 'The shutdown ended a call whose rejection no code handles'),
     timeoutMs,
   })
   return stop
@@ -77,7 +79,7 @@ async function shutDown(
   if (cutRequests > 0) {
     diagnostics.alert(
       {},
-      `The shutdown cut off ${cutRequests} ${cutRequests === 1 ? 'request that was' : 'requests that were'} still running after ${Math.round(shares.drain * timeoutMs)} ms; end long responses at the signal, end a response also if its caller has gone, or raise timeoutMs of gracefulShutdown`,
+      `The shutdown cut off ${cutRequests} ${cutRequests === 1 ? 'request that was' : 'requests that were'} still running after ${Math.round(shares.drain * timeoutMs)} ms; end long responses at the signal, or raise timeoutMs of gracefulShutdown`,
     )
   }
   await waitAtMost(runtime, msUntil(shares.drain), Promise.all(drainsOf.get(client) ?? []))

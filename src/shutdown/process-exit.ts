@@ -1,5 +1,6 @@
 /** Ends the process after a shutdown that a signal began, also if other handles would keep it alive. */
 import { backgroundRuntime, nextTurn } from '../base/runtime.js'
+import { tolerateEndedWaits } from './ended-waits.js'
 
 export interface SignalledShutdown {
   /** Resolves with whether the shutdown was clean. */
@@ -7,6 +8,7 @@ export interface SignalledShutdown {
   /** The number of requests that an exit would cut off now. */
   running(): number
   alert(message: string): void
+  readonly reportEndedWait: (error: unknown) => void
   readonly timeoutMs: number
 }
 
@@ -40,6 +42,7 @@ export function exitOnSignals(signals: readonly NodeJS.Signals[], shutdown: Sign
 }
 
 async function runAndExit(shutdown: SignalledShutdown, endsAt: number): Promise<void> {
+  if (signalled.endsAt === 0) tolerateEndedWaits(shutdown.reportEndedWait)
   signalled.unfinished += 1
   signalled.endsAt = Math.max(signalled.endsAt, endsAt)
   if (!(await shutdown.run())) process.exitCode ||= 1
@@ -48,7 +51,7 @@ async function runAndExit(shutdown: SignalledShutdown, endsAt: number): Promise<
   // These timers keep nothing alive. A process without other handles exits before them, with its output flushed.
   const leftMs = signalled.endsAt - backgroundRuntime.monotonicNow()
   backgroundRuntime.setTimer(Math.min(patienceMs, leftMs), () => {
-    const handles = [...new Set(process.getActiveResourcesInfo())].join(', ')
+    const handles = [...new Set(process.getActiveResourcesInfo())].join(', ') || 'the runtime does not say why'
     shutdown.alert(
       `The shutdown has ended, but the process is still alive (${handles}). It exits ${shutdown.timeoutMs} ms after the signal at the latest; close your own resources in the option cleanup of gracefulShutdown`,
     )

@@ -5,7 +5,7 @@
  * does, and no listener reaches the second server that Fastify binds for `localhost`.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import type { Server, ServerResponse } from 'node:http'
+import { Server, type ServerResponse } from 'node:http'
 import { Server as NetServer, Socket } from 'node:net'
 import { deferred } from '../base/deferred.js'
 import { type Runtime, waitAtMost } from '../base/runtime.js'
@@ -21,8 +21,20 @@ interface ChannelMessage {
 
 /** How long connections without a request stay open. A request that is already on its way then gets a response. */
 const lingerMs = 250
+/** A timeout of minutes is meant for a handover or a job, and a handler that is long done must not cost those minutes. */
+const maxOrphanWaitMs = 30_000
+/** The HTTP servers of Bun do not listen through `net.Server`, so only their own `close` stops them. */
+const isBun = process.versions.bun !== undefined
+
+/** The wait for handlers whose callers have gone. */
+interface OrphanWait {
+  /** Counts from the start of the drain. Such a handler may be done, so it must not use up the time of later steps. */
+  readonly maxMs: number
+  alert(message: string): void
+}
 
 export class ServerDrain {
+  readonly #orphanWait: OrphanWait
   readonly #runtime: Runtime
   readonly #given: readonly Server[]
   readonly #servers: Set<NetServer>
@@ -41,7 +53,8 @@ export class ServerDrain {
   #unanswerable = 0
   #changed: (() => void) | undefined
 
-  constructor(runtime: Runtime, servers: readonly Server[]) {
+  constructor(runtime: Runtime, servers: readonly Server[], orphanWait: OrphanWait) {
+    this.#orphanWait = orphanWait
     this.#runtime = runtime
     this.#given = servers
     this.#servers = new Set(servers)
@@ -60,7 +73,11 @@ export class ServerDrain {
 
   /** The requests that have begun, and whose responses are not complete. An `EventSource` does not count. */
   get running(): number {
-    let count = this.#orphans.running
+    return this.#awaitedByCallers + this.#orphans.running
+  }
+
+  get #awaitedByCallers(): number {
+    let count = 0
     for (const responses of this.#connections.values()) {
       for (const response of responses) if (!isEventSource(response)) count += 1
     }
@@ -70,25 +87,39 @@ export class ServerDrain {
   /** Resolves with the number of requests that it cut off at `endsAt`. All connections are closed then. */
   async drain(endsAt: number): Promise<number> {
     this.#isDraining = true
-    this.#orphans.forgetOld(this.#runtime.monotonicNow())
-    for (const server of this.#servers) stopListening(server)
+    const beganAt = this.#runtime.monotonicNow()
+    this.#orphans.forgetOld(beganAt)
+    const orphansEndAt = beganAt + Math.min(this.#orphanWait.maxMs, maxOrphanWaitMs)
+    const awaitsOrphans = (): boolean => this.#runtime.monotonicNow() < orphansEndAt && this.#orphans.running > 0
+    const isIdle = (): boolean => this.#awaitedByCallers === 0 && !awaitsOrphans()
     this.#closeAfterLastResponses()
-    while (this.#connections.size > 0 || this.#orphans.running > 0) {
+    while (this.#connections.size > 0 || awaitsOrphans()) {
+      if (!isBun || !this.#hasUnsentEnd()) for (const server of this.#servers) stopListening(server)
       const leftMs = endsAt - this.#runtime.monotonicNow()
       if (leftMs <= 0) break
-      const wasIdle = this.running === 0
+      const wasIdle = isIdle()
       const change = deferred<true>()
       this.#changed = () => change.resolve(true)
       const hasChanged = await waitAtMost(this.#runtime, Math.min(leftMs, lingerMs), change.promise)
-      if (!hasChanged) this.#orphans.collect(this.#runtime, endsAt)
-      if (wasIdle && !hasChanged && this.running === 0) break
+      if (wasIdle && !hasChanged && isIdle()) break
     }
-    const cut = this.running + this.#unanswerable
+    if (this.#orphans.running > 0) {
+      this.#orphanWait.alert(
+        `The shutdown waited ${Math.round(this.#runtime.monotonicNow() - beganAt)} ms for responses whose callers have gone, and goes on without ${this.#orphans.running} of them; end a response also if its caller has gone: see docs/guides/shutdown.md#end-a-response-whose-caller-has-gone`,
+      )
+    }
+    const cut = this.#awaitedByCallers + this.#unanswerable
+    for (const server of this.#servers) stopListening(server)
     for (const [name, listener] of this.#channels) unsubscribe(name, listener)
     for (const socket of this.#connections.keys()) socket.destroy()
     for (const server of this.#given) server.closeAllConnections()
     this.#connections.clear()
     return cut
+  }
+
+  /** Whether the `close` of an HTTP server would cut off a response now. */
+  #hasUnsentEnd(): boolean {
+    return [...this.#connections.values()].some((responses) => [...responses].some((one) => one.writableEnded))
   }
 
   /** A variable of `drain` would keep a response from the garbage collector for as long as `drain` waits. */
@@ -134,7 +165,7 @@ export class ServerDrain {
 
   /** A server with the port and the handler of a given one is a further binding of it, and is drained too. */
   #isOurs(server: NetServer | null | undefined): boolean {
-    if (!(server instanceof NetServer)) return false
+    if (!isServer(server)) return false
     if (this.#servers.has(server)) return true
     const handlers = server.listeners('request')
     const isBinding = this.#given.some(
@@ -150,6 +181,11 @@ export class ServerDrain {
   }
 }
 
+/** Bun's HTTP server is no `net.Server`. */
+function isServer(value: unknown): value is NetServer {
+  return value instanceof NetServer || value instanceof Server
+}
+
 function portOf(server: NetServer): number | undefined {
   const address = server.address()
   return typeof address === 'object' ? address?.port : undefined
@@ -157,7 +193,9 @@ function portOf(server: NetServer): number | undefined {
 
 /** The `close` of an HTTP server also destroys connections whose response has ended but is not yet sent in full. */
 function stopListening(server: NetServer): void {
-  if (server.listening) NetServer.prototype.close.call(server)
+  if (!server.listening) return
+  if (isBun) server.close()
+  else NetServer.prototype.close.call(server)
 }
 
 /** Node then sends `Connection: close`. After a `setHeader`, `writeHead` would drop repeated headers of a list. */
@@ -172,16 +210,19 @@ function isEventSource({ req, headersSent, writableEnded }: ServerResponse): boo
 
 /**
  * Finds the connections that were accepted before the tracking began. Node has no documented list of them. The handles
- * of the process lack the TLS sockets, and the parsers of a server lack the upgraded ones.
+ * of the process lack the TLS sockets, and the parsers of a server lack the upgraded ones. Bun has neither, but a set of its own.
  */
 function openSockets(servers: readonly Server[]): readonly ServerSocket[] {
   const handles = (process as { _getActiveHandles?: () => unknown[] })._getActiveHandles?.() ?? []
   const parsed = servers.flatMap((server) => {
-    const key = Object.getOwnPropertySymbols(server).find(
-      ({ description }) => description === 'http.server.connections',
-    )
-    const parsers: { all?(): readonly { readonly socket?: unknown }[] } | undefined = key && Reflect.get(server, key)
-    return parsers?.all?.().map(({ socket }) => socket) ?? []
+    const parsers = hiddenField<{ all?(): readonly { readonly socket?: unknown }[] }>(server, 'http.server.connections')
+    const tracked = hiddenField<unknown>(server, 'http.server.trackedConnections')
+    return tracked instanceof Set ? [...tracked] : (parsers?.all?.().map(({ socket }) => socket) ?? [])
   })
   return [...handles, ...parsed].filter((socket) => socket instanceof Socket)
+}
+
+function hiddenField<T>(server: Server, name: string): T | undefined {
+  const key = Object.getOwnPropertySymbols(server).find(({ description }) => description === name)
+  return key && Reflect.get(server, key)
 }

@@ -10,7 +10,9 @@ import { projectPath } from '../support/project-root.js'
 const programs = [
   'src/cli/main.js',
   'test/support/programs/member.js',
-  ...['consumer', 'fleet', 'jobs', 'leases', 'system/chaos', 'system/terms'].map((at) => `test/${at}/programs/*.js`),
+  ...['consumer', 'fleet', 'jobs', 'leases', 'shutdown', 'system/chaos', 'system/terms'].map(
+    (at) => `test/${at}/programs/*.js`,
+  ),
 ]
 
 export async function setup(): Promise<() => void> {

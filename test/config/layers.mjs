@@ -54,7 +54,7 @@ const layers = {
   'jobs/': `${inRoles} roles/observe/describe.ts roles/term/{leadership,term,term-notes}.ts npm:croner`,
   'verify/': `${withServices} consumer/fetch/committed.ts`,
   'client/': `${allOfClient} ${recordBuffer}`,
-  'shutdown/': 'base/ client/{client,internals}.ts node:{diagnostics_channel,http,net,os,v8,vm}',
+  'shutdown/': 'base/ client/{client,internals}.ts node:{diagnostics_channel,http,net,os}',
   'index.ts': `${allOfClient} shutdown/`,
   'fleet/log/': sendsRequests,
   'fleet/placement/': `${pure} fleet/log/fleet-view.ts`,

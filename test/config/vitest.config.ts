@@ -49,7 +49,10 @@ const waiting = [
   'test/system/interop/released-import.live.test.ts',
   'test/system/interop/released-attempts.live.test.ts',
 ]
+/** These need a large install of `test/config/installs`. */
+const withInstalls = ['test/system/runtimes/*.process.test.ts']
 const deferred = [
+  ...withInstalls,
   ...ofTools,
   ...waiting,
   ...takingTurns.flatMap((group) => group.filter((file) => !byTurn(group).includes(file))),

@@ -4,9 +4,10 @@ import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import { type AddressInfo, connect, type Socket } from 'node:net'
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { setTimeout as delay } from 'node:timers/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect as connectSecurely } from 'node:tls'
 import express, { type RequestHandler } from 'express'
 import { fastify } from 'fastify'
@@ -174,9 +175,18 @@ test.each<[string, RequestHandler]>([
   expect(await stopped).toEqual(clean)
 })
 
-test('counts such a handler as cut off at the deadline', async () => {
+test('forces no garbage collection to learn whether such a handler is done', async () => {
+  const flags: number[] = []
+  const observer = new PerformanceObserver((list) => {
+    for (const entry of list.getEntries()) flags.push(entry.toJSON().detail.flags)
+  })
+  observer.observe({ type: 'gc' })
+  onTestFinished(() => observer.disconnect())
   const { stop, response } = await deserted(() => undefined, { timeoutMs: 300 })
-  expect(await stop()).toEqual({ cutRequests: 1, isClean: false })
+  await stop()
+  // Node queues an entry in one turn, and delivers it in the next.
+  await nextTurn().then(nextTurn)
+  expect(flags.filter((flag) => flag & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED)).toEqual([])
   response.end()
 })
 
@@ -199,12 +209,11 @@ const silentServers: Record<string, (work: Work) => Promise<Server>> = {
 }
 
 test.each(Object.entries(silentServers))(
-  'waits only while a handler of %s works for a caller that left',
+  'stays clean if a handler of %s ends no response for a caller that left',
   async (_name, serve) => {
     const works: (() => void)[] = []
     const server = await listening(await serve(() => new Promise((resolve) => works.push(resolve))))
-    const cleanup = vi.fn()
-    const { stop } = shutdownOf({ server, cleanup })
+    const { stop } = shutdownOf({ server, timeoutMs: 300 })
     for (const count of [1, 2]) {
       const socket = connect(portOf(server), '127.0.0.1').resume()
       socket.write('GET / HTTP/1.1\r\nHost: pod\r\n\r\n')
@@ -212,12 +221,7 @@ test.each(Object.entries(silentServers))(
       await once(socket.end(), 'close')
     }
     works.shift()?.()
-    const stopped = stop()
-    // Long enough for the drain to collect garbage.
-    await delay(600)
-    expect(cleanup).not.toHaveBeenCalled()
-    works.shift()?.()
-    expect(await stopped).toEqual(clean)
+    expect(await stop()).toEqual(clean)
   },
 )
 

@@ -22,3 +22,25 @@ test('a pod waits neither for a request that it only passed on, nor for one that
   await clock.advance(60_000)
   expect(await clock.settle(stopOwner())).toEqual({ cutRequests: 0, isClean: true })
 })
+
+test.each([
+  { timeoutMs: undefined, waitMs: 10_000 },
+  { timeoutMs: 600_000, waitMs: 30_000 },
+])('the wait for a response that is never ended is bounded, and ends clean: %o', async ({ timeoutMs, waitMs }) => {
+  const { owner } = await ownerAndOther()
+  const stop = gracefulShutdown({ client: owner.client, server: owner.server, signals: [], timeoutMs })
+  const arrived = nextRequest(owner)
+  const caller = request(`${owner.address}/acme`, { agent: false }).on('error', () => undefined)
+  caller.end()
+  const { response } = await driven(arrived)
+  caller.destroy()
+  await driven(once(response, 'close'))
+  const results: unknown[] = []
+  void stop().then((result) => results.push(result))
+  while (owner.server.listening) await clock.advance(100)
+  await clock.advance(waitMs - 500)
+  expect(results).toEqual([])
+  await clock.advance(1_500)
+  expect(results).toEqual([{ cutRequests: 0, isClean: true }])
+  expect(response.writableEnded).toBe(false)
+})

@@ -12,7 +12,7 @@ test.each([
   { hasSentHead: true, responses: 1, cut: 1 },
 ])('a pipelined request gets its response or counts as cut off: %o', async ({ hasSentHead, responses, cut }) => {
   const server = createServer().listen(0, '127.0.0.1')
-  const drain = new ServerDrain(systemRuntime, [server])
+  const drain = new ServerDrain(systemRuntime, [server], { maxMs: 0, alert: expect.unreachable })
   await once(server, 'listening')
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
   async function request(): Promise<ServerResponse> {
