@@ -165,7 +165,15 @@ export const minimumsOfPartitions: Minimums = {
   'id: loaded under differing clocks': 100,
 }
 
+const backlogs: Minimums = {
+  'backlog: 1 kill(s)': 30,
+  'backlog: 2 kill(s)': 60,
+  'backlog: 3 kill(s)': 30,
+  'backlog: given back during its calls': 30,
+}
+
 export const minimumsOfMessages: Minimums = {
+  ...backlogs,
   ...sieges,
   'attempt: above 1': 10_000,
   'fault: second read': 400,
@@ -199,6 +207,7 @@ export const minimumsOfMessages: Minimums = {
 }
 
 export const minimumsOfLifecycles: Minimums = {
+  ...backlogs,
   'fault: all members replaced': 150,
   'named timer: received': 4_000,
   'named timer: received after a failure': 120,

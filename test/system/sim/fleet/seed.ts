@@ -1,5 +1,6 @@
 /** One seed of a fleet: a phase of faults, then one in which every entity must find an owner who serves it. */
 import type { Verdict } from '../seed.js'
+import { violationsOfTime } from './backlog.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { durableFaults, faults } from './faults.js'
@@ -37,8 +38,9 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
     ...(kind === 'lifecycle' ? violationsOfLifecycles(world) : violationsOfState(world)),
     ...violationsOfPartitions(world, ledger),
   ]
-  for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const { process } of world.lives) process.kill()
+  violations.push(...(await violationsOfTime(world)))
+  for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   return { seed, violations, counts, story: world.story }
 }
 

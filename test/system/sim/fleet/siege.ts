@@ -33,7 +33,7 @@ const sieges: Readonly<Record<Vice, Siege>> = {
   kills: { entities: 1, calls: Number.POSITIVE_INFINITY, withinMs: 15_000 },
 }
 
-const killsUntilHeld = 3
+const killsUntilHeld = 4
 /** Shorter than the first pause after a death. */
 const heldMs = 10_000
 const retriesPerSecond = 100

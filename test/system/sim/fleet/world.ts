@@ -30,9 +30,11 @@ import type { Vice } from './vices.js'
 
 const ignore = (): void => undefined
 
-function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
+export function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
   return <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
 }
+
+export type Host = Pick<FleetLife, 'client' | 'process' | 'network'>
 
 export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle'
 
@@ -369,8 +371,23 @@ export class FleetWorld {
 
   /** Starts a process that joins the fleet. */
   bear(memberId: string, shape: number = this.#nextShape): FleetLife {
-    const { clock, random, counts } = this
+    const { versions } = this.setting
     const born = this.lives.length
+    const isOld = this.setting.hasOldMembers === true && born % 2 === 1 && !this.isWhole
+    const { client, process, network } = this.host(memberId, born, isOld)
+    if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
+    network.weather.statePollMs = this.isWhole ? 0 : (this.setting.lateIndexMs ?? 0)
+    const version = versions[born % versions.length] ?? 'plain'
+    const life = new FleetLife(this, client, process, network, { version, shape, isOld })
+    this.lives.push(life)
+    this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${version} codec and shape ${shape}` : ''}`)
+    void life.live()
+    return life
+  }
+
+  /** Starts a process with a client. `born` is the number of processes before it. */
+  host(memberId: string, born: number, isOld: boolean): Host {
+    const { clock, random, counts } = this
     const seed = (this.setting.seed * 1_000 + born) | 0
     const wallOffsetMs = born % 2 === 1 ? (this.setting.wallAheadMs ?? 0) : 0
     const process = new SimulatedProcess(`${memberId}/${born}`, clock, { seed, wallOffsetMs })
@@ -383,11 +400,8 @@ export class FleetWorld {
       counts,
       weather: { ...weather },
     })
-    if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
-    network.weather.statePollMs = this.isWhole ? 0 : (this.setting.lateIndexMs ?? 0)
     const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
-    const { leaseMs, requestTimeoutMs, versions } = this.setting
-    const isOld = this.setting.hasOldMembers === true && born % 2 === 1 && !this.isWhole
+    const { leaseMs, requestTimeoutMs } = this.setting
     const cluster = this.#observed(process, isOld)
     const client = new CoordinationClient({
       kafka: {
@@ -397,12 +411,7 @@ export class FleetWorld {
       logger: { debug: ignore, info: ignore, warn, error: warn },
       ...{ memberId, leaseMs, requestTimeoutMs },
     })
-    const version = versions[born % versions.length] ?? 'plain'
-    const life = new FleetLife(this, client, process, network, { version, shape, isOld })
-    this.lives.push(life)
-    this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${version} codec and shape ${shape}` : ''}`)
-    void life.live()
-    return life
+    return { client, process, network }
   }
 
   nameIn(partition: number, index: number): string {
