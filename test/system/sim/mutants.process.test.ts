@@ -33,6 +33,7 @@ const foundSoon: readonly string[] = [
   'message-bulk-write-overtaken-by-a-load',
   'message-deleted-apart',
   'message-discarded-out-of-turn',
+  'message-every-suspect-alone',
   'message-killer-never-alone',
   'message-mark-by-time-alone',
   'message-mark-ignored',
