@@ -22,6 +22,7 @@ export async function attemptAnnounced<Result>(
   if (trial?.state === 'alone' && batch[0] !== undefined) return await attemptAlone(context, batch[0], trial, attempt)
   const doubted = trial === undefined ? batch.filter((message) => log.mayHaveKilled(message)) : batch
   if (doubted.length > 0) await log.announce(doubted, trial?.isSole === true ? 'sole suspect' : 'any')
+  trial?.share()
   return await attempt()
 }
 

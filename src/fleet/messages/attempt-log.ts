@@ -132,6 +132,8 @@ export class AttemptLog {
     const { aloneIn, ...attempts } = attemptsIn(record?.value)
     const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
     if (hasDied) await this.store(message, afterDeath(attempts, brokerNow()))
+    // The message may wait long for its turn, and a death meanwhile must not count against it.
+    else if (aloneIn !== undefined) await this.store(message, { ...attempts, isBesideSlow: undefined })
     else this.note(message, attempts)
   }
 

@@ -20,7 +20,8 @@ const maxOneByOne = 100
 const firstHoldMs = 15_000
 const longestHoldMs = 4 * 3_600_000
 const firstAloneMs = 500
-const longestAloneMs = 30_000
+/** The search does not wait longer for a `receive` to end its process. */
+export const longestTrialMs = 30_000
 const deathText = 'the process ended or lost its lease while `receive` ran for this message and no other'
 /** MESSAGE_TOO_LARGE and RECORD_LIST_TOO_LARGE. */
 const tooLarge: ReadonlySet<unknown> = new Set([10, 18])
@@ -50,7 +51,7 @@ export function mayShareAttempt(first: Attempts, next: Attempts): boolean {
  * falls back once the process has outlived an attempt, or a message that now only hangs would stop all others at each retry.
  */
 export function aloneMsOf({ unfinished }: Attempts): number {
-  return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, 0), longestAloneMs)
+  return Math.min(firstAloneMs * 4 ** Math.max(unfinished - 1, 0), longestTrialMs)
 }
 
 export function announced(attempts: Attempts, company: Company, process: string): Attempts {

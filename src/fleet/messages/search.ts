@@ -7,7 +7,7 @@
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { Attempts } from '../../format/fleet/attempts.js'
-import { groupSizeOf, mustRunAlone } from './attempt-rules.js'
+import { groupSizeOf, longestTrialMs, mustRunAlone } from './attempt-rules.js'
 
 /** The messages that one member is receiving. */
 export interface Workload {
@@ -27,7 +27,7 @@ export interface Trial {
   readonly isBesideSlow: boolean
   /** Call it when `receive` turns out to wait for something. */
   noteSlow(): void
-  /** Lets other messages go on beside a suspect that has run alone. */
+  /** Call it when the attempt begins to run beside other messages. If it hangs, the trial ends after `longestTrialMs`. */
   share(): void
   end(): void
 }
@@ -35,6 +35,7 @@ export interface Trial {
 interface Entry extends Trial {
   state: Trial['state']
   isBesideSlow: boolean
+  limit?: Timer
   admitted(): void
 }
 
@@ -82,7 +83,7 @@ export class Search {
     return this.#phase !== undefined
   }
 
-  /** `admitted` is called when a trial that had to wait may begin. The caller must end each trial once. */
+  /** `admitted` is called when a trial that had to wait may begin. The caller must end each trial. */
   join(attempts: Attempts, admitted: () => void): Trial {
     const of = mustRunAlone(attempts) ? undefined : this.#classOf(attempts)
     const entry: Entry = {
@@ -95,6 +96,8 @@ export class Search {
       noteSlow: () => of && this.#endQuick(of),
       share: () => {
         entry.state = 'shared'
+        entry.limit?.cancel()
+        if (this.#running.has(entry)) entry.limit = this.#runtime.setTimer(longestTrialMs, entry.end)
         this.#reviewSoon()
       },
       end: () => this.#end(entry, of),
@@ -137,6 +140,7 @@ export class Search {
   }
 
   #end(entry: Entry, of: SuspectClass | undefined): void {
+    entry.limit?.cancel()
     this.#waitingAlone.delete(entry)
     of?.waiting.delete(entry)
     if (this.#running.delete(entry) && of !== undefined) of.running -= 1

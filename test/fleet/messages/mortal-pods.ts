@@ -19,10 +19,17 @@ export interface MortalPod {
   current(): ClientProcess & { readonly fleet: Wallets; readonly second: Wallets | undefined; die(): unknown }
 }
 
+interface ServiceOptions {
+  readonly name?: string
+  readonly restartMs?: number
+  readonly hasSecond?: boolean
+  readonly timeoutMs?: number
+}
+
 /** `die` ends the process that calls it. */
 export function service(
   receiveWith: (die: () => Promise<never>, process: ClientProcess['process']) => Receive,
-  { name = 'pod', restartMs = 100, hasSecond = false }: { name?: string; restartMs?: number; hasSecond?: boolean } = {},
+  { name = 'pod', restartMs = 100, hasSecond = false, ...settings }: ServiceOptions = {},
 ): MortalPod {
   const warnings: string[] = []
   const deaths: number[] = []
@@ -39,7 +46,7 @@ export function service(
       }
       return new Promise(() => undefined)
     }
-    const durable = { initial: () => ({ balance: 0 }), partitions, receive: receiveWith(die, process) }
+    const durable = { initial: () => ({ balance: 0 }), partitions, receive: receiveWith(die, process), ...settings }
     const join = (of: typeof client, fleetName: string): Wallets => {
       const fleet = new Fleet<undefined, Wallet>({ client: of, name: fleetName, placement: 'partition', durable })
       void fleet.join()

@@ -2,11 +2,13 @@
 import { Registry } from 'prom-client'
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
+import { keyPartition } from '../../../src/format/partition.js'
 import { collectMetrics } from '../../../src/metrics/index.js'
 import { isLongForm } from '../../support/form.js'
 import { clock, freshCluster, until, values, withOrders } from '../../support/memory.js'
 import { killProcess, useProcesses } from '../../support/memory-processes.js'
-import { stored } from '../durable/wallets.js'
+import { overwrite, stored } from '../durable/wallets.js'
+import { partitions } from '../partitions/pods.js'
 import { note, sender } from './inboxes.js'
 import { leaseMs, type MortalPod, service } from './mortal-pods.js'
 
@@ -38,7 +40,7 @@ describe('a backlog of good messages', () => {
     const starts: number[] = []
     const pod = service((die, process) => async (state, body, turn) => {
       if (starts.length === pod.deaths.length && starts.push(clock.monotonicNow()) <= kills) {
-        process.setTimer(Math.min(0.9 * callMs, 2_000), die)
+        process.setTimer(Math.min(0.9 * callMs, 2_000), () => void die())
       }
       await sleep(process, callMs)
       note(state, `${body} ${turn.attempt}`, turn)
@@ -123,6 +125,55 @@ describe('a backlog of good messages', () => {
     await until(() => values().includes('x:new'), 100)
     await clock.advance(32_000)
     expect([values().length, await gauge()]).toEqual([41, expect.stringMatching(/ 0$/)])
+  })
+})
+
+describe('a suspect', () => {
+  async function kill(pod: MortalPod, times: number): Promise<void> {
+    for (let n = 0; n < times; n++) {
+      pod.current().die()
+      await clock.advance(2 * leaseMs)
+    }
+  }
+
+  test('that hangs makes the other suspects wait for 30 s, however long the timeout is', patient, async () => {
+    let hanging: unknown
+    const pod = service(
+      (_, process) => async (state, body, turn) => {
+        if (pod.deaths.length === 2) hanging ??= body
+        await sleep(process, body === hanging ? 600_000 : 8_000, turn.signal)
+        note(state, body, turn)
+      },
+      { timeoutMs: 600_000 },
+    )
+    await sendTo(pod, names(2))
+    await kill(pod, 2)
+    await clock.advance(38_000)
+    expect(values()).toHaveLength(1)
+  })
+
+  /** Leaves a message for each entity, with these fields in its record of attempts, and no member. */
+  async function leaveSuspects(entities: readonly string[], fields: object): Promise<void> {
+    const old = service((_, process) => (_state, _body, turn) => sleep(process, 25_000, turn.signal), { name: 'old' })
+    await sendTo(old, entities)
+    await kill(old, 1)
+    await clock.settle(old.current().client.close())
+    const record = JSON.stringify({ version: 0, failures: 0, caused: 0, deaths: 0, ...fields })
+    const keys = [...(await stored()).keys()].filter((key) => key.startsWith('/a/'))
+    expect(keys).toHaveLength(entities.length)
+    for (const key of keys) await overwrite(key, record, keyPartition(Buffer.from(key.replace(/.*\//, '')), partitions))
+  }
+
+  test('that 0.5.0 ran alone at its clean stop is not blamed for a crash while it waits', patient, async () => {
+    await leaveSuspects(names(2), { unfinished: 2, aloneIn: '0123456789abcdef' })
+    const pod = service((_, process) => async (state, _body, turn) => {
+      await sleep(process, 8_000)
+      note(state, turn.attempt, turn)
+    })
+    await clock.advance(3_000)
+    await kill(pod, 1)
+    await stepUntil(() => values().length === 2)
+    expect([blamedBy(pod), [...values()].sort()]).toEqual([[], ['e0:1', 'e1:1']])
   })
 })
 
