@@ -5,7 +5,7 @@
  * Only the download may be repeated here; nothing that a test judges rests on a second try.
  */
 import { execFile } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -66,8 +66,7 @@ async function prepare(version: string): Promise<KafkaArtifacts> {
   const kept = keptClasspath(folder)
   if (kept !== undefined) return { java, classpath: kept, classArchive }
   // Made aside and moved into place whole, so that another process never finds half of it.
-  const draft = `${folder}.${process.pid}`
-  rmSync(draft, { recursive: true, force: true })
+  const draft = `${folder}.${randomUUID()}`
   const classes = join(draft, 'classes')
   mkdirSync(classes, { recursive: true })
   const jars = await resolveClasspath(version, join(draft, 'maven-classpath'))

@@ -4,6 +4,7 @@
  *
  * Only the owner of the shared clusters makes one; whoever starts a broker where there is none starts without.
  */
+import { randomUUID } from 'node:crypto'
 import { existsSync, renameSync } from 'node:fs'
 import { oncePer } from '../../support/once-per.js'
 import { kafkaArtifacts } from './artifacts.js'
@@ -13,7 +14,7 @@ import { startCluster } from './cluster.js'
 export const archiveClasses: (kafkaVersion: string) => Promise<void> = oncePer(async (kafkaVersion) => {
   const { classArchive } = await kafkaArtifacts(kafkaVersion)
   if (existsSync(classArchive)) return
-  const draft = `${classArchive}.${process.pid}`
+  const draft = `${classArchive}.${randomUUID()}`
   const jvmArguments = [`-XX:ArchiveClassesAtExit=${draft}`]
   const cluster = await startCluster({ nodes: 1, transactionVersion: 0, kafkaVersion, jvmArguments })
   try {
