@@ -34,7 +34,7 @@ async function stepUntil(isMet: () => boolean): Promise<void> {
 }
 
 describe('a backlog of good messages', () => {
-  /** The time to the last commit, without the time from each kill until the next owner has its first partition. */
+  /** The time to the last commit, without one lease for each kill. */
   async function backlogMs(kills: number, callMs: number, entities: readonly string[]): Promise<number> {
     freshCluster(withOrders)
     const starts: number[] = []
@@ -50,8 +50,7 @@ describe('a backlog of good messages', () => {
     expect([...values()].sort()).toEqual(entities.map((name) => `${name}:${name} 1`).sort())
     expect([pod.deaths.length, blamedBy(pod)]).toEqual([kills, []])
     killProcess(pod.current())
-    const gapsMs = pod.deaths.map((at, n) => Math.min((starts[n + 1] ?? 0) - at, leaseMs + 1_000))
-    return clock.monotonicNow() - (starts[0] ?? 0) - gapsMs.reduce((sum, ms) => sum + ms, 0)
+    return clock.monotonicNow() - (starts[0] ?? 0) - kills * leaseMs
   }
 
   test.each([
