@@ -8,7 +8,7 @@
 
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
-import { type Timer, wallNow } from '../../base/runtime.js'
+import { type Instant, instantOf, longestSince, type Timer, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { ClientInternals, PreparedSend, Term } from '../../client/internals.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
@@ -70,6 +70,8 @@ export class Member implements Membership {
   /** Aborts when this member must stop serving its entities, as when it did not renew its lease in time. */
   #serving = new AbortController()
   #leaseEnd: Timer | undefined
+  /** The brokers' clock showed at most `time` at that instant. It serves until the current token's lease has been read. */
+  #clockBound: { readonly at: Instant; readonly time: number } | undefined
   /** The error that ended the last term of the member's role, or the membership itself. */
   #lastEnd: CoordinationError | undefined
   #isOver = false
@@ -220,7 +222,11 @@ export class Member implements Membership {
   }
 
   latestBrokerNow(): number {
-    return this.#terms.current?.latestBrokerNow ?? this.brokerNow()
+    const bound = this.#clockBound
+    const { runtime } = this.#client.services
+    return (
+      this.#terms.current?.latestBrokerNow ?? (bound ? bound.time + longestSince(runtime, bound.at) : this.brokerNow())
+    )
   }
 
   termOf(entity: EntityName): bigint | undefined {
@@ -379,7 +385,9 @@ export class Member implements Membership {
         if (isFinal) await this.#commit(roleTerm, { records: () => this.#lastRows() })
         throw decommissionedError(this.fleet, this.member)
       }
+      const at = instantOf(this.#client.services.runtime)
       this.#session = await this.#row.write(roleTerm)
+      this.#clockBound = { at, time: this.brokerNow() }
     }
     while (!this.#row.isPublished && !this.#isOver) await this.#row.write(roleTerm)
   }
@@ -393,8 +401,9 @@ export class Member implements Membership {
   }
 
   /** Called when the member stops leading its role. It loses its entities unless it leads again within its lease. */
-  #awaitNextTerm({ ended, leaseRestMs, role, token, number: term }: Term): void {
+  #awaitNextTerm({ ended, leaseRestMs, role, token, number: term, latestBrokerNow: time }: Term): void {
     if (ended === undefined || this.#isOver) return
+    if (time !== undefined) this.#clockBound = { at: instantOf(this.#client.services.runtime), time }
     this.#lastEnd = ended
     if (!maySessionGoOn(ended) || leaseRestMs === 0) {
       this.#lose(ended)

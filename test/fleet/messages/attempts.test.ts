@@ -1,9 +1,12 @@
 /** `turn.attempt`, and messages that end the process of their owner. */
+import { inspect } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
-import { clock, cluster, until, values, withOrders } from '../../support/memory.js'
+import { defaultTopic } from '../../../src/options/settings.js'
+import { interposed } from '../../support/interposed.js'
+import { clock, cluster, failure, pause, until, values, withOrders } from '../../support/memory.js'
 import { startProcess, useProcesses } from '../../support/memory-processes.js'
 import { overwrite, stateTopic, stored, type Wallet } from '../durable/wallets.js'
 import { add, namesIn, partitions } from '../partitions/pods.js'
@@ -196,3 +199,33 @@ test('a named timer is not early if it is set just after its machine was suspend
   await clock.settle(entity.update((_, turn) => turn.setTimer('bill', 'bill', { afterMs: 60_000 })))
   expect([await notesAfter(59_800), await notesAfter(400)]).toEqual([[], ['x:bill']])
 })
+
+test.each(['first', 'second'])(
+  'a named timer is not early if its member has not read the lease of its %s token',
+  async (token) => {
+    let hidesLeases = false
+    const kafka = interposed(cluster, async ({ request }, pass) => {
+      const response = await pass()
+      if (request.api === 'InitProducerId' && token === 'first') hidesLeases = true
+      const isOfLeases = inspect(request, { depth: 4 }).includes(`'${defaultTopic}'`)
+      if (request.api === 'Fetch') await pause(isOfLeases && hidesLeases ? 5_000 : 200)
+      return response
+    })
+    const { client } = startProcess('a', { kafka, leaseMs: 30_000 })
+    const durable = { initial: () => ({ balance: 0 }), partitions, receive: note }
+    const fleet = new Fleet<undefined, Wallet>({ client, name: 'wallets', durable })
+    const entity = await clock.settle(fleet.join().then(() => fleet.open('x')))
+    const set = (): Promise<number> =>
+      entity.update((_, turn) => {
+        turn.setTimer('bill', 'bill', { afterMs: 60_000 })
+        return (turn.timer('bill')?.dueAt ?? 0) - clock.wallNow()
+      })
+    if (token === 'second') {
+      await clock.settle(cluster.mint('wallets/a'))
+      await failure(set())
+    }
+    const delayMs = await clock.settle(set())
+    expect(delayMs).toBeGreaterThanOrEqual(60_000)
+    expect(delayMs).toBeLessThan(61_000)
+  },
+)
