@@ -131,6 +131,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       needs,
       firstReads,
       warn,
+      alert: (message) => diagnostics.alert({ topic }, message),
       checked: ({ partitions }) => {
         for (const { broker, message } of replicas.note(partitions, facts.deleteRetentionMs, runtime.monotonicNow()))
           diagnostics.alert({ topic, broker }, message)

@@ -27,6 +27,8 @@ export class PartitionCut {
   readonly offsets: KeyOffsets
   mark: Mark | undefined
   lastOffset = -1
+  /** The first offsets of the transactions whose markers a stale replica has missed. */
+  readonly unmarked: bigint[] = []
   #undecodable: string | undefined
   /** By append time, the latest of the slow markers. */
   readonly #slowMarkers = new Map<bigint, bigint>()
@@ -48,6 +50,7 @@ export class PartitionCut {
         cut = new PartitionCut(options)
       },
       records: (records, settledBelow) => cut.#take(records, Number(settledBelow)),
+      missedMarker: (offset) => void cut.unmarked.push(offset),
       caughtUp: () => undefined,
       topicChanged: () => undefined,
       undecodable: (offset, reason) => {

@@ -5,9 +5,12 @@
  * entity was written meanwhile. Such entities are listed again.
  */
 import { retriableError } from '../../base/errors.js'
+import { staleReplicaRunbook } from '../../base/retention.js'
 import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
+import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
+import { retryRequest } from '../../kafka/requests/retry.js'
 import { entryText } from './entries.js'
 import { type CutOptions, PartitionCut } from './partition-cut.js'
 import { entryOf, isHousekeeping, parseEntityKey } from './record-entries.js'
@@ -48,11 +51,25 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
       entities === undefined ? !isHousekeeping(key) : entities.has(parseEntityKey(fleet, key)?.entity ?? '')
     const seed = Math.floor(services.runtime.random() * 2 ** 31)
     const cut = await PartitionCut.read({ ...source, partition, seed, isWanted })
+    await checkReadable(source, partition, cut)
     only = yield* cutEntries(source, partition, cut)
     if (only.size === 0) return
     yield [...only].map((entity) => entryText({ kind: 'again', entity }))
   }
   const message = `Compaction of ${follower.topic}-${partition} overtook the export ${maxRounds} times; export again, to a faster output or while fewer updates run`
+  throw retriableError(message)
+}
+
+/** The second pass reads committed records, which a stale broker withholds behind a transaction that it has left open. */
+async function checkReadable(source: PartitionSource, partition: number, { unmarked }: PartitionCut): Promise<void> {
+  if (unmarked.length === 0) return
+  const { cluster, runtime } = source.services
+  const [place, deadline] = [{ topic: source.follower.topic, partition }, source.deadline()]
+  const stable = await retryRequest(runtime, readingOf(place), deadline, () =>
+    listOffset(cluster, place, 'stable', deadline),
+  )
+  if (unmarked.every((offset) => offset < stable)) return
+  const message = `${place.topic}-${partition} cannot be exported, because its leader has a stale replica, in which the transaction at offset ${stable} stays open. Replace that replica, and export again; see ${staleReplicaRunbook}`
   throw retriableError(message)
 }
 

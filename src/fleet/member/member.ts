@@ -29,6 +29,7 @@ import { HangingTransactions } from '../cleanup/hanging-transactions.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type EntityOwner, sessionOf } from '../log/fleet-view.js'
 import { isBarLiftable, isBarred } from '../log/requests.js'
+import { AbortedRows } from './aborted-rows.js'
 import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
@@ -153,8 +154,11 @@ export class Member implements Membership {
       forgetAfterMs,
       commit: (rows) => this.commitRows(rows),
     })
+    const abortedRows = new AbortedRows(log, this.member)
     this.#unlisten = log.listen({
       hidden: (keys) => void this.#repair(keys),
+      aborted: (records) => abortedRows.note(records, runtime.monotonicNow()),
+      replicasChecked: (areInSync) => void this.#repair(abortedRows.dueKeys(areInSync, runtime.monotonicNow())),
       ended: (error) => void this.#terms.stop(error),
     })
   }
@@ -448,13 +452,13 @@ export class Member implements Membership {
     return this.#terms.run(call, this.#serving.signal)
   }
 
-  // Called when somebody has written to `keys` outside a transaction. Readers ignore such a record, but compaction
-  // would keep it as the newest and drop the valid row. So this member writes its own rows among `keys` again.
+  // Writes this member's own rows among `keys` again, because an invalid record follows them. Compaction would keep a
+  // record that was written outside a transaction and drop the valid row. A stale replica does so with an aborted one.
   async #repair(keys: readonly FleetKey[]): Promise<void> {
     if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.updateRow({})
     const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))
     await Promise.all(entities.map((entity) => this.#changes.repeat(entity))).catch((error: unknown) => {
-      const message = 'Rows that somebody overwrote outside a transaction could not be written again'
+      const message = 'Rows that a stray or aborted record may hide could not be written again'
       this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
     })
   }

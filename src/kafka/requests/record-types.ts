@@ -97,6 +97,8 @@ export interface FetchedBatch {
   readonly maxTimestamp: bigint
   /** For a control batch, whether it is the marker of a commit or of an abort. Undefined for a batch of data. */
   readonly control: 'commit' | 'abort' | 'other' | undefined
+  /** Set for a transaction marker whose record compaction has removed. Its `control` is `other`. */
+  readonly isEmptyMarker?: true
   /** The records in offset order. Empty for a control batch, and for a batch that is `undecodable`. */
   readonly records: readonly FetchedRecord[]
   /**

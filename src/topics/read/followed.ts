@@ -1,5 +1,6 @@
 /** What the follower knows of one partition, and the rules that decide how far the partition has been read. */
 import { type CoordinationError, retriableError } from '../../base/errors.js'
+import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Instant } from '../../base/runtime.js'
 import type { Waiting } from '../../kafka/requests/deadline.js'
 import type { Landmark } from '../../kafka/requests/landmark.js'
@@ -18,6 +19,12 @@ export interface PartitionReader {
    * `needs`, the reader must copy the bytes that it keeps, because the next response overwrites them.
    */
   records(records: readonly SettledRecord[], settledBelow: bigint): void
+  /** Records whose transaction was aborted. They can come before the `records` of earlier markers. */
+  aborted?(records: readonly SettledRecord[]): void
+  /** The replica is stale: only an empty marker follows the transaction that begins at this offset. */
+  missedMarker?(offset: bigint): void
+  /** Whether all replicas of the partition are in sync, by each periodic check of the topic that shows a leader. */
+  replicasChecked?(areInSync: boolean): void
   /** The read has reached the end of the partition, which was asked for after `started`. */
   caughtUp(): void
   /** The topic is no longer the one that was read, or cannot be read here. The follower has stopped; `error` is `TOPIC`. */
@@ -131,6 +138,24 @@ export function hasReached(
 
 export function failWaiters({ waiters }: Followed, error: unknown): void {
   for (const { wait } of waiters) wait.reject(error)
+}
+
+/** The error of a wait that has read far enough, and lacks only the producer's marker. Undefined for any other wait. */
+export function unmarkedError(
+  topic: string,
+  followed: Followed,
+  { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,
+): CoordinationError | undefined {
+  const first = producerId === undefined ? undefined : followed.open.get(producerId)?.[0]
+  if (first === undefined || end === undefined || followed.lastError !== undefined) return undefined
+  if (!hasReached(followed, end.end, undefined)) return undefined
+  return retriableError(
+    `The marker of the transaction at offset ${first.baseOffset} of ${topic}-${followed.partition} was not read in time. If that lasts, see docs/operations/runbooks.md#hanging-transactions`,
+  )
+}
+
+export function emptyMarkerWarning(topic: string, { partition, leader }: Followed, offset: bigint): string {
+  return `The replica of ${topic}-${partition} on broker ${leader?.node.id ?? 'unknown'} is stale: it has missed the marker of the transaction at offset ${offset}. This process takes that transaction for aborted, but other aborted or deleted records may be back; see ${staleReplicaRunbook}`
 }
 
 export function unreachedError(

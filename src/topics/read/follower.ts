@@ -9,7 +9,7 @@
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { retentionSetting } from '../../base/retention.js'
 import { instantOf, longestSince, sleep } from '../../base/runtime.js'
-import type { ApiResponse, Node } from '../../kafka/requests/api-table.js'
+import type { ApiResponse, MetadataTopic, Node } from '../../kafka/requests/api-table.js'
 import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import { RequestFailure } from '../../kafka/requests/connection.js'
@@ -23,6 +23,7 @@ import type { FetchedBatch } from '../../kafka/requests/record-types.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import { codecError } from '../../kafka/requests/topic.js'
+import { replicasOutOfSync } from './absent-replicas.js'
 import { ClearedBits } from './cleared-bits.js'
 import { inFetchOrder } from './fetch-order.js'
 import { bytesOf } from './fetch-size.js'
@@ -31,6 +32,7 @@ import {
   type AskedEnd,
   type EndReached,
   type EndWaiter,
+  emptyMarkerWarning,
   type Followed,
   failWaiters,
   hasReached,
@@ -38,15 +40,25 @@ import {
   noteTurn,
   type PartitionReader,
   type ReadFromEarliest,
+  unmarkedError,
   unreachedError,
 } from './followed.js'
 import { type FetchTarget, LongPoll, longPollMs, type PollOptions } from './long-poll.js'
-import { copyOpenBatches, type OpenBatch, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
+import {
+  abortedBy,
+  copyOpenBatches,
+  type OpenBatch,
+  oldestOpenOffset,
+  type SettledRecord,
+  settleBatch,
+} from './markers.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
 
 export interface FollowerOptions extends PollOptions, TopicIdentityOptions {
   readonly firstReads?: FirstReads
   readonly warn?: (message: string) => void
+  /** For a warning that must be seen even without a logger. */
+  readonly alert?: (message: string) => void
 }
 
 const maxSlowReads = 3
@@ -63,7 +75,8 @@ export class Follower {
   constructor(cluster: Cluster, options: FollowerOptions) {
     this.#cluster = cluster
     this.#options = options
-    this.#identity = new TopicIdentityCheck(cluster, options, (change) => this.#stopForChange(change))
+    const checked = (found: MetadataTopic): void => this.#noteReplicas(found)
+    this.#identity = new TopicIdentityCheck(cluster, { ...options, checked }, (change) => this.#stopForChange(change))
   }
 
   get topic(): string {
@@ -258,6 +271,14 @@ export class Follower {
     for (const { reader } of this.#stop(error)) reader.topicChanged(error)
   }
 
+  #noteReplicas(found: MetadataTopic): void {
+    this.#options.checked?.(found)
+    for (const one of found.partitions) {
+      if (one.leaderId < 0) continue
+      this.#followed.get(one.partition)?.reader.replicasChecked?.(replicasOutOfSync(one).length === 0)
+    }
+  }
+
   /** Finds the partition's leader and position, then hands it to that broker's poll; goes on until it has. */
   #assign(followed: Followed): void {
     followed.leader = undefined
@@ -378,8 +399,10 @@ export class Follower {
     deadline: Deadline,
   ): Promise<EndReached> {
     if (end !== undefined && hasReached(followed, end.end, producerId)) return end
-    const wait = waitWithin<EndReached>(this.#cluster.runtime, deadline, () =>
-      unreachedError(this.topic, followed, end),
+    const wait = waitWithin<EndReached>(
+      this.#cluster.runtime,
+      deadline,
+      () => unmarkedError(this.topic, followed, { end, producerId }) ?? unreachedError(this.topic, followed, end),
     )
     const waiter: EndWaiter = { end, producerId, wait }
     followed.waiters.add(waiter)
@@ -592,6 +615,7 @@ export class Follower {
     for (const batch of batches) {
       if (batch.lastOffset < position) continue
       if (batch.undecodable !== undefined) followed.reader.undecodable(batch.baseOffset, batch.undecodable)
+      this.#noteAbort(followed, batch)
       for (const record of settleBatch(followed.open, batch, now)) {
         record.markerTime = batch.maxTimestamp
         settled.push(record)
@@ -606,6 +630,16 @@ export class Follower {
     followed.position = position
     if (settled.length > 0) followed.reader.records(settled, oldestOpenOffset(followed.open) ?? position)
     this.#noteProgress(followed)
+  }
+
+  #noteAbort(followed: Followed, batch: FetchedBatch): void {
+    const aborted = abortedBy(followed.open, batch)
+    if (aborted?.[0] === undefined) return
+    if (batch.isEmptyMarker) {
+      this.#options.alert?.(emptyMarkerWarning(this.topic, followed, aborted[0].baseOffset))
+      followed.reader.missedMarker?.(aborted[0].baseOffset)
+    }
+    for (const { records } of aborted) followed.reader.aborted?.(records)
   }
 
   #noteProgress(followed: Followed): void {

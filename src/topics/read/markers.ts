@@ -39,6 +39,9 @@ export type OpenTransactions = Map<bigint, OpenBatch[]>
  * A marker commits or aborts all that its producer id has open, of any epoch. That includes an earlier transaction whose own marker was
  * lost. Brokers, their cleaner and committed readers go by this rule, so a view with another one would rely on records that compaction
  * removes. Compaction may leave a marker without its batches; it settles nothing.
+ *
+ * The cleaner empties a marker only after it has removed all records of its transaction. So what is open at an empty marker was aborted or
+ * has been replaced, and only a stale replica still has it.
  */
 export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receivedAt: number): readonly SettledRecord[] {
   if (batch.control === undefined) {
@@ -51,12 +54,18 @@ export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receive
     }
     return []
   }
+  if (batch.isEmptyMarker) open.delete(batch.producerId)
   const batches = open.get(batch.producerId)
   if (batches === undefined || batch.control === 'other') return []
   open.delete(batch.producerId)
   if (batch.control === 'abort') return []
   // Most transactions have one batch, and `flatMap` copies slowly.
   return batches.length === 1 ? (batches[0]?.records ?? []) : batches.flatMap(({ records }) => records)
+}
+
+/** The open batches that `settleBatch` will drop for this batch. */
+export function abortedBy(open: OpenTransactions, batch: FetchedBatch): readonly OpenBatch[] | undefined {
+  return batch.control === 'abort' || batch.isEmptyMarker ? open.get(batch.producerId) : undefined
 }
 
 /** The lowest offset that a later marker can still settle, or undefined when nothing is open. */

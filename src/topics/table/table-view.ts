@@ -9,7 +9,7 @@
 import type { CoordinationError } from '../../base/errors.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { EndReached } from '../read/followed.js'
+import type { EndReached, PartitionReader } from '../read/followed.js'
 import type { Follower } from '../read/follower.js'
 import type { SettledRecord } from '../read/markers.js'
 import type { TakenRecord } from './rows.js'
@@ -25,7 +25,7 @@ export interface TableRules<View, Key> {
 }
 
 /** The methods are called synchronously when records are read, and must not throw or block. */
-export interface TableListener<Key> {
+export interface TableListener<Key> extends Pick<PartitionReader, 'aborted' | 'replicasChecked'> {
   /** Called with the keys of changed rows, or with undefined after a full reread, when any row may have changed. */
   changed?(keys: readonly Key[] | undefined): void
   /** Called with keys written outside a transaction. Compaction will keep those records and drop the true rows. */
@@ -66,6 +66,12 @@ export class TableView<View, Key> {
         place.diagnostics.emit('reread', { ...this.#fields, state: 'started' })
       },
       records: (records, settledBelow) => this.#take(records, settledBelow),
+      aborted: (records) => {
+        for (const listener of [...this.#listeners]) listener.aborted?.(records)
+      },
+      replicasChecked: (areInSync) => {
+        for (const listener of [...this.#listeners]) listener.replicasChecked?.(areInSync)
+      },
       caughtUp: () => {
         const earlier = this.#shown
         this.#shown = this.#growing

@@ -221,6 +221,14 @@ describe('decoding', () => {
     const encoded = Buffer.from(encodeBatch({ ...one, records: [marker] }))
     encoded.writeInt16BE(0x30, 21)
     expect(decodeBatches(sealed(encoded))).toMatchObject([{ control, records: [], transactional: true }])
+    expect(decodeBatches(sealed(encoded))[0]?.isEmptyMarker).toBeUndefined()
+  })
+
+  test('only a transactional control batch without a record is an empty marker', () => {
+    const emptied = [0x30, 0x20, 0x10].flatMap((attributes) =>
+      decodeBatches(withRecords(Buffer.alloc(0), attributes, 0)),
+    )
+    expect(emptied.map(({ isEmptyMarker }) => isEmptyMarker)).toEqual([true, undefined, undefined])
   })
 
   test('the key of an abort marker in a batch of data decides nothing', () => {

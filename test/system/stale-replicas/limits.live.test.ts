@@ -1,21 +1,13 @@
-/** The limits that the guarantees state for a stale replica. One broker misses three aborts and some tombstones. */
-import { expect, onTestFinished, test } from 'vitest'
+/** The limits that the guarantees state for a stale replica. One broker misses two aborts and some tombstones. */
+import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import { encodeEntityRow } from '../../../src/format/fleet/entity.js'
-import { encodeFleetKey } from '../../../src/format/fleet/key.js'
-import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
-import { parseMemberId } from '../../../src/format/names.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
-import { startFrameProxy } from '../../support/frame-proxy.js'
-import { untilIdle } from '../../support/hand-made.js'
-import { HandWriter } from '../../support/hand-writer.js'
 import { readByJava } from '../../support/java.js'
-import { kafkaAt } from '../../support/kafkajs.js'
 import { LiveClients } from '../../support/live.js'
 import { transactionState } from '../../support/placement.js'
-import { type Entry, type RawRecord, readCommittedLog } from '../../support/raw-log.js'
+import type { Entry } from '../../support/raw-log.js'
 import {
   entriesOn,
   goneFrom,
@@ -34,16 +26,16 @@ import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { pick } from '../chaos/schedule.js'
 
 const [coordination, fleetTopic] = ['__coordination_state', '__coordination_fleet']
-const withOpen = [fleetTopic, 'prices', 'stuck']
-const topics = [coordination, ...withOpen]
-const name = parseFleetName('rooms')
+const withOpen = ['prices', 'stuck']
+const topics = [coordination, fleetTopic, ...withOpen]
+const name = 'rooms'
 const overrides = { 'log.cleaner.backoff.ms': '200' }
 const record = (topic: string, key: string, value = '') => ({ topic, messages: [{ key, value }] })
 const valuesOf = (records: readonly { key: unknown; value: unknown }[], key: string): string[] =>
   records.filter((one) => String(one.key) === key).map(({ value }) => String(value))
 
 describeWithOwnKafka('a stale replica that leads', { nodes: 3, transactionVersion: 2, overrides }, (kafka) => {
-  test('commits aborted records, lets a transaction hang, revives rows, and lets an entity have two owners', async () => {
+  test('commits aborted records, lets a transaction hang, and revives rows', async () => {
     const cluster = kafka()
     const { bootstrap } = cluster
     const [good, away] = [pick(cluster.nodes, 0), pick(cluster.nodes, 2)]
@@ -53,21 +45,16 @@ describeWithOwnKafka('a stale replica that leads', { nodes: 3, transactionVersio
       bootstrap,
       ['prices', 'stuck'].map((topic) => ({ topic, numPartitions: 1, configEntries })),
     )
-    await makeTopics(bootstrap, [{ topic: 'chat', numPartitions: 1 }])
-    const join = async (memberId: string, options = {}) => {
-      const fleet = new Fleet({ client: clients.newClient({ memberId, ...options }), name, placement: 'here' })
+    const join = async (memberId: string) => {
+      const fleet = new Fleet({ client: clients.newClient({ memberId }), name, placement: 'here' })
       await fleet.join()
       return fleet
     }
 
     await clients.newClient().prepareTopic({ fleet: true })
-    // `HandWriter` talks to the first broker only.
     await makeLeader(cluster, good, [transactionState, ...topics])
 
-    const proxy = await startFrameProxy(bootstrap)
-    onTestFinished(() => proxy.close())
-    const owner = await join('owner', { kafka: kafkaAt(proxy.bootstrap) })
-    const room = await owner.open('lobby')
+    const owner = await join('owner')
     const leaver = await join('leaver')
     const operator = clients.newClient({ memberId: 'operator' })
     const resigning = await operator.acquire('resigned')
@@ -87,15 +74,6 @@ describeWithOwnKafka('a stale replica that leads', { nodes: 3, transactionVersio
           () => 'rejected',
         ),
     )
-    // What a member leaves in the log if it dies during a claim that it has lost.
-    const key = encodeFleetKey({ kind: 'entity', fleet: name, entity: parseEntityName(name, 'lobby') })
-    const isLobby = (one: RawRecord): boolean => one.key?.equals(key) === true
-    const { partition = 0 } = (await readCommittedLog(bootstrap, fleetTopic)).find(isLobby) ?? {}
-    const { wire, pair } = await HandWriter.open(bootstrap, 'rooms/loser')
-    const value = encodeEntityRow({ owner: { member: parseMemberId('loser'), session: 0n }, since: 0n, isClean: false })
-    await untilIdle(() => wire.addPartition(pair, fleetTopic, partition))
-    expect(await wire.produce(pair, fleetTopic, [{ key, value }], { partition })).toMatchObject({ errorCode: 0 })
-    wire.close()
     const openIn = (topic: string) => recordsOn(away, topic).filter(({ outcome }) => outcome === 'open')
     await eventually(() => withOpen.every((topic) => openIn(topic).length > 0))
     await away.stop()
@@ -105,7 +83,7 @@ describeWithOwnKafka('a stale replica that leads', { nodes: 3, transactionVersio
     expect(await Promise.all(writes)).toEqual(['rejected', 'rejected'])
     const successor = await operator.acquire('prices')
     await successor.send(record('prices', 'other', 'of the successor'))
-    await Promise.all([join('loser'), leaver.leave(), resigning.resign(), store.release('work', 0, 'first')])
+    await Promise.all([leaver.leave(), resigning.resign(), store.release('work', 0, 'first')])
     await shortenRetention(cluster, topics)
     let round = 0
     const busy = await operator.acquire('busy')
@@ -144,16 +122,6 @@ describeWithOwnKafka('a stale replica that leads', { nodes: 3, transactionVersio
     const newcomer = await join('newcomer')
     const seenBy = async (fleet: Fleet) => (await fleet.members()).map(({ memberId }) => memberId)
     expect(await seenBy(newcomer)).toContain('leaver')
-    // The first owner learns of the second only from the log, so a slow Fetch lets both write.
-    const slowFetch = proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
-    const twin = await newcomer.open('lobby')
-    await twin.send(record('chat', 'lobby', 'second owner'))
-    await room.send(record('chat', 'lobby', 'first owner'))
-    slowFetch.remove()
-    slowFetch.release()
-    await aborted(room.signal)
-    expect(room.signal.reason).toMatchObject({ code: 'NOT_OWNER', owner: 'newcomer' })
-    expect(valuesOf(await readByJava(bootstrap, ['chat']), 'lobby')).toEqual(['second owner', 'first owner'])
 
     await makeLeader(cluster, good, topics)
     expect(await lateWrites()).toEqual([])

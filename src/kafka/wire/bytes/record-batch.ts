@@ -181,6 +181,7 @@ function decodeBatch(
     records: isControl ? noRecords.records : records,
     bytes: size,
   }
+  if (isControl && batch.transactional && view.getInt32(at + 57) === 0) return { ...batch, isEmptyMarker: true }
   if (reason === undefined) return batch
   const undecoded = isControl ? batch : { ...batch, undecodable: reason }
   if (own && (attributes & compressionMask) > gzip) compressedBytes.set(undecoded, own)
