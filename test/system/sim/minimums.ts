@@ -87,6 +87,7 @@ export const minimumsOfFleets: Minimums = {
   'fault: log compacted': 40,
   'fault: leader moved': 50,
   'log: stamped by another clock': 30,
+  'log: abort missed': 100,
   'log: claimed': 6_000,
   'log: released': 6_000,
   'log: handed off': 300,

@@ -1,4 +1,4 @@
-/** Alters requests and responses about the state topic, to imitate a stale replica and release 0.4.0. */
+/** Alters requests and responses, to imitate a stale replica and release 0.4.0. */
 import type {
   ServedOutcome,
   ServedRequest,
@@ -6,14 +6,19 @@ import type {
   StoredBatch,
 } from '../../../../src/testing/memory/served.js'
 import { textOf } from './ledger.js'
-import { stateTopic } from './names.js'
+import { fleetTopic, stateTopic } from './names.js'
 
-/** The records that a stale replica lacks. The checkers go on seeing the whole log. */
+/** The records of the state topic and the markers of the fleet's log that a stale replica lacks. The checkers go on seeing the whole log. */
 export class LostRecords {
   readonly #places = new Set<string>()
+  readonly #markers = new Set<bigint>()
 
   add(partition: number, offset: bigint): void {
     this.#places.add(`${partition} ${offset}`)
+  }
+
+  addMarker(offset: bigint): void {
+    this.#markers.add(offset)
   }
 
   has(partition: number, offset: bigint): boolean {
@@ -21,21 +26,24 @@ export class LostRecords {
   }
 
   takenFrom<Outcome extends ServedOutcome>(fetched: Promise<Outcome>): Promise<Outcome> {
-    return this.#places.size === 0 ? fetched : fetched.then((outcome) => this.#without(outcome))
+    return this.#places.size + this.#markers.size === 0 ? fetched : fetched.then((outcome) => this.#without(outcome))
   }
 
   #without<Outcome extends ServedOutcome>(outcome: Outcome): Outcome {
     if (outcome.kind !== 'answer') return outcome
     const response = outcome.response as ServedResponse<'Fetch'>
-    const kept = (partition: number, batch: StoredBatch): StoredBatch => ({
-      ...batch,
-      records: batch.records.filter(({ offset }) => !this.has(partition, offset)),
-    })
+    const kept = (topic: string, partition: number, batch: StoredBatch): StoredBatch => {
+      // A batch without records keeps the marker's offset, so that a reader still reaches the end.
+      if (topic === fleetTopic && this.#markers.has(batch.baseOffset)) return { ...batch, control: undefined }
+      if (topic !== stateTopic) return batch
+      return { ...batch, records: batch.records.filter(({ offset }) => !this.has(partition, offset)) }
+    }
     const topics = response.topics.map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.map((one) =>
-        topic === stateTopic ? { ...one, batches: one.batches.map((batch) => kept(one.partition, batch)) } : one,
-      ),
+      partitions: partitions.map((one) => ({
+        ...one,
+        batches: one.batches.map((batch) => kept(topic, one.partition, batch)),
+      })),
     }))
     return { ...outcome, response: { ...response, topics } }
   }

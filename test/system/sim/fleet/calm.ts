@@ -34,6 +34,7 @@ import {
   sendsLateTimer,
   waitsAcrossMark,
 } from './messages/stale-replica.js'
+import { keepsOneOwner } from './missed-aborts.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
 import { withstandsSiege } from './siege.js'
 import type { FleetWorld } from './world.js'
@@ -127,6 +128,7 @@ export async function comeToRest(world: FleetWorld): Promise<void> {
     'the log names the living members and no others': hasTrueMembers,
     ...stepsByKind[world.kind],
     'all members name the owners that the log has': agreesOnOwners,
+    ...(world.kind === 'fleet' && { 'a replica misses the abort of a lost claim': keepsOneOwner }),
     'all clients close': closesAll,
     'every call settles': ({ running }) => running.every(({ unsettled }) => unsettled.size === 0),
   }
