@@ -2,7 +2,7 @@
  * Judges how much a starting process reads of a topic, and the settings that decide it.
  *
  * Pure: sizes and settings in, findings out. Settings that only allow growth are an `info`, because `doctor` must still pass on a young or
- * quiet topic of an earlier release.
+ * quiet topic of an earlier release. Settings that keep erased state on disk for long are a warning.
  */
 import { addressOf } from '../base/broker-list.js'
 import { maxOf } from '../base/extremes.js'
@@ -49,6 +49,9 @@ const priceOfShorter =
 const tooManyBytes = 64 * mebibyte
 /** This limit is three times the `max.compaction.lag.ms` of our topics. */
 const longestUncleanedMs = 3 * hourMs
+const maxLag = 'max.compaction.lag.ms'
+/** A service may refuse our hour. A longer lag that still bounds an erasure must not fail `doctor` for ever. */
+const longestErasureMs = 7 * 24 * hourMs
 /** The `segment.ms` that a topic is made with if the cluster refuses a shorter one. */
 const fallbackSegmentMs = 600_000
 /** The default `max.partition.fetch.bytes` and `fetch.max.bytes` of Java's consumer. */
@@ -66,9 +69,10 @@ export function judgeGrowth(facts: GrowthFacts): readonly Judgement[] {
     facts,
     changes.filter((change) => !isTooLow(change)),
   )
+  const hasOtherHarm = (change: SettingChange): boolean => isTooLow(change) || erasureLagMs(facts, change) > 0
   return [
     ...slow,
-    ...judgeSettings(facts, slow.length > 0 ? changes.filter(isTooLow) : changes),
+    ...judgeSettings(facts, slow.length > 0 ? changes.filter(hasOtherHarm) : changes),
     ...(kind === 'coordination' ? judgeMarkerRun(partitions) : []),
     ...(size === undefined ? [] : [figures(facts, size)]),
   ].map((finding) => ({ ...finding, topic: check.name }))
@@ -113,7 +117,8 @@ function changesOf({ kind, check: { settings } }: GrowthFacts): readonly Setting
   return [...ours, { setting: 'min.compaction.lag.ms', wanted: 0 }].flatMap(({ setting, wanted }) => {
     const found = limitOf(settings.value, setting)
     const [least, most] = rangeOf(setting, wanted)
-    return found !== undefined && (found < least || found > most) ? [{ setting, found, wanted }] : []
+    const isWrong = found === undefined ? kind === 'state' && setting === maxLag : found < least || found > most
+    return isWrong ? [{ setting, found, wanted }] : []
   })
 }
 
@@ -126,7 +131,14 @@ function isTooLow({ found, wanted }: SettingChange): boolean {
   return found !== undefined && found < wanted
 }
 
-function harmOf(change: SettingChange): string {
+/** For how long the setting lets the cleaner keep erased state; 0 if it has no part in that. */
+function erasureLagMs({ kind }: GrowthFacts, { setting, found }: SettingChange): number {
+  return kind === 'state' && setting.endsWith('.compaction.lag.ms') ? (found ?? Number.POSITIVE_INFINITY) : 0
+}
+
+function harmOf(facts: GrowthFacts, change: SettingChange): string {
+  if (erasureLagMs(facts, change) > 0)
+    return `after an erasure, the entity's bytes can stay on the brokers' disks for the compaction lag, and for ever without ${maxLag} (docs/operations/backup.md#when-the-bytes-have-left)`
   if (!isTooLow(change))
     return 'markers and replaced records stay longer than needed, and a starting process reads all of them'
   return change.setting === retention
@@ -137,13 +149,13 @@ function harmOf(change: SettingChange): string {
 function judgeSettings(facts: GrowthFacts, changes: readonly SettingChange[]): readonly Judgement[] {
   const { settings } = facts.check
   if (settings.kind !== 'answered' || changes.length === 0) return []
-  const isTooShort = changes.some(({ setting }) => setting === retention)
+  const isHarmful = changes.some((one) => one.setting === retention || erasureLagMs(facts, one) > longestErasureMs)
   return [
     {
       code: 'topic-setting',
-      severity: isTooShort ? 'warning' : 'info',
+      severity: isHarmful ? 'warning' : 'info',
       found: foundText(facts, changes),
-      why: [...new Set(changes.map(harmOf))].join('; '),
+      why: [...new Set(changes.map((change) => harmOf(facts, change)))].join('; '),
       wanted: changes.map(({ setting, wanted }) => `${setting} = ${wanted}`).join(', '),
       ...cure(facts, changes),
     },
@@ -233,6 +245,8 @@ function cure({ check, broker }: GrowthFacts, changes: readonly SettingChange[])
     'Run the command, with --command-config FILE if the cluster needs TLS or a login.',
     changes.some(({ setting, wanted }) => setting === 'segment.ms' && wanted < fallbackSegmentMs) &&
       `If the cluster refuses that segment.ms, take ${fallbackSegmentMs}.`,
+    changes.some(({ setting }) => setting === maxLag) &&
+      `If the cluster refuses that ${maxLag}, take the lowest value that it accepts.`,
     changes.length > 1 &&
       'It changes one setting at a time, so a setting that the cluster refuses does not cost the others.',
     changes.some(({ setting }) => setting === retention)
@@ -261,7 +275,7 @@ function shellWord(text: string): string {
 /** With the broker's own text, because a number loses digits of the largest 64-bit value. */
 function foundText({ check: { settings } }: GrowthFacts, changes: readonly SettingChange[]): string {
   const values = settings.kind === 'answered' ? settings.value : undefined
-  return changes.map(({ setting }) => `${setting} = ${values?.get(setting)}`).join(', ')
+  return changes.map(({ setting }) => `${setting} = ${values?.get(setting) ?? 'not reported'}`).join(', ')
 }
 
 function sizeText(size: Pick<VerifySize, 'bytes' | 'markerBytes'>, accuracy: VerifySize['accuracy']): string {

@@ -81,6 +81,24 @@ describe('the rules', () => {
     ])
   })
 
+  test.each([
+    ['max.compaction.lag.ms', '9223372036854775807', 'warning'],
+    ['max.compaction.lag.ms', undefined, 'warning'],
+    ['max.compaction.lag.ms', '21600000', 'info'],
+    ['min.compaction.lag.ms', '2592000000', 'warning'],
+  ])('%s = %s on a state topic names erasure, as %s, also beside a slow start', (setting, found, severity) => {
+    const value = new Map(stateGrowthSettings)
+    if (found === undefined) value.delete(setting)
+    else value.set(setting, found)
+    const check = { name: 't', settings: { kind: 'answered', value } } as const
+    for (const size of [{}, markers(420)]) {
+      const ofErasure = (kind: GrowthFacts['kind']) =>
+        judged({}, [size], { kind, check }).filter(({ why }) => why?.includes('erasure'))
+      expect(ofErasure('state')).toMatchObject([{ severity, command: expect.stringContaining(setting) }])
+      expect(ofErasure('coordination')).toEqual([])
+    }
+  })
+
   test('the cure says whether processes need a restart', () => {
     expect(judged(short, [])[0]?.remedy).toContain('restart the processes')
     expect(judged({ 'segment.bytes': '1073741824' }, [])[0]?.remedy).toContain('No process needs a restart')
