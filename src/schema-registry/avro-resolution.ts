@@ -59,13 +59,9 @@ class Planner {
 
   #fromUnion(writer: AvroType, branches: readonly AvroType[], reader: AvroType): ResolutionPlan {
     const counterparts = this.#aliases.areAlike(writer, reader) ? reader.types : undefined
-    const planned = branches.map((branch, index) => ({
-      branch,
-      plan: counterparts ? this.#intoBranch(branch, reader, counterparts[index]) : this.plan(branch, reader),
-    }))
-    // A reader that takes nothing but null would set every record with content aside.
-    const takesSome = planned.some(({ branch, plan }) => !plan.fails && avroKind(branch) !== 'null')
-    const plans = planned.map(({ branch, plan }) => (plan.fails && takesSome ? mismatch(branch, reader, false) : plan))
+    const plans = branches.map((branch, index) =>
+      counterparts ? this.#intoBranch(branch, reader, counterparts[index]) : this.plan(branch, reader),
+    )
     return { read: (tap) => plans[tap.readLong()]?.read(tap) }
   }
 
@@ -169,13 +165,12 @@ function within(step: string | number, read: Read, tap: Tap): unknown {
 
 function enumeration(writer: AvroType, reader: AvroType): ResolutionPlan {
   const known = new Set<unknown>(reader.symbols)
-  const isDisjoint = !writer.symbols?.some((symbol) => known.has(symbol))
   return {
     read(tap) {
       const symbol = writer._read(tap)
       if (known.has(symbol)) return symbol
       if (reader.default !== undefined) return reader.default
-      throw new Misfit([], `is a symbol that ${reader.name} lacks, and that enum has no default`, isDisjoint)
+      throw new Misfit([], `is a symbol that ${reader.name} lacks, and that enum has no default`, true)
     },
   }
 }
@@ -202,8 +197,8 @@ function conversion(writer: AvroType, reader: AvroType): ResolutionPlan | undefi
   return writer.underlyingType && mismatch(writer, reader)
 }
 
-function mismatch(writer: AvroType, reader: AvroType, incompatible = true): ResolutionPlan {
-  return failure([], `was written as ${labelOf(writer)}, wanted ${labelOf(reader)}`, incompatible)
+function mismatch(writer: AvroType, reader: AvroType): ResolutionPlan {
+  return failure([], `was written as ${labelOf(writer)}, wanted ${labelOf(reader)}`)
 }
 
 function labelOf({ name, size, typeName, types }: AvroType): string {
@@ -211,11 +206,11 @@ function labelOf({ name, size, typeName, types }: AvroType): string {
   return types?.map(labelOf).join(' or ') ?? name ?? typeName.replace('abstract:', '')
 }
 
-function failure(steps: readonly string[], problem: string, incompatible = true): ResolutionPlan {
+function failure(steps: readonly string[], problem: string): ResolutionPlan {
   return {
     fails: true,
     read() {
-      throw new Misfit(steps, problem, incompatible)
+      throw new Misfit(steps, problem, true)
     },
   }
 }

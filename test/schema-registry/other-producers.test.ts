@@ -39,22 +39,26 @@ describe('Avro', () => {
   })
 
   test.each([
-    [withA(['null', 'string']), withA('string'), { a: null }, 'a', undefined],
-    [withA(['string', 'int']), withA(['null', 'string']), { a: 1 }, 'a', undefined],
-    [withA(enumOf('A', 'B')), withA(enumOf('A')), { a: 'B' }, 'a', undefined],
-    [withA(enumOf('B')), withA(enumOf('A')), { a: 'B' }, 'a', true],
-    [withA('string'), withA('int'), { a: 'A' }, 'a', true],
-    [withA(['null', 'string']), withA(['null', 'int']), { a: 'A' }, 'a', true],
-    [withA('int'), withA('int', { name: 'b', type: 'int' }), { a: 1 }, 'b', true],
-    [withA({ type: 'array', items: 'long' }), withA({ type: 'array', items: 'int' }), { a: [1] }, 'a.0', true],
-  ])('%j as %j refuses %j at %s; incompatible is %s', async (writer, reader, value, path, incompatible) => {
+    [withA(['null', 'string']), withA('string'), { a: null }, 'a'],
+    [withA(['string', 'int']), withA(['null', 'string']), { a: 1 }, 'a'],
+    [withA(enumOf('A', 'B')), withA(enumOf('A')), { a: 'B' }, 'a'],
+    [withA(enumOf('B')), withA(enumOf('A')), { a: 'B' }, 'a'],
+    [withA('string'), withA('int'), { a: 'A' }, 'a'],
+    [withA(['null', 'string']), withA(['null', 'int']), { a: 'A' }, 'a'],
+    [withA('int'), withA('int', { name: 'b', type: 'int' }), { a: 1 }, 'b'],
+    [withA({ type: 'array', items: 'long' }), withA({ type: 'array', items: 'int' }), { a: [1] }, 'a.0'],
+  ])('%j as %j refuses %j at %s as incompatible', async (writer, reader, value, path) => {
     const error = Object(await evolved(writer, reader, value).catch((thrown: unknown) => thrown))
-    expect([error.code, error.path, error.incompatible]).toEqual(['SCHEMA', path, incompatible])
+    expect([error.code, error.path, error.incompatible]).toEqual(['SCHEMA', path, true])
   })
 
-  test('a damaged record is to blame even where the schemas do not fit', async () => {
-    stub.register('s', withA('string'))
-    const failure = (await codecOf(withA('int'))).decode(framed(1, '\x08a'))
+  test.each([
+    ['string', 'int', '\x08a'],
+    [enumOf('A', 'B'), enumOf('A'), '\x08'],
+    [['null', 'string'], 'string', '\x08'],
+  ])('a damaged record of %j is to blame even where %j does not fit', async (writer, reader, body) => {
+    stub.register('s', withA(writer))
+    const failure = (await codecOf(withA(reader))).decode(framed(1, body))
     await expect(failure).rejects.toMatchObject({ code: 'SCHEMA' })
     await expect(failure).rejects.not.toHaveProperty('incompatible')
   })
