@@ -27,6 +27,35 @@ export function firstDueAt(nextDue: NextDue, now: number, due: DueRow | undefine
   return nextDue(Math.max(openFrom, last?.lastDueAt ?? last?.dueAt ?? 0))
 }
 
+export interface ScheduleChange {
+  /** The due time that the leader before waited for. */
+  readonly awaited: number
+  /** The time to which the new schedule has moved that run, if it has passed. */
+  readonly passed?: number
+}
+
+const longestDayMs = 25 * 3_600_000
+
+/**
+ * Undefined unless a new schedule begins, at `first`, after the due time that the leader before waited for. No row has the old
+ * schedule. So the awaited run counts as moved to the new due time before it if that is the nearer one, or the only one on its day.
+ */
+export function scheduleChange(
+  nextDue: NextDue,
+  first: number,
+  { due, last }: { readonly due: DueRow | undefined; readonly last: RunRow | undefined },
+  dayOf: (at: number) => string,
+): ScheduleChange | undefined {
+  const lastAt = last?.lastDueAt ?? last?.dueAt ?? 0
+  if (due === undefined || due.dueAt >= first || due.dueAt <= lastAt) return undefined
+  const awaited = due.dueAt
+  const earliest = nextDue(Math.max(lastAt, awaited - Math.max(first - awaited, longestDayMs)))
+  if (earliest >= first) return { awaited }
+  const passed = lastDueUntil(nextDue, earliest, awaited)
+  const isAloneOnDay = dayOf(passed) === dayOf(awaited) && dayOf(first) !== dayOf(awaited)
+  return isAloneOnDay || awaited - passed < first - awaited ? { awaited, passed } : { awaited }
+}
+
 /** Plans the due times from `dueAt`, which has come, until now. */
 export function planFrom(
   nextDue: NextDue,

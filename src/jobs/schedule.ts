@@ -9,7 +9,7 @@ import { clockProblem } from './clock-set-back.js'
 import { parseCron, previewOf } from './cron.js'
 import { dialectHint } from './dialects.js'
 import { Journal } from './journal.js'
-import { firstDueAt, planFrom } from './plan.js'
+import { firstDueAt, planFrom, scheduleChange } from './plan.js'
 import type { DueRun } from './runs.js'
 import { TimeZone } from './time-zone.js'
 
@@ -91,6 +91,17 @@ export async function scheduledWork(
     return firstDueAt(nextDue, journal.now(), journal.due, last)
   }
 
+  /** Warns if this schedule drops the due time that the leader before waited for. Returns the row of a run that is lost. */
+  function skippedByChange(journal: Journal, first: number): readonly RunRow[] {
+    const change = scheduleChange(nextDue, first, journal, (at) => dateOf(at).toLocaleDateString('en', { timeZone }))
+    if (change === undefined) return []
+    const { awaited, passed } = change
+    const [old, next] = [awaited, first].map((at) => dateOf(at).toISOString())
+    const message = `The schedule of '${role}' has changed to '${cron}', so nothing runs for ${old}, and the next due time is ${next}; run the job by hand if it cannot wait`
+    diagnostics.alert({ role }, message)
+    return passed === undefined ? [] : [journal.newRow('skipped', { dueAt: passed, lastDueAt: passed })]
+  }
+
   async function runAll(leadership: Leadership, journal: Journal): Promise<never> {
     const { signal } = leadership
     const { last } = journal
@@ -98,11 +109,12 @@ export async function scheduledWork(
     let idleSince = leadsSince
     let dueAt = openDueAt(journal)
     signal.throwIfAborted()
+    const dropped = skippedByChange(journal, dueAt)
     if (last?.outcome === 'interrupted' && interrupted === 'run') {
       const again = journal.newRow('running', { dueAt: last.dueAt, attempt: last.attempt + 1 })
-      await journal.record([again], dueAt)
+      await journal.record([...dropped, again], dueAt)
       idleSince = await run(leadership, journal, again)
-    } else await journal.record([], dueAt)
+    } else await journal.record(dropped, dueAt)
     for (;;) {
       signal.throwIfAborted()
       const now = journal.now()

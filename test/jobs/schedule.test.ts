@@ -188,6 +188,32 @@ test("during a deploy the leader's schedule counts, and the new one makes up for
 })
 
 test.each([
+  ['earlier', '0 10 * * *', '0 8 * * *', ['due 10-04T08:00', 'skipped 10-03T08:00'], 1],
+  ['much earlier', '0 23 * * *', '0 1 * * *', ['due 10-04T01:00', 'skipped 10-03T01:00'], 1],
+  ['to the day before', '0 10 * * *', '0 23 * * *', ['due 10-03T23:00', 'skipped 10-02T23:00'], 1],
+  ['earlier, to a time that is ahead', '0 10 * * *', '30 9 * * *', ['due 10-03T09:30'], 0],
+  ['later', '0 10 * * *', '0 12 * * *', ['due 10-03T12:00'], 1],
+  ['nowhere', '0 10 * * *', '0 10 * * *', ['due 10-03T10:00'], 0],
+])('a deploy at 9:00 that moves a daily job %s drops no run in silence', async (_, before, after, rows, warned) => {
+  setTime(`10-02T${before.split(' ')[1]}:00`)
+  clock.stepWall(-10_000)
+  const old = start('old', before)
+  await clock.advance(20_000)
+  await clock.settle(old.client.close())
+  setTime('10-03T09:00')
+  const warnings: string[] = []
+  for (const id of ['new', 'next']) {
+    const { client } = startProcess(id, { logger: warningsTo(warnings) })
+    void client.schedule('job', after, async () => undefined)
+    await clock.advance(10_000)
+    const listed = (await clock.settle(client.runs('job'))).map(({ outcome, dueAt }) => `${outcome} ${textOf(dueAt)}`)
+    expect(listed).toEqual([...rows, `done ${dues()[0]}`])
+    await clock.settle(client.close())
+  }
+  expect(warnings).toEqual(Array(warned).fill(expect.stringContaining('nothing runs for 2026-10-03')))
+})
+
+test.each([
   ['its own error', () => new Error('flush failed'), [expect.stringMatching(/threw while it stopped flush failed$/)]],
   ["the signal's reason", (reason: unknown) => reason, []],
 ])(
