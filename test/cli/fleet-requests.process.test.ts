@@ -106,7 +106,15 @@ test('plan warns of a fleet without members', async () => {
   expect((await fleet('plan')).stderr).toContain('has no member')
 })
 
-test('move stops waiting when the entity has gone elsewhere', async () => {
+test('move without a target is done when another member owns the entity', async () => {
+  const { join, fleet } = await stage()
+  await (await (await join('one')).open('acme')).close()
+  const two = await join('two')
+  const { code } = await fleet('move', 'acme', '--wait-ms', '3600000')
+  expect([code, (await two.describe('acme')).owner]).toEqual([0, 'two'])
+})
+
+test.each([[['two']], [[]]])('move to %j stops waiting when nobody has taken the entity', async (target) => {
   const { join, fleet } = await stage()
   const one: Fleet = await join('one', async () => {
     await two.leave()
@@ -114,7 +122,7 @@ test('move stops waiting when the entity has gone elsewhere', async () => {
   })
   await (await one.open('acme')).close()
   const two = await join('two')
-  const { code, stdout } = await fleet('move', 'acme', 'two', '--wait-ms', '3600000')
+  const { code, stdout } = await fleet('move', 'acme', ...target, '--wait-ms', '3600000')
   expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it, so the request has lapsed')])
 })
 

@@ -1,6 +1,6 @@
 /** `mandate fleet drain`, `move` and `weight`: write a request, and with `--wait-ms` wait until the member has carried it out. */
 import { sleep, systemRuntime } from '../../base/runtime.js'
-import type { Fleet, MemberStatus } from '../../fleet/index.js'
+import type { EntityStatus, Fleet, MemberStatus } from '../../fleet/index.js'
 import { partitionShard } from '../../format/fleet/names.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { ownedText } from '../output/fleet-text.js'
@@ -86,13 +86,7 @@ export async function moveEntity(
     // Under the entity's name, `move` would log a warning that repeats the text below.
     const moved = partition === undefined ? entity : partitionShard(partition)
     await fleet.move(moved, { to, force, timeoutMs })
-    const pending = async (): Promise<PendingRequest | undefined> => {
-      const { owner, term } = await fleet.describe(moved, { timeoutMs })
-      const isFinal = term !== before.term
-      const isDone = to === undefined ? isFinal : owner === to
-      const lapse = isFinal ? ', so the request has lapsed; repeat it if you still want the move' : ''
-      return isDone ? undefined : { reason: `${owner ?? 'nobody'} owns it${lapse}`, isFinal }
-    }
+    const pending = async () => pendingMove(before, await fleet.describe(moved, { timeoutMs }), to)
     const among = entity.startsWith('/') ? 'all its entities' : `${entity} and all its other entities`
     const what = partition === undefined ? entity : `the partition ${partition}, with ${among},`
     const text =
@@ -153,6 +147,15 @@ function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: Dra
     : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
   const reason = `it is ${state} and owns ${ownedText(status)}${blocked === undefined ? '' : `; ${blocked}`}`
   return isDone ? undefined : { reason, isFinal: state === 'gone' }
+}
+
+function pendingMove(before: EntityStatus, now: EntityStatus, to: string | undefined): PendingRequest | undefined {
+  const { entity, owner, term } = now
+  if (to === undefined ? owner !== undefined && owner !== before.owner : owner === to) return undefined
+  // Members take a vacant shard or partition by themselves. An entity stays vacant until it is opened.
+  const isFinal = term !== before.term && (owner !== undefined || !entity.startsWith('/'))
+  const lapse = isFinal ? ', so the request has lapsed; repeat it if you still want the move' : ''
+  return { reason: `${owner ?? 'nobody'} owns it${lapse}`, isFinal }
 }
 
 function pendingWeight(status: MemberStatus | undefined, weight: number): PendingRequest | undefined {
