@@ -299,7 +299,10 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
     emit(name, message) {
       channels.get(name)?.publish(message)
       for (const { events } of observers) events[name]?.(message)
-      if (logger !== undefined) log(levels[name], { component: 'mandate', event: name, ...message }, `mandate ${name}`)
+      if (logger === undefined) return
+      // pino prints the stack of an error only under the name `err`.
+      const cause = 'error' in message && { err: message.error }
+      log(levels[name], { component: 'mandate', event: name, ...message, ...cause }, `mandate ${name}`)
     },
     debug: (fields, message) => log('debug', fields, message),
     warn: (fields, message) => log('warn', { component: 'mandate', ...fields }, message),

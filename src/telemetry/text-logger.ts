@@ -33,12 +33,12 @@ export function asLogger(logger: TextLogger): Logger {
 /** The message and `name=value` pairs on one line. Below it each error, with its stack, code and cause. */
 function textOf(fields: object, message: string): string {
   let line = message
-  let errors = ''
+  const errors = new Set<Error>()
   for (const [name, value] of Object.entries(fields)) {
-    if (value instanceof Error) errors += `\n${inspect(value)}`
+    if (value instanceof Error) errors.add(value)
     else if (value !== undefined) line += ` ${name}=${shown(value)}`
   }
-  return line + errors
+  return [line, ...[...errors].map((error) => inspect(error))].join('\n')
 }
 
 function shown(value: unknown): string {

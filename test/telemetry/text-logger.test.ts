@@ -23,6 +23,15 @@ test('gets an error below the line, with its stack, code and cause', () => {
   expect(logger.warn.mock.calls).toEqual([[expect.stringMatching(text)]])
 })
 
+test('`mandate lost` has its error under `err` too, and a text shows it once', () => {
+  const lost = { role: 'a', member: 'b', token: '1', code: 'FENCED', error: new Error('Deposed') } as never
+  const [ofFields, ofText] = [{ ...textLogger(), info: vi.fn() }, textLogger()]
+  for (const logger of [ofFields, ofText]) diagnosticsTo(settingsOf({ kafka: {}, logger }).logger).emit('lost', lost)
+  const error = expect.objectContaining({ message: 'Deposed' })
+  expect(ofFields.warn.mock.calls).toMatchObject([[{ error, err: error }, 'mandate lost']])
+  expect(ofText.warn.mock.calls.join().match(/Error: Deposed/g)).toHaveLength(1)
+})
+
 test('a logger with both `log` and `info` is called as it is', () => {
   expect(settingsOf({ kafka: {}, logger: console }).logger).toBe(console)
 })
