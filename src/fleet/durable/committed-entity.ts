@@ -52,7 +52,6 @@ export function committedEntity(
 export function planWrite(before: CommittedEntity, changes: EntityChanges, times: () => WriteTimes): PlannedWrite {
   if (changes.forgets) {
     const records = erasureOf(before.ids.numbers, {
-      hasState: before.hasState,
       hasTimers: before.timersRecord !== 'none',
     })
     return { records, committed: () => undefined }

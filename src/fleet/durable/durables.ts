@@ -10,7 +10,7 @@ import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { EntityUpdates, isAsyncFunction, type UpdatesContext } from './entity-updates.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
-import { MemberStorage, type StorageContext } from './member-storage.js'
+import { MemberStorage, type StorageContext, type TimerRemoval } from './member-storage.js'
 import type { DurableSettings } from './options.js'
 import { Pace } from './pace.js'
 import { isInForce } from './requested-erasure.js'
@@ -76,6 +76,10 @@ export class Durables {
   commit(term: EntityTerm, records: Sendable): Promise<unknown> {
     const storage = new MemberStorage(this.#context, term)
     return storage.commit([], storage.prepare(records))
+  }
+
+  removeTimer(term: EntityTerm, removal: TimerRemoval): Promise<boolean> {
+    return new MemberStorage(this.#context, term).removeTimer(removal)
   }
 
   /** Deletes the entity's state. No update of the term may write any more. */

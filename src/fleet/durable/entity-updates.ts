@@ -82,6 +82,8 @@ export class EntityUpdates {
   /** The update whose function returned the fleet's first promise, so that its async context is not followed. */
   #unfollowed: Update | undefined
   #pending: PendingFunction | undefined
+  /** The work of `whileUnloaded`. It never rejects. */
+  #directWrite: Promise<unknown> | undefined
   /** When a function was last given up, in monotonic ms. */
   #gaveUpAt = Number.NEGATIVE_INFINITY
 
@@ -164,7 +166,8 @@ export class EntityUpdates {
       await onReplay()
     } catch (error) {
       const { names } = this.#storage
-      this.#context.warn(names, `onReplay of an update of ${named(names)} has thrown: ${thrownMessage(error)}`)
+      const message = `onReplay of an update of ${named(names)} has thrown: ${thrownMessage(error)}`
+      this.#context.warn({ ...names, err: error }, message)
     }
   }
 
@@ -190,6 +193,21 @@ export class EntityUpdates {
     }
   }
 
+  /** Lets `write` change the entity's records directly. Updates wait for it, and then load them again. */
+  async whileUnloaded<T>(write: () => Promise<T>): Promise<T> {
+    if (!this.isAtRest) throw retriableError(`An update of ${named(this.#storage.names)} is running; retry the call`)
+    this.#isRunning = true
+    this.#writes.committed = undefined
+    try {
+      const written = write()
+      this.#directWrite = written.catch(() => undefined)
+      return await written
+    } finally {
+      this.#directWrite = undefined
+      void this.#runAll()
+    }
+  }
+
   /** Call it when a handle has ended. Its waiting updates are rejected at their turn. */
   noteEnded(caller: UpdateCaller): void {
     if (this.#current?.caller === caller) this.#current.reject(caller.endError)
@@ -200,6 +218,7 @@ export class EntityUpdates {
     for (const update of [this.#current, ...this.#waiting]) update?.reject(update.caller.endError)
     this.#waiting.clear()
     this.#stopWaiting()
+    if (this.#directWrite !== undefined) await this.#directWrite
     while (this.#writes.isWriting) await this.#writes.progress()
   }
 
@@ -400,7 +419,7 @@ export class EntityUpdates {
   #failToDecode(error: unknown): void {
     const { settings, shapeRefusals, warn } = this.#context
     const isOfShape = this.#writes.state?.shape !== settings.migrations.length && isCoordinationError(error, 'SCHEMA')
-    if (isOfShape && shapeRefusals?.note(error.message)) warn(this.#storage.names, error.message)
+    if (isOfShape && shapeRefusals?.note(error.message)) warn({ ...this.#storage.names, err: error }, error.message)
     // The next update reads the record again, because somebody may have repaired it.
     if (!this.#writes.isWriting) this.#writes.committed = undefined
     this.#noteFailure(error)

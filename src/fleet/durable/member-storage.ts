@@ -14,7 +14,7 @@ import {
   type StoredIds,
   type WriteClocks,
 } from '../../format/fleet/state.js'
-import { areVoid, decodeTimers } from '../../format/fleet/timers.js'
+import { areVoid, decodeTimers, encodeTimers, timersOrUnknown } from '../../format/fleet/timers.js'
 import { headerValue } from '../../format/headers.js'
 import type { GuardedMessage, RecordPosition, Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
@@ -37,6 +37,13 @@ export interface StorageContext {
   readonly store: StateStore
   readonly runtime: Runtime
   readonly settings: DurableSettings
+}
+
+/** The removal of a named timer from an entity that cannot run an update. */
+export interface TimerRemoval {
+  readonly id: string
+  /** Gives the records that commit with the removal. It is called just before the write, and prevents that by throwing. */
+  recordsOf(wasSet: boolean): Sendable
 }
 
 /** Other entities share the member's transactions, so one write must stay short. */
@@ -133,10 +140,26 @@ export class MemberStorage implements EntityStorage {
     }
     const hasState = record !== undefined
     await this.#commitErasure(
-      erasureOf(header ?? noIds, { hasState, hasTimers: timers !== undefined }),
+      erasureOf(header ?? noIds, { hasTimers: timers !== undefined }),
       request === undefined ? [] : [receiptOf(request, hasState ? 'erased' : 'absent')],
     )
     return true
+  }
+
+  /** Decodes neither the state nor its ids. Returns whether the timer was set. No update of the entity may run meanwhile. */
+  async removeTimer({ id, recordsOf }: TimerRemoval): Promise<boolean> {
+    for (let inBulk = this.#takeFromBulk(); inBulk !== undefined; inBulk = this.#takeFromBulk()) await inBulk
+    const [state, record] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
+    const mark = this.#context.store.messagesOf(this.#place.partition)?.marked.mark
+    const stored = record?.value ? timersOrUnknown(record.value, Number.POSITIVE_INFINITY) : []
+    const isVoid = !record || areVoid(stored, { offset: Number(record.offset), hasState: state !== undefined, mark })
+    const left = stored.filter((timer) => timer.id !== id)
+    const wasSet = !isVoid && left.length < stored.length
+    // A record that cannot be decoded stays, unless it is what was discarded.
+    const changes: StateRecord[] =
+      isVoid || wasSet ? [{ number: 'timers', value: isVoid ? null : encodeTimers(left) }] : []
+    await this.commit(changes, this.prepare(recordsOf(wasSet)))
+    return wasSet
   }
 
   async #commitErasure(state: readonly StateRecord[], others: readonly GuardedMessage[]): Promise<void> {

@@ -30,12 +30,15 @@ export function keyOf({ entity, key }: StatePlace, number: StateRecord['number']
   return Buffer.from(number === 'timers' ? timersKey(entity) : idsKey(entity, number))
 }
 
-/** The tombstones that delete an entity. */
+/**
+ * The tombstones that delete an entity. That of the state is written even if there is no state: it makes the segment end,
+ * and the segment may hold the bodies of messages that the entity has received.
+ */
 export function erasureOf(
   { first, next }: Pick<LoadedIds, 'first' | 'next'>,
-  { hasState, hasTimers }: { readonly hasState: boolean; readonly hasTimers: boolean },
+  { hasTimers }: { readonly hasTimers: boolean },
 ): readonly StateRecord[] {
-  const tombstones: StateRecord[] = hasState ? [{ value: null }] : []
+  const tombstones: StateRecord[] = [{ value: null }]
   if (hasTimers) tombstones.push({ number: 'timers', value: null })
   for (let number = first; number < next; number++) tombstones.push({ number, value: null })
   return tombstones

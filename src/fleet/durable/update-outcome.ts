@@ -24,7 +24,7 @@ export interface GivenState {
 }
 
 export interface OutcomeContext {
-  warn(fields: { readonly fleet: string }, message: string): void
+  warn(fields: { readonly fleet: string; readonly err?: unknown }, message: string): void
   hasWarnedOfNewState?: boolean
 }
 

@@ -462,6 +462,12 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     await this.#updates?.deleteExpiredIds(mayWrite)
   }
 
+  /** As `EntityUpdates.whileUnloaded`. It does not start the entity. */
+  whileUnloaded<T>(write: () => Promise<T>): Promise<T> {
+    this.#updates ??= this.#keeper.durables?.updatesOf(this)
+    return this.#updates?.whileUnloaded(write) ?? write()
+  }
+
   get hasSends(): boolean {
     return this.#sends > 0
   }

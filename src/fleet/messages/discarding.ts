@@ -10,6 +10,7 @@ import {
 } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { GuardedMessage, Sendable } from '../../index.js'
+import type { TimerRemoval } from '../durable/member-storage.js'
 import { mailboxRecords } from '../durable/state-records.js'
 import { UpdateTurn } from '../durable/turn.js'
 import type { Handle } from '../entities/handle.js'
@@ -20,6 +21,8 @@ export interface Recipients {
   open(entity: EntityName): Promise<Handle<unknown>>
   /** Commits records for the entity, without starting it or loading its state. */
   commit(entity: EntityName, records: Sendable): Promise<unknown>
+  /** Removes a named timer in the same way. Returns whether it was set. */
+  removeTimer(entity: EntityName, removal: TimerRemoval): Promise<boolean>
 }
 
 type DiscardContext = LoadingContext & Recipients
@@ -53,23 +56,32 @@ export async function discardMessage(
   return isRequested ? outcome : 'gone'
 }
 
-/** The entity may hold its timers in memory, so only one of its updates may change them. */
+/** The entity may hold its timers in memory, so one of its updates changes them, unless it cannot start or load. */
 async function cancelTimer(
   context: DiscardContext,
   timer: MessageKey,
   isStopped: () => boolean,
 ): Promise<DiscardOutcome | 'pending'> {
-  const handle = await context.open(timer.entity)
+  let handle: Handle<unknown> | undefined
+  let hasRun = false
   try {
+    handle = await context.open(timer.entity)
     if (isStopped()) return 'pending'
     return await handle.update((_, turn) => {
+      hasRun = true
       const outcome = UpdateTurn.takeTimer(turn, timer.id) === undefined ? 'too-late' : 'discarded'
       turn.send(tombstonesOf(context, timer, outcome))
       return outcome
     })
+  } catch (error) {
+    if (hasRun) throw error
   } finally {
-    await handle.close()
+    await handle?.close()
   }
+  if (isStopped()) return 'pending'
+  const outcomeOf = (wasSet: boolean): DiscardOutcome => (wasSet ? 'discarded' : 'too-late')
+  const recordsOf = (wasSet: boolean): Sendable => tombstonesOf(context, timer, outcomeOf(wasSet))
+  return outcomeOf(await context.removeTimer(timer.entity, { id: timer.id, recordsOf }))
 }
 
 /** Without an outcome there was no request, and only a record of attempts is left over. */

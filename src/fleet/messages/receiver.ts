@@ -130,7 +130,7 @@ export class Receiver {
    * It gives undefined if there is nothing to await.
    */
   start(partition: number, term: EntityTerm, isAfterCrash: boolean): (() => Promise<void> | undefined) | undefined {
-    const { runtime, store, open, commit, membership, diagnostics, durables } = this.#options
+    const { runtime, store, open, commit, removeTimer, membership, diagnostics, durables } = this.#options
     const [pending, writer] = [store.messagesOf(partition), store.soleWriterOf(partition)]
     if (pending === undefined || writer === undefined) return undefined
     const receive = this.#watchedReceive()
@@ -141,7 +141,7 @@ export class Receiver {
     }
     const marker =
       receive && new Marker({ membership, runtime, store, diagnostics, partition, term, pending, walkHandedOut })
-    const shared = { store, partition, pending, commit, brokerNow: () => membership.brokerNow() }
+    const shared = { store, partition, pending, commit, removeTimer, brokerNow: () => membership.brokerNow() }
     const uncleanAt = isAfterCrash ? membership.brokerNow() : undefined
     const attempts = new AttemptLog({ ...shared, membership, term, process: this.#process, uncleanAt })
     const bulk = new Bulk({

@@ -8,6 +8,7 @@ import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { isTraced } from '../../telemetry/tracing.js'
 import type { Durables } from '../durable/durables.js'
+import type { TimerRemoval } from '../durable/member-storage.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
 import type { Handle } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
@@ -46,7 +47,8 @@ export class PartitionedEntities<State> extends Entities<State> {
       search: searchOf(durables.processRuntime),
       isIdle: (entity) => isBare && this.served.get(entity) === undefined && !isTraced(diagnostics, 'entity'),
       open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
-      commit: (entity, records) => this.#commit(entity, records),
+      commit: (entity, records) => this.#inTerm(entity, (served) => durables.commit(served, records)),
+      removeTimer: (entity, removal) => this.#removeTimer(durables, entity, removal),
     })
     const alert = (message: string): void => diagnostics.alert({ fleet: membership.fleet }, message)
     const terms = this.served
@@ -174,14 +176,25 @@ export class PartitionedEntities<State> extends Entities<State> {
     await wait.ended
   }
 
-  async #commit(entity: EntityName, records: Sendable): Promise<void> {
+  #removeTimer(durables: Durables, entity: EntityName, removal: TimerRemoval): Promise<boolean> {
+    return this.#inTerm(entity, (served) => {
+      const recordsOf = (wasSet: boolean): Sendable => {
+        if (served.isEnding) throw this.notOwner(entity, 'moving')
+        return removal.recordsOf(wasSet)
+      }
+      return served.whileUnloaded(() => durables.removeTimer(served, { ...removal, recordsOf }))
+    })
+  }
+
+  /** Calls `write` in a term of the entity, which it does not start. */
+  async #inTerm<T>(entity: EntityName, write: (served: ServedEntity<State>) => Promise<T>): Promise<T> {
     const ending = this.served.get(entity)
     // A `start` that has failed ends the term just before the failure is recorded.
     if (ending?.isEnding === true) await waitAtMost(this.options.runtime, endingMs, ending.over)
     const served = this.served.get(entity) ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
     // The end of a term awaits only the writes that have begun before it.
     if (served === undefined || served.isEnding) throw this.notOwner(entity, 'moving')
-    await this.options.durables?.commit(served, records).finally(() => served.beIdle())
+    return await write(served).finally(() => served.beIdle())
   }
 
   async #deleteExpiredIds(entity: EntityName): Promise<void> {

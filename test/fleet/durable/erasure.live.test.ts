@@ -65,44 +65,59 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
     expect([holds('idle'), holds('no-lag')]).toEqual([true, true])
   }, 180_000)
 
-  test('the bytes leave after each way of forgetting, also if the owner has gone', async () => {
+  test('the bytes of each kind of entity leave after each way of forgetting, also if the owner has gone', async () => {
     const kafka = kafkaAt(cluster().bootstrap)
-    const topicOf = (name: string): string => `__coordination_fleet-${name}`
-    const joinAs = async (memberId: string, name: string) => {
-      const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, memberId, logger: silentLogger })
-      onTestFinished(() => client.close())
-      const durable = { initial: () => ({ mail: '' }), partitions: 1 }
-      const fleet = new Fleet({ client, name, durable, ...(name !== 'claimed' && { placement: 'partition' }) })
-      await fleet.join()
-      return { client, fleet }
-    }
-    const ways = ['claimed', 'turn', 'replaced', 'request'].map(async (name) => {
-      const { client, fleet } = await joinAs('first', name)
-      await configureTopics(kafka, [topicOf(name)], shortened)
+    const everyPair = ['state', 'received', 'timer'].flatMap((kind) =>
+      ['call', 'turn', 'request'].map((way) => ({ kind, way })),
+    )
+    const cases = [...everyPair, { kind: 'claimed', way: 'call' }, { kind: 'state', way: 'replaced' }]
+    const erasures = cases.map(async ({ kind, way }) => {
+      const name = `${kind}-${way}`
+      const topic = `__coordination_fleet-${name}`
+      const joinAs = async (memberId: string) => {
+        const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, memberId, logger: silentLogger })
+        onTestFinished(() => client.close())
+        const receiver = kind === 'received' && { receive: () => undefined }
+        const durable = { initial: () => ({ mail: '' }), partitions: 1, ...receiver }
+        const fleet = new Fleet({ client, name, durable, ...(kind !== 'claimed' && { placement: 'partition' }) })
+        await fleet.join()
+        return { client, fleet }
+      }
+      const { client, fleet } = await joinAs('first')
       const erika = await fleet.open('erika')
-      await erika.update(
-        (state, turn) => {
-          state.mail = secret
-          if (name !== 'claimed') turn.setTimer('remind', secret, { afterMs: 3_600_000 })
-          if (name === 'request') turn.send(fleet.message('erika', secret, { afterMs: 3_600_000 }))
-          return secret
-        },
-        { id: 'first' },
-      )
-      await vi.waitFor(() => expect(holds(topicOf(name))).toBe(true), patience)
-      if (name === 'turn') await erika.update((_, turn) => turn.forget())
-      else if (name === 'request') {
+      const later = { afterMs: 3_600_000 }
+      if (kind === 'received') {
+        await erika.send(fleet.message('erika', secret))
+        // The mark that follows a receipt is the partition's last write. It could end the segment by chance.
+        await vi.waitFor(() => expect(holds(topic, '/received')).toBe(true), patience)
+      } else if (kind === 'timer') await erika.update((_, turn) => turn.setTimer('remind', secret, later))
+      else {
+        await erika.update(
+          (state, turn) => {
+            state.mail = secret
+            if (kind !== 'claimed') turn.setTimer('remind', secret, later)
+            if (way === 'request') turn.send(fleet.message('erika', secret, later))
+            return secret
+          },
+          { id: 'first' },
+        )
+      }
+      await vi.waitFor(() => expect(holds(topic)).toBe(true), patience)
+      await configureTopics(kafka, [topic], shortened)
+      if (way === 'turn') await erika.update((_, turn) => turn.forget())
+      else if (way === 'request') {
         const wanted = { entity: parseEntityName(parseFleetName(name), 'erika'), withMessages: true }
         const asked = await requestForget(internalsOf(client), parseFleetName(name), wanted, {})
-        expect(await forgetOutcome(client, asked, AbortSignal.timeout(patience.timeout))).toBe('erased')
+        const outcome = await forgetOutcome(client, asked, AbortSignal.timeout(patience.timeout))
+        expect(outcome).toBe(kind === 'received' ? 'absent' : 'erased')
       } else await fleet.forget('erika')
       const erasedAt = performance.now()
-      if (name === 'replaced') await client.close().then(() => joinAs('second', name))
-      await untilGone(topicOf(name))
+      if (way === 'replaced') await client.close().then(() => joinAs('second'))
+      await untilGone(topic)
       tell(
-        `${name}: the bytes left after ${Math.round(performance.now() - erasedAt)} ms; the name stays: ${holds(topicOf(name), 'erika')}`,
+        `${name}: the bytes left after ${Math.round(performance.now() - erasedAt)} ms; the name stays: ${holds(topic, 'erika')}`,
       )
     })
-    await Promise.all(ways)
-  }, 180_000)
+    await Promise.all(erasures)
+  }, 300_000)
 })

@@ -122,6 +122,37 @@ describe.each(['partition', 'here'] as const)("with placement '%s'", (placement)
   )
 })
 
+test('each way of erasing an entity without state ends the segment that holds its received messages', async () => {
+  const a = await receiving('a', { receive: (_, body, turn) => (body === 'delete' ? turn.forget() : undefined) })
+  const leader = await sender()
+  const ways = [
+    (entity: string) => a.fleet.forget(entity),
+    (entity: string) => a.fleet.open(entity).then((handle) => handle.update((_, turn) => turn.forget())),
+    (entity: string) => leader.send(a.fleet.message(entity, 'delete')),
+  ]
+  for (const [partition, erase] of ways.entries()) {
+    const [entity = ''] = namesIn(partition, 1)
+    await clock.settle(leader.send(a.fleet.message(entity, 'secret')))
+    await clock.advance(1_000)
+    expect((await stored()).has(entity)).toBe(false)
+    await clock.settle<unknown>(erase(entity))
+  }
+  await clock.advance(800_000)
+  expect(new Set(rolls().map(({ partition }) => partition))).toEqual(new Set([0, 1, 2]))
+})
+
+test.each(['fleet.forget', 'turn.forget', 'a request'])('%s deletes the error of a stuck named timer', async (way) => {
+  const a = await receiving('a', { receive: () => expect.unreachable('secret') })
+  const handle = await clock.settle(a.fleet.open(name))
+  await clock.settle(handle.update((_, turn) => turn.setTimer('bill', 1, { afterMs: 10 })))
+  await clock.advance(3_000)
+  expect([...(await stored()).values()].join()).toContain('secret')
+  if (way === 'a request') await forget()
+  else await clock.settle(way === 'fleet.forget' ? a.fleet.forget(name) : handle.update((_, turn) => turn.forget()))
+  await clock.advance(5_000)
+  expect(await keysLeft()).toEqual([])
+})
+
 describe('pending messages', () => {
   test('stay without the flag, while named timers go', async () => {
     const a = await receiving('a')

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import type { DurableEntity } from '../../../src/fleet/index.js'
 import { fakeEntity } from '../../../src/testing/index.js'
+import { warningsTo, withCause } from '../../support/logger.js'
 import { clock, useCluster, withOrders } from '../../support/memory.js'
 import { debit, joined, outcomes, type Wallet, wallet } from './wallets.js'
 
@@ -37,8 +38,9 @@ test('a fake entity reports replays too', async () => {
   expect([await paid(acme, '1'), await paid(acme, '1')]).toEqual(['9', 'replay 9'])
 })
 
-test('a callback that throws or rejects only warns', async () => {
-  const a = await joined('a')
+test('a callback that throws or rejects only warns, with its error', async () => {
+  const warnings: string[] = []
+  const a = await joined('a', { client: { logger: warningsTo(warnings, withCause) } })
   const acme = await wallet(a)
   const throws = (): never => {
     throw new Error('headers were sent')
@@ -46,5 +48,5 @@ test('a callback that throws or rejects only warns', async () => {
   const rejects = (): unknown => Promise.reject(new Error('later'))
   const calls = [throws, throws, rejects].map((onReplay) => acme.update(debit(1), { id: '1', onReplay }))
   expect(await outcomes(calls)).toEqual([99, 99, 99])
-  expect(a.warnings.join()).toMatch(/onReplay.*headers were sent.*onReplay.*later/)
+  expect(warnings.join()).toMatch(/onReplay.*( headers were sent){2}.*onReplay.*later later/)
 })

@@ -5,7 +5,7 @@ import { type EntityTurn, Fleet } from '../../../src/fleet/index.js'
 import { earliestMessages } from '../../../src/fleet/observe/stored-messages.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
 import { clock, newClient, useCluster, withOrders } from '../../support/memory.js'
-import { overwrite, type Pod, stored, wallet } from '../durable/wallets.js'
+import { overwrite, type Pod, type PodOptions, stored, wallet } from '../durable/wallets.js'
 import { namesIn } from '../partitions/pods.js'
 import { receiving } from './inboxes.js'
 
@@ -64,10 +64,40 @@ test('a stuck named timer shows attempts that lie before its record, and can be 
   expect([...(await stored()).keys()].filter((key) => /^\/[ad]\//.test(key))).toEqual([])
 })
 
-test('a record of timers that cannot be decoded is listed without a body', async () => {
+test('a record of timers that cannot be decoded is listed without a body, and can be discarded', async () => {
   const a = await receiving('a')
   await inTurn(a, name, (turn) => turn.setTimer('bill', 1, { afterMs: 60_000 }))
   await clock.settle(a.client.close())
   await overwrite(`/t/${name}`, '{', 1)
   expect((await listOf()).messages).toMatchObject([{ id: 'unknown', body: undefined }])
+  const b = await receiving('b')
+  await clock.settle(outsider().discard(name, 'unknown'))
+  await clock.advance(3_000)
+  expect(await listOf()).toEqual({ total: 0, messages: [] })
+  await inTurn(b, name, (turn) => expect(turn.timer('bill')).toBeUndefined())
+})
+
+test.each<[string, { before?: object; after?: PodOptions; value?: string }]>([
+  ['state cannot be decoded', { value: '{' }],
+  ['state has a newer shape', { before: { migrations: [(old: object) => old] } }],
+  ['start fails', { after: { fleet: { start: () => Promise.reject(new Error('Broken')) } } }],
+])('due and later timers of an entity whose %s can be discarded', async (_, { before, after, value }) => {
+  const a = await receiving('a', before)
+  await inTurn(a, name, (turn) => {
+    turn.setTimer('due', 1, { afterMs: 5_000 })
+    turn.setTimer('later', 2, { afterMs: 600_000 })
+    turn.setTimer('kept', 3, { afterMs: 700_000 })
+  })
+  await clock.settle(a.client.close())
+  if (value !== undefined) await overwrite(name, value, 1)
+  const state = (await stored()).get(name)
+  await receiving('b', after)
+  await clock.advance(8_000)
+  const { messages } = await listOf()
+  expect(messages).toHaveLength(3)
+  for (const { id } of messages.slice(0, 2)) await clock.settle(outsider().discard(name, id))
+  await clock.advance(5_000)
+  expect((await listOf()).messages).toMatchObject([{ name: 'kept', body: 3 }])
+  const left = await stored()
+  expect([left.get(name), [...left.keys()].filter((key) => /^\/[ad]\//.test(key))]).toEqual([state, []])
 })
