@@ -24,7 +24,7 @@ test('gets an error below the line, with its stack, code and cause', () => {
 })
 
 test('`mandate lost` has its error under `err` too, and a text shows it once', () => {
-  const lost = { role: 'a', member: 'b', token: '1', code: 'FENCED', error: new Error('Deposed') } as never
+  const lost = { role: 'a', member: 'b', token: '1', term: '1', code: 'FENCED', error: new Error('Deposed') }
   const [ofFields, ofText] = [{ ...textLogger(), info: vi.fn() }, textLogger()]
   for (const logger of [ofFields, ofText]) diagnosticsTo(settingsOf({ kafka: {}, logger }).logger).emit('lost', lost)
   const error = expect.objectContaining({ message: 'Deposed' })
