@@ -14,6 +14,7 @@ const configs = {
   'message.timestamp.type': 'LogAppendTime',
   'compression.type': 'uncompressed',
   'min.insync.replicas': '2',
+  'max.compaction.lag.ms': '3600000',
 }
 const make = (changes: Record<string, string> = {}, replicationFactor = 3): void =>
   cluster.createTopic(stateTopic, { partitions: 2, replicationFactor, configs: { ...configs, ...changes } })
@@ -96,6 +97,12 @@ describe('verify', () => {
     make()
     expect(await findings()).toEqual([])
     expect(cluster.committed(stateTopic)).toEqual([])
+    expect(await joinError()).toBeUndefined()
+  })
+
+  test('warns of a topic that can keep erased bytes for ever, which join accepts', async () => {
+    make({ 'max.compaction.lag.ms': '9223372036854775807' })
+    expect(await findings()).toEqual([expect.stringMatching(/^warning topic-setting: .*max.compaction.lag.ms/)])
     expect(await joinError()).toBeUndefined()
   })
 
