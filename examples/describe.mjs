@@ -16,8 +16,10 @@ const interrupted = new AbortController()
 process.once('SIGINT', () => interrupted.abort())
 
 try {
-  const { holder, current, roster } = await client.describe(role)
-  console.log(`${role} is led by ${holder ?? 'nobody'}${current ? ', as the broker confirms' : ''}`)
+  // Only a renewal, or a whole lease without one, tells a new process whether the leader is alive.
+  const { state, holder, current, roster } = await client.describe(role, { waitMs: 30_000, signal: interrupted.signal })
+  if (state === 'held') console.log(`${role} is led by ${holder}${current ? ', as the broker confirms' : ''}`)
+  else console.log(`${role} has no live leader: ${state}`)
   console.log(`waiting: ${roster.map(({ memberId }) => memberId).join(', ') || 'nobody'}`)
   for await (const status of client.watch(role, { signal: interrupted.signal })) {
     console.log(`${status.state}: ${status.holder ?? '-'}, term ${status.term ?? '-'}`)

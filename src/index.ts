@@ -44,6 +44,7 @@ export type {
   DescribeOptions,
   LeadOptions,
   LeaseOptions,
+  RolesOptions,
 } from './options/call-options.js'
 export type { ClientOptions, KafkaOptions, SaslOptions } from './options/settings.js'
 export type { SendOptions } from './producer/call.js'

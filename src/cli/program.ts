@@ -38,7 +38,7 @@ import type { StateFlags } from './subcommands/fleet-state.js'
 import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
-import type { VectorsFlags, VerifyVectorsFlags } from './subcommands/vectors.js'
+import type { CheckVectorsFlags, VectorsFlags, VerifyVectorsFlags } from './subcommands/vectors.js'
 import type { WatchFlags } from './subcommands/watch.js'
 
 const clusterFlags: FlagTable<ClusterFlags> = {
@@ -496,6 +496,23 @@ export function programOf(
     example: 'mandate vectors > vectors.tsv',
     act: async (_, flags) => (await import('./subcommands/vectors.js')).printVectors(flags),
   })
+  add<CheckVectorsFlags>(vectors, 'check', {
+    description: 'Lets another implementation recompute the vectors, and prints the differences.',
+    operands: {
+      '[command...]':
+        'reads the vectors and prints them recomputed (default: the bundled verifier, which needs python3)',
+    },
+    flags: {
+      fleet: given("check those of the fleet's format"),
+      partial: given('check only the vectors that it prints'),
+    },
+    example: 'mandate vectors check -- ./port-vectors',
+    // commander gives --fleet to `vectors`, wherever it stands.
+    act: async (port, flags) =>
+      (await import('./subcommands/vectors.js')).checkVectors(port, { ...vectors.opts<VectorsFlags>(), ...flags }),
+  })
+    .usage('[options] [-- COMMAND [ARGUMENT...]]')
+    .showHelpAfterError('(the command goes after --, as in: mandate vectors check -- ./port --vectors)')
   add<VerifyVectorsFlags>(vectors, 'verify', {
     description: 'Compares the vectors that another implementation printed with these, and prints the differences.',
     operands: { '<file>': 'what it printed; - for standard input' },

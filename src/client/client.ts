@@ -35,12 +35,14 @@ import {
   leaseOptionsOf,
   listOfRoles,
   type Question,
+  type RolesOptions,
 } from '../options/call-options.js'
 import { type ClientOptions, settingsOf } from '../options/settings.js'
 import { Campaigns } from '../roles/campaign/campaigns.js'
 import { Leads } from '../roles/campaign/leads.js'
 import { checkTokenOf, describeAll, describeRole } from '../roles/observe/describe.js'
 import { historyOf } from '../roles/observe/history.js'
+import { untilProven } from '../roles/observe/proof.js'
 import { Watch } from '../roles/observe/watch.js'
 import { deposeHolder } from '../roles/operate/depose.js'
 import {
@@ -87,7 +89,7 @@ export class CoordinationClient implements AsyncDisposable {
    * import { CoordinationClient } from 'mandate'
    *
    * const client = new CoordinationClient({ kafka: { brokers: 'localhost:9092' }, leaseMs: 15_000 })
-   * console.log(await client.describe('controller'))
+   * console.log(await client.describe('controller', { waitMs: 30_000 }))
    * await client.close()
    * ```
    * @throws `CONFIG` for a bad option; `UNSUPPORTED` if `kafka` or Node.js lacks a needed feature.
@@ -340,10 +342,12 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * Reports who leads the role now. It reads the coordination topic and asks the transaction coordinator.
    *
+   * Without `waitMs`, a new client reports the state `unproven`, for a live leader and for a dead one.
+   *
    * @example
    * ```ts
-   * const { state, holder, term } = await client.describe('controller')
-   * if (state === 'held') console.log(`${holder} leads in term ${term}`)
+   * const { state, holder, term } = await client.describe('controller', { waitMs: 30_000 })
+   * console.log(state === 'held' ? `${holder} leads in term ${term}` : `no live leader: ${state}`)
    * ```
    * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` if the cluster is
    * unreachable.
@@ -352,7 +356,7 @@ export class CoordinationClient implements AsyncDisposable {
     const parsed = parseRole(role)
     checkOptionsOf.describe(options, this.#services.diagnostics)
     const { notes, ...ask } = options
-    return await this.#ask(ask, `describe('${role}')`, async (deadline) => {
+    return await this.#askUntilProven(ask, `describe('${role}')`, async (deadline) => {
       const status = await describeRole(this.#services, parsed, deadline)
       if (notes !== true) return status
       await this.#services.notes.readIfPresent([parsed], deadline)
@@ -365,9 +369,9 @@ export class CoordinationClient implements AsyncDisposable {
    *
    * @throws the errors of `describe`.
    */
-  async roles(options: AskOptions = {}): Promise<readonly LeadershipStatus[]> {
+  async roles(options: RolesOptions = {}): Promise<readonly LeadershipStatus[]> {
     checkOptionsOf.roles(options, this.#services.diagnostics)
-    return await this.#ask(options, 'roles()', (deadline) => describeAll(this.#services, deadline))
+    return await this.#askUntilProven(options, 'roles()', (deadline) => describeAll(this.#services, deadline))
   }
 
   /**
@@ -626,6 +630,20 @@ export class CoordinationClient implements AsyncDisposable {
       throw withCallerLines(error, options.signal?.reason)
     } finally {
       timer.cancel()
+      unlink()
+    }
+  }
+
+  async #askUntilProven<T extends LeadershipStatus | readonly LeadershipStatus[]>(
+    options: RolesOptions,
+    what: string,
+    question: Question<T>,
+  ): Promise<T> {
+    const { signal, unlink } = linkedSignal([options.signal, this.#closing.signal])
+    const ask = (): Promise<T> => this.#ask(options, what, question)
+    try {
+      return await untilProven(this.#services.runtime, options.waitMs ?? 0, ask, signal)
+    } finally {
       unlink()
     }
   }

@@ -22,6 +22,7 @@ import {
   type DescribeOptions,
   type LeadOptions,
   leaseTable,
+  type RolesOptions,
 } from '../options/call-options.js'
 import type { PrepareTopicOptions } from '../roles/operate/prepare-topic.js'
 
@@ -34,9 +35,9 @@ interface ClientCalls {
   readonly forget: Pick<AskOptions, 'signal'>
   readonly runs: AskOptions
   readonly describe: DescribeOptions
-  readonly roles: AskOptions
+  readonly roles: RolesOptions
   readonly history: AskOptions
-  readonly watch: Omit<DescribeOptions, 'timeoutMs'>
+  readonly watch: Pick<DescribeOptions, 'signal' | 'notes'>
   readonly depose: DeposeOptions
   readonly checkToken: AskOptions
   readonly prepareTopic: PrepareTopicOptions
@@ -60,8 +61,8 @@ export const checkOptionsOf: OptionChecks<ClientCalls> = {
   }),
   forget: optionChecker('client.forget', { signal: aSignal }),
   runs: optionChecker('client.runs', askTable),
-  describe: optionChecker('client.describe', { ...askTable, notes: aBoolean }),
-  roles: optionChecker('client.roles', askTable),
+  describe: optionChecker('client.describe', { ...askTable, waitMs: msFromZero, notes: aBoolean }),
+  roles: optionChecker('client.roles', { ...askTable, waitMs: msFromZero }),
   history: optionChecker('client.history', askTable),
   watch: optionChecker('client.watch', { signal: aSignal, notes: aBoolean }),
   depose: optionChecker(

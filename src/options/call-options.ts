@@ -53,8 +53,18 @@ export interface AskOptions {
 
 export type Question<T> = (deadline: Deadline & { readonly signal: AbortSignal }) => Promise<T>
 
+/** Options of `roles`. */
+export interface RolesOptions extends AskOptions {
+  /**
+   * How long to wait, in ms, while a role's state is `unproven` or `unknown`. A new client needs this to tell a live
+   * leader from a dead one, and the length of the leader's lease is enough. After that time, the call returns the state
+   * as it is. `timeoutMs` limits each query during the wait, and not the wait. Default 0.
+   */
+  readonly waitMs?: number | undefined
+}
+
 /** Options of `describe`. */
-export interface DescribeOptions extends AskOptions {
+export interface DescribeOptions extends RolesOptions {
   /** If true, the status includes the role's note. Default false. */
   readonly notes?: boolean | undefined
 }

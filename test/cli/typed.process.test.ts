@@ -90,6 +90,21 @@ describe('what was typed', () => {
     }
   })
 
+  test.each([
+    ['a wrong vector', ['--', 'sed', '-e', 's/4242/4243/'], 1, 'leases/given: producer_id: 4243'],
+    ['a part', ['--', 'head', '-n', '3'], 1, '672 vectors: 2 right'],
+    ['a part, with --partial', ['--partial', '--', 'head', '-n', '3'], 0, '670 not checked'],
+    ['a port that fails', ['--', 'sh', '-c', 'cat; exit 5'], 1, '"sh" ended with the exit code 5'],
+    ['a port that prints nothing', ['true'], 1, 'The output of "true"'],
+    ['a missing port', ['./no-such-port'], 127, '"./no-such-port" cannot be started'],
+    ["a part of the fleet's vectors", ['--fleet', '--', 'sed', '$d'], 1, 'fleet-malformed/'],
+    ['the flags of a port', ['--', 'sh', '-c', 'cat', '--fleet', '--version'], 0, '672 vectors: 672 right'],
+    ['--notes', ['--notes'], 2, 'cannot be checked'],
+  ])('vectors check judges %s', async (_what, words, exitCode, text) => {
+    const { code, stdout, stderr } = await mandate(['vectors', 'check', ...words])
+    expect([code, stdout + stderr]).toEqual([exitCode, expect.stringContaining(text)])
+  })
+
   test('vectors prints the published ones, and verify says whether others are the same', async () => {
     const { code, stdout } = await mandate(['vectors'])
     expect(code).toBe(0)

@@ -1,5 +1,6 @@
 /** `mandate describe` and `mandate roles`: print who holds the named roles, or all of them. */
-import { sleep, systemRuntime } from '../../base/runtime.js'
+import { systemRuntime } from '../../base/runtime.js'
+import { isProven, untilProven } from '../../client/internals.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { newWithJson } from '../../format/json.js'
 import type { CoordinationClient, PastRun } from '../../index.js'
@@ -20,8 +21,6 @@ export interface DescribeFlags extends ClusterFlags {
 
 type StatusWithRuns = LeadershipStatus & { readonly runs?: readonly PastRun[] }
 
-const askAgainMs = 500
-
 /** Ends with 3 if a named role is not held. */
 export async function describe(roles: readonly string[], flags: DescribeFlags): Promise<number> {
   const { waitMs = 0, timeoutMs } = flags
@@ -35,13 +34,11 @@ export async function describe(roles: readonly string[], flags: DescribeFlags): 
     const stop = showProgress(() => doing)
     let statuses: readonly StatusWithRuns[]
     try {
-      const waitUntil = systemRuntime.monotonicNow() + waitMs
-      statuses = await ask()
-      doing = 'waiting until leases are renewed or expire'
-      while (!statuses.every(isProven) && systemRuntime.monotonicNow() < waitUntil) {
-        await sleep(systemRuntime, askAgainMs)
-        statuses = await ask()
-      }
+      statuses = await untilProven(systemRuntime, waitMs, async () => {
+        const response = await ask()
+        doing = 'waiting until leases are renewed or expire'
+        return response
+      })
       if (roles.length > 0) statuses = await Promise.all(statuses.map((status) => withRuns(client, status, timeoutMs)))
     } finally {
       stop()
@@ -65,11 +62,6 @@ async function withRuns(
   const { runs, problem } = await readableRuns(client, status.role, timeoutMs)
   if (problem !== undefined) printMessage(`The runs of ${JSON.stringify(status.role)} could not be read: ${problem}`)
   return runs.length === 0 ? status : newWithJson({ ...status, runs })
-}
-
-/** A lease that was there before this process is proven by its renewal, or refuted when its length has passed without one. */
-function isProven({ state }: LeadershipStatus): boolean {
-  return state !== 'unproven' && state !== 'unknown'
 }
 
 function isHeld({ state, authority }: LeadershipStatus): boolean {

@@ -14,7 +14,7 @@ test('tells who leads, and that it has ended', async () => {
     programs.push(program)
     await program.line(new RegExp(`^greeter is led by ${memberId}, as the broker confirms$`))
     await program.line(/^waiting: nobody$/)
-    await program.line(new RegExp(`^(held|unproven): ${memberId}, term ${term}$`))
+    await program.line(new RegExp(`^held: ${memberId}, term ${term}$`))
     leader.signal('SIGINT')
     await program.line(/^vacant: -, term -$/)
     program.signal('SIGINT')

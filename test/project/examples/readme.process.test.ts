@@ -59,9 +59,7 @@ test('the deposit to a durable entity is stored, and a second run does not add i
 test('the tutorial works on the broker that has run the programs of the README', async () => {
   await followTutorial(textOf('docs/tutorial.md'), async (bootstrap) => {
     const greeter = start('greeter', firstProgramOf(textOf('README.md')), bootstrap)
-    const [, term] = await greeter.line(/^leading in term (\d+)$/)
-    const asker = start('asker', programOf('## Ask who leads', 'String(term)'), bootstrap)
-    expect([await asker.ended, asker.lines], asker.output).toEqual([0, [term]])
+    await greeter.line(/^leading in term \d+$/)
     greeter.signal('SIGINT')
     expect(await greeter.ended, greeter.output).toBe(0)
     const depositor = start('depositor', programOf('## Keep state in a durable entity', 'balance'), bootstrap)

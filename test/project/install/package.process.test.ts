@@ -20,12 +20,14 @@ import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import ts from 'typescript'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { startDevBroker } from '../../../src/testing/index.js'
 import { packageVersion } from '../../../src/version.js'
 import { entries } from '../../support/entries.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
+import { Program } from '../../support/program.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
-import { sectionOf } from '../docs/pages.js'
+import { sectionOf, textOf } from '../docs/pages.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-install-'))
 const copy = join(folder, 'copy')
@@ -83,7 +85,7 @@ function shippedFor(path: string): readonly string[] {
 }
 
 beforeAll(() => {
-  const isMade = /^(?:\.git|node_modules|build|dist)$/
+  const isMade = /(?:^|\/)(?:\.git|node_modules|build|dist)$/
   cpSync(projectRoot, copy, { recursive: true, filter: (path) => !isMade.test(relative(projectRoot, path)) })
   git('init', '--quiet', '--initial-branch=main')
   git('add', '--all')
@@ -95,6 +97,8 @@ beforeAll(() => {
   execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
   execFileSync('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder], { cwd: copy })
   install(user, [tarball, 'jest@30', '@babel/plugin-transform-modules-commonjs@7', `${oldNode}@18`])
+  // npx would run every command on that old Node.js.
+  rmSync(join(user, 'node_modules/.bin/node'))
 })
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -159,6 +163,68 @@ describe('the package', () => {
     expect((await run(node, ['-e', client])).stderr).toContain(needed)
     const words = ['node_modules/mandate/dist/cli/main.js', 'describe', '--brokers', 'localhost:1']
     expect(await run(node, words)).toMatchObject({ code: 8, stderr: expect.stringContaining(needed) })
+  })
+})
+
+describe('the documentation, in a project that has installed the package', () => {
+  const blockOf = (text: string, language: string): string =>
+    text.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? ''
+
+  test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
+    const isLive = fate === 'live'
+    await using broker = await startDevBroker()
+    const brokers = broker.bootstrap.join()
+    const start = (path: string): Program => {
+      const program = new Program(relative(projectRoot, path), broker.bootstrap)
+      onTestFinished(() => program.end())
+      return program
+    }
+    const withClient = (name: string, code: string): Program => {
+      const path = join(user, `${name}.mjs`)
+      writeFileSync(
+        path,
+        `import { CoordinationClient } from 'mandate'
+        const client = new CoordinationClient({ kafka: { brokers: '${brokers}' }, memberId: '${name}' })
+        ${code.replace("'controller'", "'greeter'")}`,
+      )
+      return start(path)
+    }
+    const leader = withClient(
+      'pod-1',
+      `console.log(String((await client.acquire('greeter', { leaseMs: ${isLive ? 30_000 : 2_000} })).term))`,
+    )
+    const [term] = await leader.line(/^\d+$/)
+    if (!isLive) await leader.end()
+
+    const readme = sectionOf('README.md', '## Ask who leads')
+    const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
+    const askers = [
+      blockOf(readme, 'js'),
+      blockOf(textOf('docs/guides/who-leads.md'), 'ts'),
+      blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
+    ].map((code, index) => withClient(`asker-${index}`, `${code}await client.close()`))
+    const example = start(join(installed, 'examples/describe.mjs'))
+    const { code, stdout, stderr } = await run('sh', ['-c', blockOf(readme, 'sh').replace('localhost:9092', brokers)])
+    expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
+    expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state: isLive ? 'held' : 'expired' }])
+    const told = isLive ? `pod-1 leads in term ${term}` : 'no live leader: expired'
+    for (const asker of askers) expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
+    const [line] = await example.line(/^greeter [^,]+/)
+    expect(line).toBe(isLive ? 'greeter is led by pod-1' : 'greeter has no live leader: expired')
+  })
+
+  test('checks the vectors, by the bundled verifiers and by a port', async () => {
+    const before = filesIn(installed)
+    writeFileSync(join(user, 'your-port'), '#!/bin/sh\ncat', { mode: 0o755 })
+    const commands = blockOf(sectionOf('README.md', "## Check another port's vectors"), 'sh')
+    expect(await run('sh', ['-ec', commands])).toMatchObject({ code: 0, stdout: '672 vectors: 672 right\n'.repeat(2) })
+    const check = ['node_modules/.bin/mandate', 'vectors', 'check']
+    expect(await run(process.execPath, [...check, '--fleet'])).toMatchObject({ code: 0, stderr: '' })
+    expect(filesIn(installed)).toEqual(before)
+    expect(await run('env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({
+      code: 127,
+      stderr: expect.stringContaining('install Python'),
+    })
   })
 })
 
