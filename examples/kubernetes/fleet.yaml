@@ -28,6 +28,8 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
+          # Without this, the old pods of a rollout count too, and new pods end up on one node.
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels: { app: counters }
       containers:

@@ -36,7 +36,11 @@ export interface Manifest {
     readonly selector: { readonly matchLabels: Labels }
     readonly template: {
       readonly metadata: { readonly labels: Labels }
-      readonly spec: { readonly terminationGracePeriodSeconds: number; readonly containers: readonly [Container] }
+      readonly spec: {
+        readonly terminationGracePeriodSeconds: number
+        readonly containers: readonly [Container]
+        readonly topologySpreadConstraints: readonly object[]
+      }
     }
   }
   readonly PodDisruptionBudget: { readonly selector: { readonly matchLabels: Labels } }

@@ -58,6 +58,9 @@ test.each(['role', 'fleet'])('the selectors, ports and times of the %s fit toget
   for (const { matchLabels } of [Deployment.selector, PodDisruptionBudget.selector])
     expect(metadata.labels).toMatchObject(matchLabels)
   expect(metadata.labels).toMatchObject(Service?.selector ?? {})
+  expect(spec.topologySpreadConstraints).toMatchObject([
+    { labelSelector: Deployment.selector, matchLabelKeys: ['pod-template-hash'] },
+  ])
 
   const probed = [startupProbe, livenessProbe, readinessProbe].map(({ httpGet }) => httpGet.port)
   for (const port of [...probed, ...(Service?.ports.map(({ targetPort }) => targetPort) ?? [])])
