@@ -21,13 +21,21 @@ import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import { appendPlain } from '../kafka/requests/plain-append.js'
+import type { FetchedBatch } from '../kafka/requests/record-types.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { codecError } from '../kafka/requests/topic.js'
+import { importEnd } from './import-end.js'
 
 export const stateRunbook = 'the runbook is in docs/operations/runbooks.md#a-state-topic-is-refused'
 const keyOfPartitions = utf8(partitionsKey)
 const keyOfPlacement = utf8(placementKey)
 const keyOfImport = utf8(importKey)
+/** An import has one producer id, unless Kafka forgot that id before a rerun. */
+const maxSearches = 4
+const probeBytes = 4 * 1024
+
+/** Runs one request of a longer read, and gives it its deadline. */
+type Within = <T>(request: (deadline: Deadline) => Promise<T>) => Promise<T>
 
 interface FoundTopic {
   readonly topic: string
@@ -94,11 +102,12 @@ export async function readLayout(
   cluster: Cluster,
   { topic, partitionCount }: FoundTopic,
   deadline: Deadline,
+  within?: Within,
 ): Promise<StateLayout | undefined> {
-  let stored = await storedLayout(cluster, topic, deadline)
+  let stored = await storedLayout(cluster, topic, deadline, within)
   if (stored === undefined && (await isEmptyTopic(cluster, topic, partitionCount, deadline))) return undefined
   // A member may have stored the count since the first look.
-  stored ??= await storedLayout(cluster, topic, deadline)
+  stored ??= await storedLayout(cluster, topic, deadline, within)
   if (stored === undefined) throw noCountError(topic)
   if (stored.partitions > partitionCount) throw otherCountError(topic, partitionCount, stored.partitions)
   return stored
@@ -107,7 +116,9 @@ export async function readLayout(
 /** The count by which messages to entities are placed. Throws as `ensureLayout`, and for a topic that takes none. */
 export async function countForMessages(cluster: Cluster, found: FoundTopic, deadline: Deadline): Promise<number> {
   const { topic } = found
-  const layout = await readLayout(cluster, found, deadline)
+  // A read that gave up while it made progress would fail in the same way for every later message.
+  const within: Within = (request) => request(cluster.deadline(2, deadline.signal))
+  const layout = await readLayout(cluster, found, deadline, within)
   if (layout === undefined) throw unjoinedError(topic)
   if (layout.isByPartition) return layout.partitions
   const message = `A message was not sent, because the state in topic '${topic}' is owned by entity. Only a fleet with placement: 'partition' takes messages; see docs/guides/durable.md#change-the-way-of-owning`
@@ -202,24 +213,38 @@ function otherCountError(topic: string, partitionCount: number, stored: number):
 }
 
 /** The first layout in the topic, if there is one. Throws as `ensureLayout`. */
-async function storedLayout(cluster: Cluster, topic: string, deadline: Deadline): Promise<StateLayout | undefined> {
-  const { layout, lastImport } = await readTopicHead(cluster, topic, deadline)
+async function storedLayout(
+  cluster: Cluster,
+  topic: string,
+  deadline: Deadline,
+  within: Within = (request) => request(deadline),
+): Promise<StateLayout | undefined> {
+  const { layout, lastImport } = await readTopicHead(cluster, topic, within, maxSearches)
   if (lastImport?.isDone === false) throw unfinishedImportError(topic)
   return layout
 }
 
-/** The layout is at the start, except after a race, a repair or an import. Throws as `ensureLayout`. */
-export async function readTopicHead(cluster: Cluster, topic: string, deadline: Deadline): Promise<TopicHead> {
+/**
+ * The layout is at the start, except after a race, a repair or an import. With `searches`, the read skips the records of an
+ * import, and can miss a stray layout among them. Throws as `ensureLayout`.
+ */
+export async function readTopicHead(cluster: Cluster, topic: string, within: Within, searches = 0): Promise<TopicHead> {
   const place = { topic, partition: 0 }
-  const ask = <T>(step: () => Promise<T>): Promise<T> => retryRequest(cluster.runtime, readingOf(place), deadline, step)
-  let position = await ask(() => listOffset(cluster, place, 'earliest', deadline))
-  const end = await ask(() => listOffset(cluster, place, 'latest', deadline))
+  const ask: Within = (request) =>
+    within((deadline) => retryRequest(cluster.runtime, readingOf(place), deadline, () => request(deadline)))
+  const batchesAt = (offset: bigint): Promise<readonly FetchedBatch[]> =>
+    ask((deadline) => fetchAt(cluster, place, offset, deadline, probeBytes))
+  let position = await ask((deadline) => listOffset(cluster, place, 'earliest', deadline))
+  const end = await ask((deadline) => listOffset(cluster, place, 'latest', deadline))
+  let searched = 0
   let hasPlacement = false
   let hasDisagreed = false
   let hasStrayLayout = false
   let lastImport: TopicHead['lastImport']
+  // Without the record of an import, the skipped batches may be those of a member, with a layout between them.
+  const isUnproven = (): boolean => searched > 0 && lastImport === undefined
   while (position < end) {
-    const batches = await ask(async () => {
+    const batches = await ask(async (deadline) => {
       const fetched = await fetchAt(cluster, place, position, deadline)
       if (fetched.length === 0) throw new OperatingFailure(`nothing was read at offset ${position}`)
       return fetched
@@ -235,6 +260,7 @@ export async function readTopicHead(cluster: Cluster, topic: string, deadline: D
         }
         const layout = value !== null && isSameBytes(key, keyOfPartitions) ? decoded(decodeLayout, value) : undefined
         if (layout === undefined) continue
+        if (isUnproven()) return await readTopicHead(cluster, topic, within)
         if (lastImport?.isDone === false) hasStrayLayout = true
         else if (layout.isByPartition === hasPlacement) return { layout, lastImport, hasStrayLayout }
         // A repair may follow.
@@ -242,7 +268,13 @@ export async function readTopicHead(cluster: Cluster, topic: string, deadline: D
       }
       position = lastOffset + 1n
     }
+    const last = batches.at(-1)
+    if (last?.transactional && position < end && searched < searches && !lastImport?.isDone) {
+      searched += 1
+      position = await importEnd(last, end, batchesAt)
+    }
   }
+  if (isUnproven()) return await readTopicHead(cluster, topic, within)
   if (hasDisagreed) throw disagreementError(topic)
   return { layout: undefined, lastImport, hasStrayLayout }
 }

@@ -37,6 +37,7 @@ export interface TargetOptions {
 
 export interface HeldTarget {
   readonly partitions: number
+  readonly topicId: string | undefined
   /** Whether an earlier run has written to the topic. */
   readonly isResumed: boolean
   /** The time of the topic's broker, or a little less. */
@@ -63,51 +64,56 @@ export class ImportTarget {
     const { services } = this.#client
     const { fleet, file, partitions: wanted } = this.#options
     const { topic } = this
-    return await this.#ask(async (deadline) => {
-      const members = await describeMembers(this.#client, logSourceOf(services, fleet), deadline)
-      const live = members.find(({ state }) => state === 'live' || state === 'draining')
-      if (live !== undefined) {
-        throw this.#refusal(`its fleet has the live member '${live.memberId}'; stop all members, or name another fleet`)
-      }
-      const count = knownCount ?? (await this.#partitionCount(deadline))
-      if (count === undefined) return false
-      const { layout, lastImport, hasStrayLayout } = await readTopicHead(services.cluster, topic, deadline)
-      const isOfFile = lastImport?.file === file
-      const anew = 'name another fleet, or delete the topic'
-      if (layout !== undefined && isOfFile) {
-        throw this.#refusal(
-          `this backup was imported into it completely; start the members. To undo what they have changed since, ${anew}`,
-        )
-      }
-      if (hasStrayLayout) throw this.#joinedError()
-      if (lastImport?.isDone === false && !isOfFile) {
-        throw this.#refusal(`it holds an unfinished import of another backup; import that one, ${anew}`)
-      }
-      if (isOfFile ? lastImport.isDone : !(await isEmptyTopic(services.cluster, topic, count, deadline))) {
-        throw this.#refusal(`it is not empty, and even a member's start or \`mandate init\` writes to it; ${anew}`)
-      }
-      const needed = lastImport?.partitions ?? wanted ?? count
-      if (count !== needed || count !== (wanted ?? count)) {
-        throw this.#refusal(
-          `it has ${count} partitions, and the import needs ${count === needed ? wanted : needed}; ${anew}`,
-        )
-      }
-      return isOfFile
-    })
+    const members = await this.#ask((deadline) => describeMembers(this.#client, logSourceOf(services, fleet), deadline))
+    const live = members.find(({ state }) => state === 'live' || state === 'draining')
+    if (live !== undefined) {
+      throw this.#refusal(`its fleet has the live member '${live.memberId}'; stop all members, or name another fleet`)
+    }
+    const count = knownCount ?? (await this.#ask((deadline) => this.#partitionCount(deadline)))
+    if (count === undefined) return false
+    const { layout, lastImport, hasStrayLayout } = await this.#head()
+    const isOfFile = lastImport?.file === file
+    const anew = 'name another fleet, or delete the topic'
+    if (layout !== undefined && isOfFile) {
+      throw this.#refusal(
+        `this backup was imported into it completely; start the members. To undo what they have changed since, ${anew}`,
+      )
+    }
+    if (hasStrayLayout) throw this.#joinedError()
+    if (lastImport?.isDone === false && !isOfFile) {
+      throw this.#refusal(`it holds an unfinished import of another backup; import that one, ${anew}`)
+    }
+    if (
+      isOfFile
+        ? lastImport.isDone
+        : !(await this.#ask((deadline) => isEmptyTopic(services.cluster, topic, count, deadline)))
+    ) {
+      throw this.#refusal(`it is not empty, and even a member's start or \`mandate init\` writes to it; ${anew}`)
+    }
+    const needed = lastImport?.partitions ?? wanted ?? count
+    if (count !== needed || count !== (wanted ?? count)) {
+      throw this.#refusal(
+        `it has ${count} partitions, and the import needs ${count === needed ? wanted : needed}; ${anew}`,
+      )
+    }
+    return isOfFile
   }
 
   /** Creates the topic, and makes members refuse it. Call it while no other import can write. Throws as `ensureTopic`. */
   async hold(): Promise<HeldTarget> {
     const { cluster, runtime, diagnostics } = this.#client.services
-    const { partitions, warnings } = await this.#ask((deadline) => ensureTopic(cluster, this.#spec, deadline))
+    const { partitions, topicId, warnings } = await this.#ask((deadline) => ensureTopic(cluster, this.#spec, deadline))
     for (const warning of warnings) diagnostics.warn({ topic: this.topic }, warning)
     const isResumed = await this.check(partitions)
-    return await this.#ask(async (deadline) => {
-      await storeInHead(cluster, this.topic, [this.#record(partitions, false)], deadline)
-      const storedAt = runtime.monotonicNow()
-      const { appendedAt } = await this.#ownImport(partitions, deadline)
-      return { partitions, isResumed, brokerNow: () => Math.floor(appendedAt + runtime.monotonicNow() - storedAt) }
-    })
+    await this.#store([this.#record(partitions, false)])
+    const storedAt = runtime.monotonicNow()
+    const { appendedAt } = await this.#ownImport(partitions)
+    return {
+      partitions,
+      topicId,
+      isResumed,
+      brokerNow: () => Math.floor(appendedAt + runtime.monotonicNow() - storedAt),
+    }
   }
 
   /** Reads the messages that the topic has. Returns a lookup of their due times. Throws as `passOver`. */
@@ -132,15 +138,17 @@ export class ImportTarget {
   /** Call it when all records are committed. Members read the layout without regard to transactions, so it is in none. */
   async release({ partitions }: HeldTarget): Promise<void> {
     const layout = layoutRecords({ partitions, isByPartition: this.#options.isByPartition })
-    await this.#ask(async (deadline) => {
-      await this.#ownImport(partitions, deadline)
-      await storeInHead(
-        this.#client.services.cluster,
-        this.topic,
-        [this.#record(partitions, true), ...layout],
-        deadline,
-      )
-    })
+    await this.#ownImport(partitions)
+    await this.#store([this.#record(partitions, true), ...layout])
+  }
+
+  /** It reads all that was imported into partition 0, so the timeout applies to each request. */
+  #head(): Promise<TopicHead> {
+    return readTopicHead(this.#client.services.cluster, this.topic, (request) => this.#ask(request))
+  }
+
+  #store(records: ReturnType<typeof layoutRecords>): Promise<void> {
+    return this.#ask((deadline) => storeInHead(this.#client.services.cluster, this.topic, records, deadline))
   }
 
   /** Certainty that a topic is missing takes seconds. It is not needed, because `hold` checks again. */
@@ -153,13 +161,12 @@ export class ImportTarget {
   }
 
   /** A member that found the topic empty may have stored a layout since, or the topic may be a new one. */
-  async #ownImport(partitions: number, deadline: Deadline): Promise<NonNullable<TopicHead['lastImport']>> {
-    const { cluster } = this.#client.services
-    const { layout, lastImport, hasStrayLayout } = await readTopicHead(cluster, this.topic, deadline)
+  async #ownImport(partitions: number): Promise<NonNullable<TopicHead['lastImport']>> {
+    const { layout, lastImport, hasStrayLayout } = await this.#head()
     if (layout === undefined && !hasStrayLayout && lastImport?.file === this.#options.file) return lastImport
     // The member was first, and the record behind its layout must never make its topic look unfinished.
     if (layout !== undefined && lastImport === undefined) {
-      await storeInHead(cluster, this.topic, [this.#record(partitions, true)], deadline)
+      await this.#store([this.#record(partitions, true)])
     }
     throw this.#joinedError()
   }
