@@ -194,7 +194,10 @@ export function programOf(
     for (const [operand, help] of Object.entries(subcommand.operands ?? {})) command.argument(operand, help)
     addFlags(command, subcommand.flags)
     return command.addHelpText('after', `\nExample:\n  ${subcommand.example}`).action(async () => {
-      ended(await subcommand.act(command.args, command.opts<Flags>()))
+      // By default a wrong address must fail quickly, so only a typed timeout lengthens the wait for the first response.
+      const isTyped = command.getOptionValueSource('timeoutMs') === 'cli'
+      const patience = isTyped ? { typedTimeoutMs: command.getOptionValue('timeoutMs') } : {}
+      ended(await subcommand.act(command.args, { ...command.opts<Flags>(), ...patience }))
     })
   }
 

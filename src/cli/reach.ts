@@ -4,7 +4,7 @@
  * A broker of the list may accept connections and never answer. So a client that asks the next broker first joins in after each second, and the
  * first client that gets an answer is used.
  */
-import { isCoordinationError } from '../base/errors.js'
+import { isCoordinationError, isRetriableTransport } from '../base/errors.js'
 import { linkedSignal } from '../base/linked-signal.js'
 import { sleep, systemRuntime } from '../base/runtime.js'
 import type { CoordinationClient } from '../index.js'
@@ -33,6 +33,7 @@ export interface ReachOptions {
 }
 
 const nextClientAfterMs = 1_000
+const askAgainAfterMs = 100
 const maxClients = 5
 
 /** @throws what `open` throws; what `ask` throws once a broker answers; else a `CommandError` with 6. */
@@ -50,6 +51,19 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     if (patienceMs > explainAfterMs) printMessage(`${unanswered(explainAfterMs)}. Still trying`)
   })
 
+  /** A client gives up its search for the topic after two request timeouts, however long its caller would wait. */
+  async function askWithin(client: CoordinationClient, ms: number): Promise<void> {
+    const until = systemRuntime.monotonicNow() + ms
+    for (let leftMs = ms; ; await sleep(systemRuntime, askAgainAfterMs, signal)) {
+      try {
+        return await ask(client, signal, leftMs)
+      } catch (error) {
+        leftMs = Math.floor(until - systemRuntime.monotonicNow()) - askAgainAfterMs
+        if (leftMs <= 0 || !isRetriableTransport(error)) throw error
+      }
+    }
+  }
+
   async function attemptFrom(
     index: number,
   ): Promise<{ readonly client: CoordinationClient } | { readonly error: unknown }> {
@@ -57,7 +71,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     try {
       const attempt = open([...brokers.slice(index), ...brokers.slice(0, index)])
       attempts.push(attempt)
-      await ask(attempt.client, signal, patienceMs - index * nextClientAfterMs)
+      await askWithin(attempt.client, patienceMs - index * nextClientAfterMs)
       return { client: attempt.client }
     } catch (error) {
       // Any other error is a bad setting, the answer of a broker, or the end of the wait: no further client would change it.

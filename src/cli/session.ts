@@ -50,7 +50,7 @@ const answerWithinMs = 5_000
 export const fleetSession = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true } as const
 
 export async function withSession<T>(
-  flags: ClusterFlags,
+  flags: ClusterFlags & { readonly typedTimeoutMs?: number },
   options: SessionOptions,
   use: (session: Session) => Promise<T>,
 ): Promise<T> {
@@ -71,7 +71,12 @@ export async function withSession<T>(
       return { kafka, client: new CoordinationClient({ ...kafka.options, ...more, ...options.client }) }
     },
     ask: (client, signal, timeoutMs) => checkTopic(client, options, { signal, timeoutMs }),
-    patienceMs: Math.max(answerWithinMs, connectionTimeoutMs + 1_000, options.answerWithinMs ?? 0),
+    patienceMs: Math.max(
+      answerWithinMs,
+      connectionTimeoutMs + 1_000,
+      options.answerWithinMs ?? 0,
+      flags.typedTimeoutMs ?? 0,
+    ),
     explainAfterMs: answerWithinMs,
     signal: options.signal,
     printMessage,

@@ -1,6 +1,16 @@
 /** Makes standard input readable more than once, as text. It may be packed by gzip, and in UTF-8 or UTF-16. */
 import { isAscii } from 'node:buffer'
-import { closeSync, fstatSync, mkdtempSync, openSync, read, rmSync, writeFileSync } from 'node:fs'
+import {
+  accessSync,
+  closeSync,
+  constants,
+  fstatSync,
+  mkdtempSync,
+  openSync,
+  read,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream'
@@ -37,8 +47,19 @@ async function copyOfInput(onProgress: (bytes: number) => void): Promise<number>
     return file
   } catch (cause) {
     if (file !== undefined) closeSync(file)
-    const message = `Standard input cannot be copied to a temporary file in ${tmpdir()}: ${thrownMessage(cause)}; set TMPDIR, or redirect a file with <, which needs no copy`
+    const other = ['/var/tmp', '/dev/shm'].find((folder) => folder !== tmpdir() && isWritable(folder))
+    const example = other === undefined ? 'a mounted volume' : `TMPDIR=${other}`
+    const message = `Standard input is a pipe, and cannot be copied to a temporary file in ${tmpdir()}: ${thrownMessage(cause)}; set TMPDIR to a writable folder with room for the backup, such as ${example}`
     throw new CommandError(exitCodes.failed, message, { cause })
+  }
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK)
+    return true
+  } catch {
+    return false
   }
 }
 

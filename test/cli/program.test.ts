@@ -109,7 +109,7 @@ test.each([
   ],
   [
     ['doctor', '--timeout-ms', '7'],
-    ['doctor', { ...cluster, timeoutMs: 7 }],
+    ['doctor', { ...cluster, timeoutMs: 7, typedTimeoutMs: 7 }],
   ],
   [['console'], ['openConsole', { ...cluster, host: '127.0.0.1', port: 7467 }]],
   [

@@ -71,6 +71,15 @@ test('a Kafka that starts late is waited for as long as asked, and the user is t
   expect((await (await reaching)?.describe('orders'))?.state).toBe('vacant')
 })
 
+test('the wait outlasts the request timeouts of the client', async () => {
+  const startedAt = performance.now()
+  const told: string[] = []
+  const reaching = reach([await silentBroker()], 600, (line) => void told.push(line), { requestTimeoutMs: 100 })
+  await expect(reaching).rejects.toMatchObject({ exitCode: 6 })
+  expect(performance.now() - startedAt).toBeGreaterThan(400)
+  expect(told).toHaveLength(1)
+})
+
 test('a cluster that never answers ends the wait with 6 and the reason', async () => {
   await expect(reach([await silentBroker()], 300)).rejects.toMatchObject({
     exitCode: 6,
