@@ -1,5 +1,6 @@
 /** `mandate fleet export` and `import` on a dev broker: their streams, encodings and exit codes. */
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,6 +18,9 @@ let client: CoordinationClient
 let folder: string
 let backup: string
 
+const acting = expect.stringMatching(
+  /^mandate: When the first member joins, it receives 1 messages and 0 overdue timers at once, and 1 timers .*\n$/,
+)
 const words = (typed: string): string[] => ['fleet', ...typed.split(' '), '-b', broker.bootstrap.join()]
 const importing = (typed: string, input: string | Uint8Array) =>
   mandate(words(`import ${typed}`), { input, environment: { TMPDIR: folder } })
@@ -63,7 +67,15 @@ test('imports from a pipe what PowerShell and gzip have made of the file, and le
   const input = gzipSync(Buffer.from(`\ufeff${backup.replaceAll('\n', '\r\n')}`, 'utf16le'))
   const { code, stdout, stderr } = await importing('piped --state-partitions 3', input)
   expect({ code, stderr, ...JSON.parse(stdout) }).toEqual({
-    ...{ code: 0, stderr: '', schemaVersion: 1, fleet: 'piped', topic: '__coordination_fleet-piped' },
+    ...{
+      code: 0,
+      stderr: acting,
+      dueTimers: 0,
+      terms: 'above-source',
+      schemaVersion: 1,
+      fleet: 'piped',
+      topic: '__coordination_fleet-piped',
+    },
     ...{ placement: 'partition', partitions: 3, entities: 1, messages: 1, timers: 1, isSnapshot: true },
   })
   expect(readdirSync(folder)).toEqual([])
@@ -75,13 +87,30 @@ test('imports from a pipe what PowerShell and gzip have made of the file, and le
 
 test.each(['le', 'be'])('imports UTF-16%s without a byte order mark', async (order) => {
   const input = Buffer.from(backup, 'utf16le')
-  expect(await importing(order, order === 'be' ? input.swap16() : input)).toMatchObject({ code: 0, stderr: '' })
+  expect(await importing(order, order === 'be' ? input.swap16() : input)).toMatchObject({ code: 0, stderr: acting })
 })
 
 test('reads a redirected file without a copy', async () => {
   const line =
     'mandate fleet export accounts > file && TMPDIR=missing mandate fleet import redirected < file && rm file'
-  expect(await shell(line)).toMatchObject({ code: 0, stderr: '' })
+  expect(await shell(line)).toMatchObject({ code: 0, stderr: acting })
+})
+
+test('names a writable folder if it cannot copy a pipe', async () => {
+  const into = (TMPDIR: string) => mandate(words('import spooled'), { input: backup, environment: { TMPDIR } })
+  const { code, stderr } = await into(join(folder, 'missing'))
+  expect({ code, stderr }).toEqual({ code: 1, stderr: expect.not.stringContaining('<') })
+  expect(await into(/TMPDIR=(\S+)/.exec(stderr)?.[1] ?? 'missing')).toMatchObject({ code: 0 })
+})
+
+test('waits for a late broker as long as --timeout-ms says', async () => {
+  const early = await startDevBroker()
+  const address = early.bootstrap.join()
+  await early.close()
+  const running = startMandate(['fleet', 'import', 'late', '--timeout-ms', '300000', '-b', address], { input: backup })
+  expect(String(await once(running.process.stderr ?? running.process, 'data'))).toContain('Still trying')
+  await using _late = await startDevBroker({ port: Number(address.split(':')[1]) })
+  expect(await running.finished).toMatchObject({ code: 0 })
 })
 
 test('exits with 2 for a cut file, and with 8 for a fleet that is in use', async () => {

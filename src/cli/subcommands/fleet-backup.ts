@@ -3,6 +3,7 @@ import { internalsOf } from '../../client/internals.js'
 import { exportFleet } from '../../fleet/backup/export.js'
 import { importFleet, importRole } from '../../fleet/backup/import.js'
 import { CommandError, exitCodes, usageError } from '../exit-codes.js'
+import { importNotices } from '../output/import-notices.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { showProgress } from '../output/progress.js'
@@ -45,7 +46,7 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
   return await withSession(flags, fleetSession, async ({ client }) => {
     let progress = 'reading the topic'
     const stop = showProgress(() => progress)
-    const { isSnapshot, skipped } = await exportFleet(internalsOf(client), fleet, {
+    const { isSnapshot, skipped, termsProblem } = await exportFleet(internalsOf(client), fleet, {
       isLive,
       timeoutMs,
       write,
@@ -59,6 +60,11 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
       throw new CommandError(exitCodes.failed, message)
     }
     if (!isSnapshot) printMessage(`${changed}. Each entity is of one instant, but the backup is no snapshot`)
+    if (termsProblem !== undefined) {
+      printMessage(
+        `The backup is complete, but does not say how high the fleet's terms are, so an import on another cluster cannot raise them: ${termsProblem}`,
+      )
+    }
     if (skipped > 0) {
       printMessage(
         `${skipped} records were left out, because no member of this release reads them: their keys are unknown, or lie in the wrong partition`,
@@ -89,10 +95,11 @@ export async function importBackup(fleet: string, flags: ImportFlags): Promise<n
       const message = `The role '${importRole(fleet)}' was not won within ${timeoutMs} ms, so nothing was imported. Another import into this fleet probably runs; wait for it, or stop it`
       throw new CommandError(exitCodes.timedOut, message)
     }
-    const { topic, entities, messages, timers, isSnapshot } = imported
-    if (!isSnapshot) printMessage('The backup is no snapshot: its fleet was written to during the export')
+    for (const notice of importNotices(imported, flags)) printMessage(notice)
+    const { terms, ...facts } = imported
+    const { topic, entities, messages, timers } = facts
     const text = `Imported ${entities} entities, ${messages} messages and ${timers} timers into '${printable(topic)}', with ${imported.partitions} partitions, owned by ${imported.placement}.`
-    output.print({ document: imported, text })
+    output.print({ document: { ...facts, terms: terms.kind }, text })
     return exitCodes.ok
   })
 }

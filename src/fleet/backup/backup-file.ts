@@ -1,7 +1,7 @@
 /** Reads a backup from its text: once to check all of it, and once more for its records. */
 import { isCoordinationError } from '../../base/errors.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
-import type { Entry, Head, RecordEntry } from './entries.js'
+import type { Entry, Head, RecordEntry, SavedTerms } from './entries.js'
 import { LineReader, lineError, maxLineCharacters } from './lines.js'
 
 /** Each call gives the text from its start, in pieces of any length. */
@@ -11,6 +11,7 @@ export interface CheckedBackup {
   readonly head: Head
   readonly identity: string
   readonly isSnapshot: boolean
+  readonly terms: SavedTerms
   readonly lines: number
   /** The first line with a message or a timer. */
   readonly messageLine: number | undefined
@@ -31,13 +32,13 @@ export async function checkBackup(
   const againAt = new Map<string, number>()
   let head: Head | undefined
   let messageLine: number | undefined
-  let isSnapshot = false
+  let end: SavedTerms & { readonly isSnapshot: boolean } = { isSnapshot: false }
   for await (const lines of linesOf(text, reader)) {
     for (const line of lines) {
       const entry: Entry | undefined = reader.read(line)
       if (entry === undefined) continue
       if (entry.kind === 'backup') head = entry
-      else if (entry.kind === 'end') isSnapshot = entry.isSnapshot
+      else if (entry.kind === 'end') end = entry
       else checkName(fleet, entry.entity, reader.number)
       if (entry.kind === 'again') againAt.set(entry.entity, reader.number)
       if (entry.kind === 'message' || entry.kind === 'timers') messageLine ??= reader.number
@@ -46,7 +47,7 @@ export async function checkBackup(
   }
   const identity = reader.finish()
   if (head === undefined) throw new Error('A backup has ended without a first line')
-  return { head, identity, isSnapshot, lines: reader.number, messageLine, againAt }
+  return { head, identity, isSnapshot: end.isSnapshot, terms: end, lines: reader.number, messageLine, againAt }
 }
 
 /** Yields the entries that count, in batches, with the number of the last line. @throws `CONFIG` if the file has changed. */

@@ -30,6 +30,14 @@ export interface Head {
   readonly startedAt: number
 }
 
+/** Absent if the export could not look at the fleet topic. */
+export interface SavedTerms {
+  /** Above every term that the fleet had at the end of the export. */
+  readonly termsBelow?: number | undefined
+  /** The id of the topic whose offsets those terms are. */
+  readonly fleetTopicId?: string | undefined
+}
+
 export interface WithIds {
   readonly entity: string
   readonly ids?: readonly DatedId[] | undefined
@@ -66,7 +74,7 @@ export type Entry =
   | RecordEntry
   /** The entity's earlier lines do not count. */
   | { readonly kind: 'again'; readonly entity: string }
-  | { readonly kind: 'end'; readonly isSnapshot: boolean }
+  | (SavedTerms & { readonly kind: 'end'; readonly isSnapshot: boolean })
 
 type Check = (value: unknown) => boolean
 type Checks = Readonly<Record<string, Check>>
@@ -131,7 +139,11 @@ const checksByKind: Readonly<Record<Entry['kind'], Checks>> = {
   },
   timers: { entity: isText, value: isBytes },
   again: { entity: isText },
-  end: { isSnapshot: (value) => typeof value === 'boolean' },
+  end: {
+    isSnapshot: (value) => typeof value === 'boolean',
+    termsBelow: optional(isNumber),
+    fleetTopicId: optional(isText),
+  },
 }
 const checks = new Map<unknown, readonly (readonly [string, Check])[]>(
   Object.entries(checksByKind).map(([kind, fields]) => [kind, Object.entries(fields)]),

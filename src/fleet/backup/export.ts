@@ -12,6 +12,7 @@ import { hasChanged } from './changes.js'
 import { backupVersion, entryText } from './entries.js'
 import { LineWriter } from './lines.js'
 import { partitionEntries } from './partition-export.js'
+import { FleetTerms } from './terms.js'
 
 export interface ExportOptions {
   /** Whether to go on if something is committed meanwhile. */
@@ -29,6 +30,8 @@ export interface Exported {
   readonly isSnapshot: boolean
   /** The number of records that no member reads, and that were left out. */
   readonly skipped: number
+  /** Why the backup does not say how high the fleet's terms are. */
+  readonly termsProblem?: string | undefined
 }
 
 const writeCharacters = 256 * 1024
@@ -86,6 +89,9 @@ export async function exportFleet(client: ClientInternals, name: string, options
   let isSnapshot = true
   for (const [partition, end] of (await ends()).entries()) isSnapshot &&= !(await isChanged(partition, end))
   await checkSameTopic(services, fleet, pass)
-  if (isSnapshot || isLive) await options.write(writer.line(entryText({ kind: 'end', isSnapshot })))
-  return { isSnapshot, skipped }
+  if (!isSnapshot && !isLive) return { isSnapshot, skipped }
+  const saved = await new FleetTerms(client, fleet, timeoutMs).save()
+  const [terms, termsProblem] = typeof saved === 'string' ? [{}, saved] : [saved, undefined]
+  await options.write(writer.line(entryText({ kind: 'end', isSnapshot, ...terms })))
+  return { isSnapshot, skipped, termsProblem }
 }

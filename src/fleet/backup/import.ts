@@ -22,6 +22,8 @@ import { type BackupText, type CheckedBackup, checkBackup, recordEntries } from 
 import { contentOf, type Head, type RecordEntry } from './entries.js'
 import { EntryRecords, type ImportedRecord } from './entry-records.js'
 import { type HeldTarget, ImportTarget } from './import-target.js'
+import { ProvenRate } from './proven-rate.js'
+import { FleetTerms, type RaisedTerms } from './terms.js'
 
 export interface ImportOptions {
   /** Default: that of the exported fleet. */
@@ -38,16 +40,21 @@ interface Counts {
   messages: number
   /** Named and unnamed ones. */
   timers: number
+  /** Those of `timers` that were overdue at the import. */
+  dueTimers: number
 }
 
 export interface Imported extends Readonly<Counts>, Pick<Head, 'placement' | 'partitions'> {
   readonly fleet: string
   readonly topic: string
   readonly isSnapshot: boolean
+  readonly terms: RaisedTerms
 }
 
 /** A rerun waits so long for the role of an import that was killed. */
-const leaseMs = 10_000
+const firstLeaseMs = 10_000
+/** A quota can pause a client for longer than a lease. The import then goes on under the next one. */
+const leasesMs = [firstLeaseMs, 60_000, 300_000]
 
 /** The role's name begins as those of members do, so that the same ACLs cover it. */
 export function importRole(fleet: string): string {
@@ -80,25 +87,45 @@ export async function importFleet(
   const target = new ImportTarget(internals, { fleet, file, timeoutMs, ...layout })
   onProgress(`checking the topic ${target.topic}`)
   await target.check()
-  onProgress('waiting for an earlier import to end')
-  const leadership = await acquireWithin(client, fleet, timeoutMs)
-  if (leadership === undefined) return undefined
-  try {
-    const held = await target.hold()
-    const writing = { internals, leadership, target, held, text, backup, onProgress }
-    const counts = await writeRecords(writing).catch((error: unknown) => {
-      throw unfinishedError(error, target.topic)
+  const terms = await new FleetTerms(internals, fleet, timeoutMs).raise(backup, onProgress)
+  let committed: Committed = { topicId: undefined, entries: 0 }
+  let failure: unknown
+  for (const leaseMs of leasesMs) {
+    onProgress(failure === undefined ? 'waiting for an earlier import to end' : 'Kafka is slow; taking a longer lease')
+    const leadership = await acquireWithin(client, fleet, leaseMs, timeoutMs).catch((error: unknown) => {
+      throw failure ?? error
     })
-    await target.release(held)
-    return { fleet, topic: target.topic, placement, partitions: held.partitions, ...counts, isSnapshot }
-  } finally {
-    await leadership.resign()
+    if (leadership === undefined) break
+    try {
+      const held = await target.hold()
+      if (!held.isResumed || held.topicId !== committed.topicId) committed = { topicId: held.topicId, entries: 0 }
+      const writing = { internals, leadership, target, held, text, backup, committed, onProgress }
+      const counts = await writeRecords(writing).catch((error: unknown) => {
+        failure = unfinishedError(error, target.topic)
+        if (!isLate(error, leadership)) throw failure
+        return undefined
+      })
+      if (counts === undefined) continue
+      await target.release(held)
+      return { fleet, topic: target.topic, placement, partitions: held.partitions, ...counts, isSnapshot, terms }
+    } finally {
+      await leadership.resign()
+    }
   }
+  if (failure !== undefined) throw failure
+  return undefined
+}
+
+/** A transaction that times out fences its producer, so any end of the term can be the result of a pause. */
+function isLate(error: unknown, { signal }: Leadership): boolean {
+  if (!isCoordinationError(error)) return false
+  return signal.aborted || ['TRANSPORT', 'COMMIT_UNKNOWN', 'TRANSACTION_ABORTED'].includes(error.code)
 }
 
 async function acquireWithin(
   client: CoordinationClient,
   fleet: FleetName,
+  leaseMs: number,
   ms: number,
 ): Promise<Leadership | undefined> {
   const late = new AbortController()
@@ -113,7 +140,14 @@ async function acquireWithin(
   }
 }
 
+/** How far this run has come, under all its leases. */
+interface Committed {
+  readonly topicId: string | undefined
+  entries: number
+}
+
 interface Writing {
+  readonly committed: Committed
   readonly internals: ClientInternals
   readonly leadership: Leadership
   readonly target: ImportTarget
@@ -124,12 +158,15 @@ interface Writing {
 }
 
 async function writeRecords(writing: Writing): Promise<Counts> {
-  const { internals, leadership, target, held, text, backup, onProgress } = writing
+  const { internals, leadership, target, held, text, backup, committed, onProgress } = writing
+  const { runtime } = internals.services
   const { producer } = termOf(leadership)
   onProgress('reading what an earlier run has imported')
   const importedDueAt = held.isResumed ? await target.importedMessages(held) : () => undefined
-  const size = new TransactionSize(internals.services.runtime, leaseMs / 3)
-  const counts = { entities: 0, messages: 0, timers: 0 }
+  const size = new TransactionSize(runtime, firstLeaseMs / 3)
+  const rate = new ProvenRate()
+  const counts = { entities: 0, messages: 0, timers: 0, dueTimers: 0 }
+  let seen = 0
   let messages: ImportedRecord[] = []
   let bytes = 0
   let last: Promise<unknown> | undefined
@@ -146,18 +183,26 @@ async function writeRecords(writing: Writing): Promise<Counts> {
     const call = new Call(plainCaller, [{ topic: target.topic, messages, partitionsNamed: held.partitions }], noStamp)
     call.isKept = true
     producer.add(call)
-    last = size.learnFrom(bytes, () => call.promise)
+    const sent = { bytes, entries: seen }
+    last = size.learnFrom(bytes, async () => {
+      await call.promise
+      rate.committed(sent.bytes, runtime.monotonicNow())
+      committed.entries = Math.max(committed.entries, sent.entries)
+    })
     last.catch(() => undefined)
     messages = []
     bytes = 0
   }
   for await (const { entries, line } of recordEntries(text, backup)) {
+    const now = held.brokerNow()
+    onProgress(`importing line ${line} of ${backup.lines} (${Math.floor((100 * line) / backup.lines)} %)`)
     for (const entry of entries) {
-      count(counts, entry)
-      converter.add(entry)
-      if (bytes >= size.bytes) await send()
+      count(counts, entry, now)
+      seen += 1
+      // The converter must see all messages and timers to keep their order.
+      if (seen > committed.entries || entry.kind === 'message' || entry.kind === 'timers') converter.add(entry)
+      if (bytes >= Math.min(size.bytes, rate.bytes)) await send()
     }
-    onProgress(`importing line ${line} of ${backup.lines}`)
   }
   converter.end()
   if (messages.length > 0) await send()
@@ -165,10 +210,13 @@ async function writeRecords(writing: Writing): Promise<Counts> {
   return counts
 }
 
-function count(counts: Counts, entry: RecordEntry): void {
+function count(counts: Counts, entry: RecordEntry, now: number): void {
   if (entry.kind === 'state') counts.entities += 1
-  else if (entry.kind === 'timers') counts.timers += timersOrUnknown(Buffer.from(contentOf(entry.value)), 0).length
-  else if (entry.kind === 'message') counts[entry.dueAt === undefined ? 'messages' : 'timers'] += 1
+  if (entry.kind !== 'timers' && entry.kind !== 'message') return
+  for (const { dueAt } of entry.kind === 'timers' ? timersOrUnknown(Buffer.from(contentOf(entry.value)), 0) : [entry]) {
+    counts[dueAt === undefined ? 'messages' : 'timers'] += 1
+    if (dueAt !== undefined && dueAt <= now) counts.dueTimers += 1
+  }
 }
 
 function unfinishedError(error: unknown, topic: string): unknown {

@@ -100,7 +100,7 @@ interface Preparation {
 }
 
 /** For each partition. More would take hours and gigabytes; a new role name costs nothing. */
-const maxPaddingRecords = 10_000_000
+export const maxPaddingRecords = 10_000_000
 /** Some 200 kB a batch, below what brokers take by default. */
 const batchRecords = 10_000
 
@@ -146,8 +146,7 @@ export async function prepareCoordinationTopic(
     stateTopics.push({ fleet, topic: spec.topic, partitions: layout.partitions, ownedBy: wayOf(layout) })
   }
   if (fleetSpec !== undefined) {
-    const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }
-    all.push(...lengtheningsOf(fleetSpec.topic, fleetSpec.partitions, () => record))
+    all.push(...lengtheningsOf(fleetSpec.topic, fleetSpec.partitions, () => fleetPadding(services)))
   }
   const paddingRecords = padding === undefined ? 0 : await pad(services, all, padding, deadline)
   return {
@@ -158,6 +157,22 @@ export async function prepareCoordinationTopic(
     ...(stateTopics.length === 0 ? {} : { stateTopics }),
     paddingRecords,
   }
+}
+
+/** Pads one partition of the fleet topic, which must exist. Throws as `appendPlain`. */
+export async function padFleetPartition(
+  services: Services,
+  partition: number,
+  aboveTerm: bigint,
+  deadline: Deadline,
+): Promise<void> {
+  const { topic } = fleetTopicSpec(services.settings, false)
+  const lengthening = { topic, partition, record: fleetPadding(services), missing: 1 }
+  await pad(services, [lengthening], { aboveTerm, onProgress: undefined }, deadline)
+}
+
+function fleetPadding({ runtime }: Services): ProducedRecord {
+  return { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }
 }
 
 /** A record for each partition, to begin with. */

@@ -1,4 +1,5 @@
 /** What an import refuses, and what members and senders make of one that is unfinished. */
+import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import type { BackupText } from '../../../src/fleet/backup/backup-file.js'
 import { Fleet } from '../../../src/fleet/index.js'
@@ -118,7 +119,7 @@ test('nobody serves, adopts, lists or sends to an unfinished import, and only it
   expect(await failure((await sender('late')).send(fleet.message('acme', 1)))).toMatchObject(unfinished)
   const other = await failure(importing((await exported()).text))
   expect(other).toMatchObject(refusal('TOPIC', 'an unfinished import of another backup'))
-  expect(cluster.committed(copyTopic)).toEqual(before)
+  expect(isDeepStrictEqual(cluster.committed(copyTopic), before)).toBe(true)
 
   await imported(text)
   cluster.clean(copyTopic, 0)
