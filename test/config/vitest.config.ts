@@ -44,6 +44,7 @@ const takingTurns = [
 const waiting = [
   'test/topics/absent-broker.live.test.ts',
   'test/system/stale-replicas/missed-aborts.live.test.ts',
+  'test/fleet/backup/quotas.live.test.ts',
   'test/fleet/partitions/read-quota.live.test.ts',
   'test/system/interop/released-shapes.live.test.ts',
   'test/fleet/durable/erasure.live.test.ts',
