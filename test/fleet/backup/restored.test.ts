@@ -121,6 +121,26 @@ test('an import that loses its lease goes on where it was', async () => {
   expect(messages.map(({ body }) => Object(body)[0])).toEqual([...Array(20).keys()])
 })
 
+test('an import causes only short pauses under a quota that lets a burst through', async () => {
+  const bytesPerMs = 256
+  let paidUntil = Number.NEGATIVE_INFINITY
+  let longestPauseMs = 0
+  const kafka = interposed(cluster, async ({ request }, pass) => {
+    const [first] = request.api === 'Produce' ? Object(request).topics : []
+    if (first?.topic !== copyTopic) return await pass()
+    const now = clock.monotonicNow()
+    paidUntil = Math.max(paidUntil, now - 10_000) + (first.partitions[0].batch.records.length * 5_000) / bytesPerMs
+    const response = await pass()
+    longestPauseMs = Math.max(longestPauseMs, paidUntil - now)
+    if (paidUntil > now) await pause(Math.ceil(paidUntil - now))
+    return response
+  })
+  const backup = inPieces(madeBackup(1_600, 5_000, 1), 65_536)
+  expect(await imported(backup, {}, newClient({ kafka }))).toMatchObject({ entities: 1_600 })
+  expect(longestPauseMs).toBeGreaterThan(0)
+  expect(longestPauseMs).toBeLessThan(3_000)
+})
+
 test('counts the overdue timers of both kinds', async () => {
   const pod = await member('first')
   const entity = await wallet(pod)

@@ -106,7 +106,22 @@ export function aclCases(broker: () => SecuredBroker): void {
     const options = { isLive: false, timeoutMs: 120_000, write: async (text: string) => void pieces.push(text) }
     await exportFleet(internalsOf(exporter), source.names.fleet, options)
     const imported = await importFleet(importer, target.names.fleet, () => Readable.from(pieces), options)
-    expect(imported).toMatchObject({ entities: 1 })
+    expect(imported).toMatchObject({ entities: 1, terms: { kind: 'unknown' } })
+
+    const onFleets: Right = { operation: 'DESCRIBE', type: 'Topic', name: '__coordination_fleet' }
+    const rights = [...rightsOf('state reader'), onState('DESCRIBE_CONFIGS'), onFleets]
+    pieces.length = 0
+    await exportFleet(internalsOf(source.client(await source.userWith(rights))), source.names.fleet, options)
+    const withoutFleetTopic = new Audit(broker(), { topic: freshName('state') })
+    await withoutFleetTopic.client().prepareTopic()
+    for (const [audit, kind] of [
+      [new Audit(broker()), 'above-source'],
+      [withoutFleetTopic, 'failed'],
+    ] as const) {
+      const client = audit.client(await audit.userWith([...rightsOf('durable member'), onState('CREATE')]))
+      const result = await importFleet(client, audit.names.fleet, () => Readable.from(pieces), options)
+      expect(result).toMatchObject({ entities: 1, terms: { kind } })
+    }
   })
 
   test('the same rights are enough for a fleet that is owned by partition', async () => {
