@@ -81,7 +81,7 @@ const runs = [
   ...['done', 'failed', 'interrupted'].flatMap((outcome) =>
     ['none', 'no-leader', 'overlap'].map((reason) => ({ outcome, reason })),
   ),
-  ...['no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
+  ...['none', 'no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
 ]
 const steps = {
   claim: ['won', 'taken', 'aborted', ...writeFailures.filter((label) => label !== 'error' && label !== 'closed')],
