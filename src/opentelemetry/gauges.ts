@@ -1,5 +1,4 @@
 /** The gauges of a client's messages. Each collection reads them from the client's memory. */
-import { whenAborted } from '../base/linked-signal.js'
 import { optionChecker } from '../base/option-checks.js'
 import { aClient, required, withMethods } from '../base/option-rules.js'
 import { internalsOf, type MessageStats } from '../client/internals.js'
@@ -81,7 +80,8 @@ const checkOptions = optionChecker<MessageGaugeOptions>('observeMessages', {
 })
 
 /**
- * Reports the pending, overdue, stuck and stopped messages of the client's fleets to the meter, until the client is closed.
+ * Reports the pending, overdue, stuck and stopped messages of the client's fleets to the meter. After `fleet.leave` or
+ * `client.close`, the next collection reports 0.
  *
  * @example
  * ```ts
@@ -98,14 +98,20 @@ export function observeMessages(options: MessageGaugeOptions): void {
   if (closing.aborted) return
   for (const { name, read, ...definition } of gauges) {
     const gauge = options.meter.createObservableGauge(name, definition)
+    let reported: readonly string[] = []
     const callback: GaugeCallback = (result) => {
-      for (const { fleet, messages } of fleets()) {
-        if (messages === undefined) continue
+      const current = (closing.aborted ? [] : fleets()).flatMap(({ fleet, messages }) =>
+        messages === undefined ? [] : [[fleet, read(messages)] as const],
+      )
+      // The SDK goes on exporting the last value of a series, so each series ends with 0.
+      for (const [fleet, value] of new Map([...reported.map((fleet) => [fleet, 0] as const), ...current])) {
         // Without the member, the values of two clients in one process would replace each other.
-        result.observe(read(messages), { 'mandate.fleet': fleet, 'mandate.member': services.settings.memberId })
+        result.observe(value, { 'mandate.fleet': fleet, 'mandate.member': services.settings.memberId })
       }
+      reported = current.map(([fleet]) => fleet)
+      // The SDK is looping over its callbacks now, and would skip the next one.
+      if (closing.aborted) void Promise.resolve().then(() => gauge.removeCallback(callback))
     }
     gauge.addCallback(callback)
-    whenAborted(closing, () => gauge.removeCallback(callback))
   }
 }

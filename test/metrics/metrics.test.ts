@@ -267,6 +267,20 @@ test('messages are counted, and ten stuck entities are named until they recover'
   expect(await gaugesAfter(15_000)).toEqual({ pending: 1, seconds: 0, stuck: 0, named: [] })
 })
 
+test.each(['leave', 'close'])('the gauges of messages keep no value after %s', async (end) => {
+  const { client, fleet } = await receiving('a', { receive: () => Promise.reject(new Error('Broken')) })
+  collectMetrics({ client, registry })
+  await clock.settle((await sender()).send([fleet.message('acme', 1)]))
+  await clock.advance(10_000)
+  const raised = async (): Promise<readonly unknown[]> =>
+    Object.entries(await scrape(registry)).filter(
+      ([name, value]) => /^mandate_fleet_.*(message|stuck)/.test(name) && value !== 0,
+    )
+  expect(await raised()).toHaveLength(4)
+  await clock.settle(end === 'leave' ? fleet.leave() : client.close())
+  expect(await raised()).toEqual([])
+})
+
 test('a fleet that is owned by partition shows the partitions, keys and cached values of this member alone', async () => {
   const [a, b] = [partitionPod('a'), partitionPod('b')]
   await clock.settle(a.fleet.join())

@@ -1,39 +1,77 @@
-/** The gauges of messages, as a meter collects them. */
+/** The gauges of messages, as OpenTelemetry's SDK collects them. */
 import { metrics } from '@opentelemetry/api'
-import { expect, test } from 'vitest'
-import { type GaugeCallback, type GaugeMeter, observeMessages } from '../../src/opentelemetry/index.js'
+import {
+  AggregationTemporality,
+  InMemoryMetricExporter,
+  MeterProvider,
+  PeriodicExportingMetricReader,
+} from '@opentelemetry/sdk-metrics'
+import { expect, onTestFinished, test } from 'vitest'
+import { observeMessages } from '../../src/opentelemetry/index.js'
 import { receiving, sender } from '../fleet/messages/inboxes.js'
 import { clock, newClient, useCluster } from '../support/memory.js'
 
 useCluster()
 
-test('reports pending, overdue and stuck messages until the client is closed', async () => {
-  const callbacks = new Map<GaugeCallback, string>()
-  const meter: GaugeMeter = {
-    createObservableGauge: (name) => ({
-      addCallback: (callback) => callbacks.set(callback, name),
-      removeCallback: (callback) => callbacks.delete(callback),
-    }),
-  }
+function newReader(temporality = AggregationTemporality.CUMULATIVE): PeriodicExportingMetricReader {
+  const exporter = new InMemoryMetricExporter(temporality)
+  const reader = new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 3_600_000 })
+  onTestFinished(() => reader.shutdown())
+  return reader
+}
+
+async function collected(reader: PeriodicExportingMetricReader): Promise<readonly unknown[]> {
+  const { resourceMetrics, errors } = await reader.collect()
+  expect(errors).toEqual([])
+  return resourceMetrics.scopeMetrics
+    .flatMap((scope) => scope.metrics)
+    .flatMap(({ descriptor, dataPoints }) =>
+      dataPoints.map(({ value, attributes }) => [descriptor.name, value, attributes]),
+    )
+}
+
+function series(pending: number, seconds: unknown, stuck: number): readonly unknown[] {
+  const attributes = { 'mandate.fleet': 'wallets', 'mandate.member': 'a' }
+  return [
+    ['mandate.fleet.pending_messages', pending, attributes],
+    ['mandate.fleet.oldest_due_message', seconds, attributes],
+    ['mandate.fleet.stuck_entities', stuck, attributes],
+    ['mandate.fleet.suspect_entities', 0, attributes],
+    ['mandate.fleet.stopped_messages', 0, attributes],
+  ]
+}
+
+async function stuckMember(provider: MeterProvider) {
   const receive = (): void => {
     throw new Error('Broken')
   }
   const { client, fleet } = await receiving('a', { receive })
-  observeMessages({ client, meter })
-  await clock.settle((await sender()).send([fleet.message('acme', 1), fleet.message('acme', 2)]))
+  observeMessages({ client, meter: provider.getMeter('mandate') })
+  const leader = await sender()
+  await clock.settle(leader.send([fleet.message('acme', 1), fleet.message('acme', 2)]))
+  await clock.settle(leader.resign())
   await clock.advance(10_000)
-  const observed: unknown[] = []
-  for (const [callback, name] of callbacks) callback({ observe: (...values) => observed.push([name, ...values]) })
-  const attributes = { 'mandate.fleet': 'wallets', 'mandate.member': 'a' }
-  expect(observed).toEqual([
-    ['mandate.fleet.pending_messages', 2, attributes],
-    ['mandate.fleet.oldest_due_message', expect.closeTo(10, 0), attributes],
-    ['mandate.fleet.stuck_entities', 1, attributes],
-    ['mandate.fleet.suspect_entities', 0, attributes],
-    ['mandate.fleet.stopped_messages', 0, attributes],
-  ])
-  await clock.settle(client.close())
-  expect(callbacks.size).toBe(0)
+  return { leave: () => fleet.leave(), close: () => client.close() }
+}
+
+test.each(['leave', 'close'] as const)('reports messages to every reader, and 0 after %s', async (end) => {
+  const [cumulative, delta] = [newReader(), newReader(AggregationTemporality.DELTA)]
+  const readers = [cumulative, delta]
+  const member = await stuckMember(new MeterProvider({ readers }))
+  for (const reader of readers) expect(await collected(reader)).toEqual(series(2, expect.closeTo(10, 0), 1))
+  await clock.settle(member[end]())
+  for (const reader of [...readers, cumulative]) expect(await collected(reader)).toEqual(series(0, 0, 0))
+  expect(await collected(delta)).toEqual([])
+})
+
+test('the zeros of a closed client do not hide its successor with the same member id', async () => {
+  const reader = newReader()
+  const provider = new MeterProvider({ readers: [reader] })
+  const first = await stuckMember(provider)
+  await collected(reader)
+  await clock.settle(first.close())
+  await stuckMember(provider)
+  expect(await collected(reader)).toEqual(series(4, expect.any(Number), 1))
 })
 
 test("takes a meter of OpenTelemetry's API, and refuses its provider", () => {
