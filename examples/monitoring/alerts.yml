@@ -1,9 +1,10 @@
 # Prometheus rules for the metrics of mandate/metrics. The times suit the default lease; raise them for a longer one.
+# The labels cluster and namespace keep staging apart from production. Series without them work too.
 groups:
   - name: mandate
     rules:
       - alert: MandateNoLeader
-        expr: sum by (job, role) (mandate_held) == 0
+        expr: sum by (cluster, namespace, job, role) (mandate_held) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -21,7 +22,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is unhealthy in {{ $labels.fleet }}. The fleet's health() names the problem."
       - alert: MandateLeaderFlapping
-        expr: sum by (job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
+        expr: sum by (cluster, namespace, job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.role }} keeps losing its leader. Check the reasons of the losses."
@@ -33,14 +34,14 @@ groups:
       - alert: MandateWritesFailing
         # The outcome "error" is a transaction that the application rolled back by throwing.
         expr: >
-          sum by (job, role) (rate(mandate_guarded_writes_total{outcome!~"committed|error"}[5m]))
-          / sum by (job, role) (rate(mandate_guarded_writes_total[5m])) > 0.05
+          sum by (cluster, namespace, job, role) (rate(mandate_guarded_writes_total{outcome!~"committed|error"}[5m]))
+          / sum by (cluster, namespace, job, role) (rate(mandate_guarded_writes_total[5m])) > 0.05
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "More than 5% of the writes of {{ $labels.role }} fail. Check their outcomes."
       - alert: MandateCommitUnknown
-        expr: sum by (job, role) (increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])) > 0
+        expr: sum by (cluster, namespace, job, role) (increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])) > 0
         labels: { severity: warning }
         annotations:
           summary: "A commit of {{ $labels.role }} was not answered. Its records may or may not be in the topic."
@@ -57,20 +58,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has too much load, and no member of {{ $labels.fleet }} can take any. Add members."
       - alert: MandateShardHeldUp
-        expr: sum by (job, fleet, reason) (mandate_shard_readers_waiting) > 0
+        expr: sum by (cluster, namespace, job, fleet, reason) (mandate_shard_readers_waiting) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Shards of {{ $labels.fleet }} cannot read: {{ $labels.reason }}. The fleet's health() has details."
       - alert: MandateMessageFailing
         # Without the instance, the alert goes on when the entity's partition moves.
-        expr: max by (job, fleet, entity) (mandate_fleet_stuck_entity) > 0
+        expr: max by (cluster, namespace, job, fleet, entity) (mandate_fleet_stuck_entity) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "A message to {{ $labels.entity }} of {{ $labels.fleet }} keeps failing. Run mandate fleet messages."
       - alert: MandateMessagesOverdue
-        expr: max by (job, fleet) (mandate_fleet_oldest_due_message_seconds) > 60
+        expr: max by (cluster, namespace, job, fleet) (mandate_fleet_oldest_due_message_seconds) > 60
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -135,7 +135,10 @@ describeUnless(missing, 'promtool', () => {
     const queries = dashboard.panels
       .flatMap(({ targets }) => targets)
       .flatMap(({ expr, legendFormat }) => {
-        const query = expr.replaceAll('$__rate_interval', '5m').replaceAll(/\$\w+/g, '.+')
+        const query = expr
+          .replaceAll('$__rate_interval', '5m')
+          .replaceAll(/\$(?:cluster|namespace)/g, '.*')
+          .replaceAll(/\$\w+/g, '.+')
         return [...captures(legendFormat, /\{\{(\w+)\}\}/g)].map((label) => `(${query}) unless on (${label}) vector(1)`)
       })
     expect(queries.length).toBeGreaterThan(dashboard.panels.length)
@@ -160,4 +163,24 @@ describeUnless(missing, 'promtool', () => {
     expectFound({ ...usual, [series]: trouble }, [firing], true)
     expectFound({ ...usual, [series]: ordinary }, [`max_over_time(${firing}[20m])`], false)
   })
+
+  test.each(['namespace', 'cluster'])(
+    'fires every alert for the %s in trouble, and not for another of the same job',
+    (label) => {
+      const at = (place: string, series: string): string => series.replace('{', `{${label}="${place}",`)
+      const series = Object.fromEntries(
+        alerts.flatMap(([name, series, trouble, ordinary]) => [
+          [at(name, series), trouble],
+          [at('staging', series), ordinary],
+        ]),
+      )
+      series[at('staging', 'mandate_guarded_writes_total{role="r",outcome="committed"}')] = '0+100000x20'
+      expectFound(
+        series,
+        alerts.map(([name]) => at(name, `ALERTS{alertname="${name}",alertstate="firing"}`)),
+        true,
+      )
+      expectFound(series, [at('staging', 'ALERTS{alertstate="firing"}')], false)
+    },
+  )
 })
