@@ -52,7 +52,7 @@ const waiting = [
   'test/system/interop/released-attempts.live.test.ts',
 ]
 /** These need a large install of `test/config/installs`. */
-const withInstalls = ['test/system/runtimes/*.process.test.ts']
+const withInstalls = ['test/project/docs/next.process.test.ts', 'test/system/runtimes/*.process.test.ts']
 const deferred = [
   ...withInstalls,
   ...ofTools,

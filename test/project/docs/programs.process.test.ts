@@ -50,6 +50,8 @@ declare const StaleTermGuard: typeof import('mandate').StaleTermGuard
 declare const fleet: import('mandate/fleet').Fleet<undefined, { balance: number }>
 declare const account: Awaited<ReturnType<typeof fleet.open>>
 declare const consumer: import('kafkajs').Consumer
+declare var accountFleet: typeof fleet
+declare module 'next'
 `
 
 /** The compiler's error for a parameter without a type, which JavaScript cannot write. */

@@ -1,0 +1,134 @@
+/** The files and commands of the guide to web frameworks, in real Next.js on a dev broker. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { startDevBroker } from '../../../src/testing/index.js'
+import { freePorts } from '../../support/free-ports.js'
+import { installed } from '../../support/installed.js'
+import { projectPath } from '../../support/project-root.js'
+import { textOf } from './pages.js'
+
+const guide = textOf('docs/guides/frameworks.md')
+const [develop = '', build = '', serve = ''] = /```sh\n([^`]*)/.exec(guide)?.[1]?.split('\n') ?? []
+const project = join(await installed('next'), 'build')
+const patience = { timeout: 180_000, interval: 200 }
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(join(project, path)), { recursive: true })
+  writeFileSync(join(project, path), text)
+}
+
+const clear = (): void => rmSync(project, { recursive: true, force: true })
+
+beforeAll(() => {
+  clear()
+  write('package.json', '{ "private": true }')
+  for (const path of ['package.json', 'dist'])
+    cpSync(projectPath(path), join(project, 'node_modules/mandate', path), { recursive: true })
+  for (const [, path = '', code = ''] of guide.matchAll(/```js\n\/\/ (\S+)\n([\s\S]*?)```/g)) write(path, code)
+  // Next.js looks for newer versions of itself.
+  write('offline.cjs', "globalThis.fetch = () => Promise.reject(new Error('offline'))")
+  write(
+    'app/slow/route.js',
+    `export async function POST() {
+    await new Promise((resolve) => {
+      process.once('SIGUSR2', resolve)
+      console.log('slow has begun')
+    })
+    return new Response('whole')
+  }`,
+  )
+})
+afterAll(clear)
+
+function run(command: string, brokers: readonly string[], port = 0) {
+  const env = {
+    PATH: process.env.PATH,
+    CI: 'true',
+    npm_config_offline: 'true',
+    NEXT_TELEMETRY_DISABLED: '1',
+    NODE_OPTIONS: `--require "${join(project, 'offline.cjs')}"`,
+    KAFKA_BROKERS: brokers.join(),
+    PORT: String(port),
+  }
+  const child = spawn('sh', ['-c', `exec env ${command}`], { cwd: project, env })
+  const program = { child, url: `http://127.0.0.1:${port}`, output: '', ended: once(child, 'close') }
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (text) => {
+      program.output += text
+    })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  return program
+}
+
+type Running = ReturnType<typeof run>
+
+async function expectCleanEnd(program: Running): Promise<void> {
+  expect(await program.ended, program.output).toEqual([0, null])
+  // gracefulShutdown says so if the process does not exit by itself.
+  expect(program.output).not.toContain('still alive')
+}
+
+async function deposit({ url }: Running, name: string, id: string): Promise<unknown> {
+  const response = await fetch(`${url}/accounts/${name}`, { method: 'POST', headers: { 'Idempotency-Key': id } })
+  return response.ok ? await response.json() : response.status
+}
+
+async function expectMembers(fleet: Fleet, servers: readonly Running[]): Promise<void> {
+  await vi.waitFor(async () => {
+    const addresses = (await fleet.members()).map(({ address }) => address)
+    expect(new Set(addresses), servers.map(({ output }) => output).join()).toEqual(
+      new Set(servers.map(({ url }) => url)),
+    )
+  }, patience)
+}
+
+test('a build joins nothing; servers join unasked, forward, hand over, finish their requests and exit', async () => {
+  await using broker = await startDevBroker()
+  await using client = new CoordinationClient({ kafka: { brokers: broker.bootstrap.join() } })
+  const fleet = new Fleet({ client, name: 'accounts' })
+  await expectCleanEnd(run(build, broker.bootstrap))
+  expect(await client.roles()).toEqual([])
+
+  const ports = await freePorts(2)
+  const [first, second] = [run(serve, broker.bootstrap, ports[0]), run(serve, broker.bootstrap, ports[1])]
+  await expectMembers(fleet, [first, second])
+  const name = encodeURIComponent('zoë 100%')
+  await expect.poll(() => deposit(first, name, 'a'), patience).toEqual({ balance: 125 })
+  await expect.poll(() => deposit(second, name, 'b'), patience).toEqual({ balance: 150 })
+  expect(await deposit(first, '%', 'c')).toBe(400)
+
+  const { address } = await fleet.describe(decodeURIComponent(name))
+  const [owner, other] = address === first.url ? [first, second] : [second, first]
+  const slow = fetch(`${owner.url}/slow`, { method: 'POST' })
+  await expect.poll(() => owner.output, patience).toContain('slow has begun')
+  owner.child.kill('SIGTERM')
+  await expectMembers(fleet, [other])
+  owner.child.kill('SIGUSR2')
+  expect(await (await slow).text()).toBe('whole')
+  await expectCleanEnd(owner)
+  expect(await deposit(other, name, 'd')).toEqual({ balance: 175 })
+  other.child.kill('SIGTERM')
+  await expectCleanEnd(other)
+  expect(await fleet.members()).toEqual([])
+})
+
+test('a hot reload keeps the one member, and Ctrl-C ends it', async () => {
+  await using broker = await startDevBroker()
+  await using client = new CoordinationClient({ kafka: { brokers: broker.bootstrap.join() } })
+  const fleet = new Fleet({ client, name: 'accounts' })
+  const server = run(develop, broker.bootstrap, (await freePorts(1))[0])
+  await expectMembers(fleet, [server])
+  expect(await deposit(server, 'carol', 'a')).toEqual({ balance: 125 })
+  const route = 'app/accounts/[name]/route.js'
+  write(route, readFileSync(join(project, route), 'utf8').replace('{ balance }', '{ reloaded: balance }'))
+  await expect.poll(() => deposit(server, 'carol', 'b'), patience).toEqual({ reloaded: 150 })
+  expect(await fleet.members()).toHaveLength(1)
+  server.child.kill('SIGINT')
+  await expectCleanEnd(server)
+  expect(await fleet.members()).toEqual([])
+})
