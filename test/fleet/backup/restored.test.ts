@@ -116,6 +116,7 @@ test('an import that loses its lease goes on where it was', async () => {
     return response
   })
   expect(await imported(text, {}, newClient({ kafka }))).toMatchObject({ entities: 20, messages: 20 })
+  expect(writes).toBeGreaterThan(7)
   expect(cluster.committed(copyTopic).filter(({ key }) => String(key).startsWith('e'))).toHaveLength(20)
   const { messages } = await clock.settle(new Fleet({ client: newClient(), name: 'copy' }).messages('e0'))
   expect(messages.map(({ body }) => Object(body)[0])).toEqual([...Array(20).keys()])
