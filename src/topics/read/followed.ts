@@ -21,7 +21,7 @@ export interface PartitionReader {
   records(records: readonly SettledRecord[], settledBelow: bigint): void
   /** Records whose transaction was aborted. They can come before the `records` of earlier markers. */
   aborted?(records: readonly SettledRecord[]): void
-  /** The replica is stale: only an empty marker follows the transaction that begins at this offset. */
+  /** The replica may be stale: only an empty marker follows the transaction that begins at this offset. */
   missedMarker?(offset: bigint): void
   /** Whether all replicas of the partition are in sync, by each periodic check of the topic that shows a leader. */
   replicasChecked?(areInSync: boolean): void
@@ -68,6 +68,8 @@ export interface Followed {
   readonly reader: PartitionReader
   /** The broker whose poll the partition is in; undefined while it is looked up. */
   leader: PartitionLeader | undefined
+  /** The broker that has sent all batches from the offset `from` on. */
+  source: { readonly broker: number; readonly from: bigint } | undefined
   /** The next offset to be read; undefined while a read from earliest looks for its first. */
   position: bigint | undefined
   /** Where the log was read to before the current read from earliest began. */

@@ -108,6 +108,7 @@ export class Follower {
       partition,
       reader,
       leader: undefined,
+      source: undefined,
       position: undefined,
       readBefore: undefined,
       reading: this.#readFromEarliest(),
@@ -339,6 +340,8 @@ export class Follower {
     }
     if (!this.#isFollowed(followed)) return true
     followed.leader = leader
+    if (followed.source?.broker !== leader.node.id)
+      followed.source = { broker: leader.node.id, from: followed.position }
     // Set before the join: its Fetch may fail in this tick, and `#assign` returns early while `assigning` is true.
     followed.assigning = false
     this.#join(leader.node, followed)
@@ -636,19 +639,26 @@ export class Follower {
     const aborted = abortedBy(followed.open, batch)
     if (aborted?.[0] === undefined) return
     if (batch.isEmptyMarker) {
-      this.#options.alert?.(emptyMarkerWarning(this.topic, followed, aborted[0].baseOffset))
-      followed.reader.missedMarker?.(aborted[0].baseOffset)
+      const { baseOffset } = aborted[0]
+      // The replica is stale only if it has both at once. Another one, or this one long ago, may just be less compacted.
+      const isStale = baseOffset >= (followed.source?.from ?? 0n) && !this.#isOverdue(followed)
+      if (isStale) this.#options.alert?.(emptyMarkerWarning(this.topic, followed, baseOffset))
+      followed.reader.missedMarker?.(baseOffset)
     }
     for (const { records } of aborted) followed.reader.aborted?.(records)
   }
 
+  /** During a read from earliest this long, the cleaner may have removed a tombstone that the read had not reached. */
+  #isOverdue({ reading }: Followed): boolean {
+    if (reading === undefined) return false
+    return longestSince(this.#cluster.runtime, reading.startedAt) > this.#options.longestSilenceMs
+  }
+
   #noteProgress(followed: Followed): void {
     const { runtime } = this.#cluster
-    const { longestSilenceMs } = this.#options
     const { position, reading } = followed
     if (position === undefined) return
-    // During a read this long, the cleaner may have removed a tombstone that the read had not reached.
-    if (reading !== undefined && longestSince(runtime, reading.startedAt) > longestSilenceMs) {
+    if (reading !== undefined && this.#isOverdue(followed)) {
       this.#abandon(followed, reading)
       return
     }
@@ -693,6 +703,7 @@ export class Follower {
   #readAgain(followed: Followed): void {
     followed.reading?.progress?.end()
     this.#cluster.metadata.forget(this.#options.topic, followed.partition)
+    followed.source = undefined
     followed.readBefore = followed.position
     followed.position = undefined
     followed.reading = this.#readFromEarliest()

@@ -41,7 +41,7 @@ export type OpenTransactions = Map<bigint, OpenBatch[]>
  * removes. Compaction may leave a marker without its batches; it settles nothing.
  *
  * The cleaner empties a marker only after it has removed all records of its transaction. So what is open at an empty marker was aborted or
- * has been replaced, and only a stale replica still has it.
+ * has been replaced. It comes from a stale replica, or was read before the cleaner removed it.
  */
 export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receivedAt: number): readonly SettledRecord[] {
   if (batch.control === undefined) {

@@ -123,15 +123,17 @@ class Broker {
 function begin(
   silenceMs = longestSilenceMs,
   identity: Partial<TopicIdentity> = {},
-): World & { follower: Follower; broker: Broker } {
+): World & { follower: Follower; broker: Broker; alerts: readonly string[] } {
   const cluster = world()
+  const alerts: string[] = []
   const broker = new Broker(cluster)
   const follower = new Follower(cluster, {
     topic,
     identity: { partitionCount: 4, topicId: undefined, ...identity },
     longestSilenceMs: silenceMs,
+    alert: (message) => alerts.push(message),
   })
-  return { ...cluster, broker, follower }
+  return { ...cluster, broker, follower, alerts }
 }
 
 const shortly = ({ runtime }: World, ms = 3_000): { expiresAt: number } => ({ expiresAt: runtime.monotonicNow() + ms })
@@ -759,6 +761,34 @@ describe('first reads', () => {
     await runtime.advance(4_000)
     expect(follower.positionOf(0)).toBeGreaterThan(25n)
     expect(follower.positionOf(1)).toBeGreaterThan(7n)
+  })
+})
+
+describe('an empty marker behind open records', () => {
+  const hourMs = 4 * longestSilenceMs
+
+  test.each([
+    { what: 'shows a stale replica', end: 2n, pauseMs: 0, leader: node, alarms: 1 },
+    { what: 'blames no replica after a pause in the first read', end: 2n, pauseMs: hourMs, leader: node, alarms: 0 },
+    { what: 'blames no replica after a later pause', end: 1n, pauseMs: hourMs, leader: node, alarms: 0 },
+    { what: 'blames no replica for the records of another', end: 2n, pauseMs: 0, leader: otherNode, alarms: 0 },
+  ])('$what', async ({ end, pauseMs, leader, alarms }) => {
+    const { alerts, broker, connection, follower, runtime } = begin()
+    const producer = { transactional: true, producerId: 7n }
+    const { events, reader } = log()
+    broker.append(0, batch(0n, 1, producer))
+    connection.next('ListOffsets', offset(0n), offset(end))
+    follower.follow(0, reader)
+    await runtime.advance(10)
+    connection.always('Metadata', () => metadataOf([topic], leader))
+    connection.next('Fetch', () => ({ errorCode: 0, partitions: [fetched(0, [], 6)] }))
+    await runtime.advance(2 * longPollMs)
+    runtime.stepWall(pauseMs)
+    broker.logs.delete(0)
+    broker.append(0, batch(1n, 1, { ...producer, control: 'other', isEmptyMarker: true, records: [] }), batch(2n))
+    await runtime.advance(longPollMs)
+    expect(events.slice(-2)).toEqual(['records 2', 'caught up'])
+    expect(alerts).toHaveLength(alarms)
   })
 })
 
