@@ -168,7 +168,7 @@ describeUnless(missing, 'promtool', () => {
     'fires every alert for the %s in trouble, and not for another of the same job',
     (label) => {
       const at = (place: string, series: string): string => series.replace('{', `{${label}="${place}",`)
-      const series = Object.fromEntries(
+      const series: Record<string, string> = Object.fromEntries(
         alerts.flatMap(([name, series, trouble, ordinary]) => [
           [at(name, series), trouble],
           [at('staging', series), ordinary],
