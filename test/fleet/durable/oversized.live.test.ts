@@ -3,7 +3,8 @@ import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Fleet, type Turn } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
-import { useAdmin, useLiveClients } from '../../support/live.js'
+import { useLiveClients } from '../../support/live.js'
+import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
@@ -13,11 +14,11 @@ describeWithOwnKafka(
   'a broker that takes requests of 4 MiB',
   { nodes: 1, transactionVersion: 2, overrides },
   (cluster) => {
-    const [newClient, admin] = [useLiveClients(cluster), useAdmin(cluster)]
+    const newClient = useLiveClients(cluster)
 
     async function counters(options: Parameters<typeof newClient>[0] = {}) {
       const topic = freshName('wide')
-      await admin().createTopics({ topics: [{ topic, numPartitions: 8 }] })
+      await makeTopics(cluster().bootstrap, [{ topic, numPartitions: 8 }])
       const huge = { topic, messages: [{ value: Buffer.alloc(5_000_000) }] }
       const received: string[] = []
       const receive = (_: { count: number }, body: string, turn: Turn): void => {

@@ -1,9 +1,9 @@
 /** `history` on real brokers: what a log tells of terms that were resigned, deposed and taken over, and of the one that lives. */
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
-import { discardMembersAfterEach, Member } from '../../support/live-member.js'
+import { discardMembersAfterEach, historyTopic, Member } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Of the member that is killed: no other lease is to run out. */
@@ -17,8 +17,13 @@ afterEach(async () => {
 
 describe.each(kindsByTurn())('$name', ({ kind }) => {
   describeWithKafka('the history of a role', kind, (cluster) => {
+    let topic: string
+    beforeAll(async () => {
+      topic = await historyTopic(cluster().bootstrap)
+    })
+
     function clientOf(memberId: string): CoordinationClient {
-      const client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), memberId })
+      const client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic, memberId })
       clients.push(client)
       return client
     }
@@ -33,7 +38,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       await first.resign()
       const second = await clientOf('second').acquire(role)
       await observer.depose(role)
-      const member = await Member.start({ brokers: cluster().bootstrap, memberId: 'killed', ...short })
+      const member = await Member.start({ brokers: cluster().bootstrap, topic, memberId: 'killed', ...short })
       const killed = await member.acquire(role)
       const heir = clientOf('heir')
       const inheriting = heir.acquire(role)

@@ -1,7 +1,7 @@
 /** A coordination topic that an operator prepares: made, and lengthened above a term that fences elsewhere have seen. */
 import { afterAll, expect, test } from 'vitest'
 import { useAdmin, useLiveClients } from '../../support/live.js'
-import { endsOf } from '../../support/topics.js'
+import { endsOf, makeTopics } from '../../support/topics.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster) => {
@@ -79,7 +79,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     const topic = freshName('coordination')
     const fleetTopic = `${topic}_fleet`
     const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
-    await admin().createTopics({ topics: [{ topic: fleetTopic, numPartitions: 16, configEntries }] })
+    await makeTopics(cluster().bootstrap, [{ topic: fleetTopic, numPartitions: 16, configEntries }])
     const client = clientOf({ topic, partitions: 2 })
     const misfit = { topic: fleetTopic, found: 'CreateTime', wanted: 'LogAppendTime' }
     await expect(client.prepareTopic({ fleet: true })).rejects.toMatchObject({ code: 'TOPIC', ...misfit })
