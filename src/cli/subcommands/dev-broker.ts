@@ -3,6 +3,7 @@ import { whenAborted } from '../../base/linked-signal.js'
 import { startDevBroker } from '../../testing/index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
+import { errorWritten } from '../output/standard-error.js'
 import { writeOutput } from '../output/standard-output.js'
 import { Signals } from '../run/signals.js'
 
@@ -12,6 +13,8 @@ export interface DevBrokerFlags {
   readonly transactionVersion: number
 }
 
+const stalledReaderMs = 1_000
+
 /** Prints `KAFKA_BROKERS=...` when clients can connect. Ends with 0 when a signal asks for it. */
 export async function openDevBroker({ port, brokers, transactionVersion }: DevBrokerFlags): Promise<number> {
   if (transactionVersion !== 0 && transactionVersion !== 2) {
@@ -20,6 +23,8 @@ export async function openDevBroker({ port, brokers, transactionVersion }: DevBr
   const { endRequested } = Signals.take()
   const logger = { info: printLine, warn: printLine }
   const devBroker = await startDevBroker({ port, brokers, transactionVersion, logger })
+  // A thread writes standard error, so the line below could overtake the broker's first message.
+  await errorWritten(stalledReaderMs)
   writeOutput(`KAFKA_BROKERS=${devBroker.bootstrap.join(',')}\n`)
   // A shell that starts it by `npm run` knows the process of npm alone, whose end does not end this one.
   printMessage(`The dev broker is process ${process.pid}. End it by Ctrl-C, or by: kill ${process.pid}`)
