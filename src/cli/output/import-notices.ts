@@ -1,4 +1,4 @@
-/** What an operator must know between an import and the start of the members. Pure. */
+/** Builds the notices that an operator needs between an import and the start of the members. Pure. */
 import type { Imported } from '../../fleet/backup/import.js'
 import type { ClusterFlags } from '../session.js'
 

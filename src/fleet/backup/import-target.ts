@@ -142,7 +142,7 @@ export class ImportTarget {
     await this.#store([this.#record(partitions, true), ...layout])
   }
 
-  /** It reads all that was imported into partition 0, so the timeout applies to each request. */
+  /** This read covers all imported records of partition 0, so the timeout applies to each request. */
   #head(): Promise<TopicHead> {
     return readTopicHead(this.#client.services.cluster, this.topic, (request) => this.#ask(request))
   }

@@ -8,7 +8,7 @@
 import { isCoordinationError, isRetriableTransport, thrownMessage } from '../../base/errors.js'
 import { type Attempts, errorTextOf } from '../../format/fleet/attempts.js'
 
-/** What else may run in the process during an announced attempt. */
+/** The other work that may run in the process during an announced attempt. */
 export type Company = 'any' | 'sole suspect' | 'slow calls' | 'none'
 
 /**

@@ -1,4 +1,4 @@
-/** What the search for a deadly message costs, with and without such a message. All times are virtual. */
+/** The cost of the search for a deadly message, with and without such a message. All times are virtual. */
 import { Registry } from 'prom-client'
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
@@ -185,7 +185,7 @@ describe('a deadly message', () => {
     const attempts = new Set<number>()
     const pod = service((die, process) => async (_state, body, turn) => {
       attempts.add(turn.attempt)
-      // It dies late, so that all the others have begun.
+      // The killer ends its process late, so that all other messages have begun.
       await sleep(process, body === 'killer' ? 0.9 * callMs : callMs)
       if (body === 'killer') await die()
     })
