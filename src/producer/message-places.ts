@@ -1,5 +1,6 @@
 /** Puts messages to entities into the partitions of their entities, once the layout of their state topic is known. */
-import { entityBytesOf, mayBeMessageKey } from '../format/fleet/message.js'
+import { isMessageOrDiscard, keyKind } from '../format/fleet/key-kind.js'
+import { entityBytesOf } from '../format/fleet/message.js'
 import { keyPartition } from '../format/partition.js'
 import type { Call } from './call.js'
 import type { MessageLayout } from './message-layout.js'
@@ -44,7 +45,7 @@ function placed(send: PreparedSend, count: number): PreparedSend {
 function unplaced({ topic, messages }: PreparedSend): readonly PreparedSend[] {
   const runs: { topic: string; messages: PreparedMessage[]; partitionsNamed: number; isUnplaced: boolean }[] = []
   for (const message of messages) {
-    const isUnplaced = message.key !== null && message.value !== null && mayBeMessageKey(message.key)
+    const isUnplaced = message.key !== null && message.value !== null && isMessageOrDiscard(keyKind(message.key))
     let run = runs.at(-1)
     if (run?.isUnplaced !== isUnplaced) {
       run = { topic, messages: [], partitionsNamed: 0, isUnplaced }

@@ -1,8 +1,10 @@
 /** Checks what a state topic has stored about itself: its partition count and its way of owning. */
+
 import { type CoordinationErrorOf, isCoordinationError } from '../base/errors.js'
 import { utf8Text } from '../format/bytes.js'
 import { importKey } from '../format/fleet/import-record.js'
-import { mayBeLayoutKey, partitionsKey, placementKey, type StateLayout } from '../format/fleet/state.js'
+import { keyKind } from '../format/fleet/key-kind.js'
+import { partitionsKey, placementKey, type StateLayout } from '../format/fleet/state.js'
 import type { MetadataTopic } from '../kafka/requests/api-table.js'
 import { readingOf } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
@@ -53,7 +55,7 @@ export async function newestLayoutFindings(
   const newest = new Map<string | undefined, SettledRecord>()
   const take = (records: readonly SettledRecord[]): void => {
     for (const record of records) {
-      if (record.key === null || !mayBeLayoutKey(record.key)) continue
+      if (record.key === null || keyKind(record.key) !== 'layout') continue
       const key = utf8Text(record.key)
       if (record.offset > (newest.get(key)?.offset ?? -1n)) newest.set(key, record)
     }

@@ -1,4 +1,5 @@
 /** Messages and requests to discard them, against their golden vectors. */
+
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { KeyOffsets } from '../../src/fleet/durable/key-offsets.js'
@@ -12,6 +13,7 @@ import {
   noAttempts,
   parseAttemptsKey,
 } from '../../src/format/fleet/attempts.js'
+import { isMessageOrDiscard, keyKind } from '../../src/format/fleet/key-kind.js'
 import { covers, decodeMark, encodeMark, type Mark, markIn, markKey } from '../../src/format/fleet/mark.js'
 import {
   decodeMessageValue,
@@ -20,7 +22,6 @@ import {
   encodeMessageKey,
   encodeMessageValue,
   entityBytesOf,
-  mayBeMessageKey,
   parseMessageKey,
   withMessageId,
 } from '../../src/format/fleet/message.js'
@@ -61,7 +62,7 @@ const fleet = parseFleetName('accounts')
 test.each(vectors.keys)('the key: $name', ({ kind, afterMs, id, entity, key, partitions, partition }) => {
   const [fields, bytes, isDiscard] = [{ afterMs: Number(afterMs), id, entity }, Buffer.from(key), kind === 'discard']
   expect((isDiscard ? encodeDiscardKey : encodeMessageKey)(fields)).toBe(key)
-  expect([mayBeMessageKey(bytes), parseMessageKey(fleet, bytes)]).toEqual([true, { ...fields, isDiscard }])
+  expect([isMessageOrDiscard(keyKind(bytes)), parseMessageKey(fleet, bytes)]).toEqual([true, { ...fields, isDiscard }])
   expect(keyPartition(entityBytesOf(bytes), partitions)).toBe(partition)
 })
 

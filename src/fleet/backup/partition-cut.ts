@@ -3,8 +3,10 @@
  *
  * The read applies commit markers, as a member does. A read up to some offset could end between two batches of one transaction.
  */
+
 import { coordinationError } from '../../base/errors.js'
-import { isMarkKey, type Mark, markIn } from '../../format/fleet/mark.js'
+import { keyKind } from '../../format/fleet/key-kind.js'
+import { type Mark, markIn } from '../../format/fleet/mark.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
@@ -88,7 +90,7 @@ export class PartitionCut {
     let last: SettledRecord | undefined
     for (const record of records) {
       const { key, value, appendTime = 0n, markerTime = 0n } = record
-      if (key !== null && isMarkKey(key)) this.mark = markIn(record, follower.topicId)
+      if (key !== null && keyKind(key) === 'mark') this.mark = markIn(record, follower.topicId)
       if (key === null || !isWanted(key)) continue
       const offset = Number(record.offset)
       // Records come in the order of their markers, but the highest offset counts.

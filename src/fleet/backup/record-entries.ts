@@ -1,9 +1,10 @@
 /** Turns the records of a state topic into the entries of a backup. No I/O. */
+
 import { isCoordinationError } from '../../base/errors.js'
 import type { FeedRecord } from '../../client/internals.js'
 import { utf8, utf8Text } from '../../format/bytes.js'
-import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
 import { importKey } from '../../format/fleet/import-record.js'
+import { keyKind } from '../../format/fleet/key-kind.js'
 import { covers, markKey } from '../../format/fleet/mark.js'
 import { encodeDiscardKey, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
@@ -29,7 +30,6 @@ export type EntityKey = { readonly entity: EntityName } & (
   | { readonly kind: 'message'; readonly message: MessageKey }
 )
 
-const slash = 0x2f
 const topicKeys: ReadonlySet<string | undefined> = new Set([markKey, partitionsKey, placementKey, importKey])
 /** `datesOf` gives no date after its reader's time. With this time, it gives dates on the brokers' clock. */
 const never = Number.MAX_SAFE_INTEGER
@@ -37,12 +37,13 @@ const endOfTime = { monotonic: never, member: never, broker: never, idMs: never,
 
 /** Whether the record says something only about this topic, or about its owner's attempts. */
 export function isHousekeeping(key: Uint8Array): boolean {
-  return key[0] === slash && (mayBeAttemptsKey(key) || topicKeys.has(utf8Text(key)))
+  const kind = keyKind(key)
+  return kind === 'attempts' || (kind !== 'state' && topicKeys.has(utf8Text(key)))
 }
 
 /** Undefined for a key that no member reads. */
 export function parseEntityKey(fleet: FleetName, key: Uint8Array): EntityKey | undefined {
-  if (key[0] !== slash) return orUndefined('CONFIG', () => stateKey(fleet, key))
+  if (keyKind(key) === 'state') return orUndefined('CONFIG', () => stateKey(fleet, key))
   const message = parseMessageKey(fleet, key)
   if (message?.isDiscard) return { kind: 'discard', entity: message.entity }
   if (message !== undefined) return { kind: 'message', entity: message.entity, message }

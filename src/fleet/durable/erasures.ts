@@ -1,7 +1,8 @@
 /** Tracks the erasures in one partition of a state topic: the time of the last, and the requests that they served. No I/O. */
-import { forgetWindowMs, parseReceiptKey } from '../../format/fleet/erasure.js'
 
-const slash = 0x2f
+import { forgetWindowMs, parseReceiptKey } from '../../format/fleet/erasure.js'
+import { keyKind } from '../../format/fleet/key-kind.js'
+
 /** A request and its receipt have the times of different brokers, and a doubled request comes late. */
 const receiptMs = 10 * forgetWindowMs
 
@@ -15,7 +16,7 @@ export class Erasures {
 
   takeTombstone(key: Uint8Array, at: number): void {
     const id = parseReceiptKey(key)
-    if (id === undefined && key[0] === slash) return
+    if (id === undefined && keyKind(key) !== 'state') return
     this.lastAt = Math.max(this.lastAt, at)
     for (const [old, oldAt] of this.#receipts) {
       if (oldAt >= at - receiptMs) break

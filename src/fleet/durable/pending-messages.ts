@@ -4,15 +4,16 @@
  *
  * The named timers of an entity wait as one message, which is due with the earliest of them.
  */
+
 import { utf8 } from '../../format/bytes.js'
 import { parseAttemptsKey } from '../../format/fleet/attempts.js'
+import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
 import { covers, type Mark } from '../../format/fleet/mark.js'
-import { encodeMessageKey, type MessageKey, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import { encodeMessageKey, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
   entityBytesOfTimers,
   keyOfTimer,
-  mayBeTimersKey,
   outlineOfTimers,
   parseTimersKey,
   unknownTimerId,
@@ -136,7 +137,7 @@ export class PendingMessages {
     this.#timerCounts.clear()
   }
 
-  /** Call it when the index has taken a record whose key `mayBeMessageKey`, with the offset that the key had before. */
+  /** Call it when the index has taken a record of a message or a discard, with the offset that the key had before. */
   take(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     const message = this.#parse(key, record)
     if (message === undefined) return
@@ -153,7 +154,7 @@ export class PendingMessages {
     if (!isDeleted) this.onChange?.()
   }
 
-  /** Call it when the index has taken a record whose key `mayBeAttemptsKey`. */
+  /** Call it when the index has taken a record of attempts. */
   takeAttempts(key: Uint8Array, { value }: SettledRecord): void {
     const message = parseAttemptsKey(this.#options.fleet, key)
     if (message === undefined || !this.#belongsHere(message)) return
@@ -161,7 +162,7 @@ export class PendingMessages {
     else if (this.#attempted.add(message)) this.onChange?.()
   }
 
-  /** As `take`, for a key that `mayBeTimersKey`. */
+  /** As `take`, for a key of named timers. */
   takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     const { fleet, partition, partitionCount } = this.#options
     const entity = parseTimersKey(fleet, key)
@@ -213,7 +214,7 @@ export class PendingMessages {
     const key = this.#options.offsets().keyWith(ref.hash, ref.offset)
     if (key === undefined) return true
     // The entity finds these timers void, and deletes them.
-    if (mayBeTimersKey(key)) return false
+    if (keyKind(key) === 'timers') return false
     this.#stopped.set(ref.offset, ref)
     this.count -= 1
     this.onChange?.()
@@ -334,7 +335,8 @@ export class PendingMessages {
 
   #asOpen(record: SettledRecord): readonly (readonly [string, OpenMessage])[] {
     const { key, value } = record
-    const message = key !== null && value !== null && mayBeMessageKey(key) ? this.#parse(key, record) : undefined
+    const message =
+      key !== null && value !== null && isMessageOrDiscard(keyKind(key)) ? this.#parse(key, record) : undefined
     return message?.isDiscard === false ? [[laneOf(message), { rank: rankOf(timingOf(message, record)), record }]] : []
   }
 

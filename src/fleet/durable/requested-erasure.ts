@@ -1,9 +1,10 @@
 /** Decides whether an operator's request to forget an entity still holds, and builds the records that it adds to an erasure. */
+
 import { isSameBytes, utf8, utf8Text } from '../../format/bytes.js'
-import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
 import { type ForgetOutcome, type ForgetRequest, hasLapsed, receiptKey } from '../../format/fleet/erasure.js'
-import { discardOutcomeHeader, mayBeMessageKey, messageNamedBy } from '../../format/fleet/message.js'
-import { mayBeIdsKey, parseIdsKey } from '../../format/fleet/state.js'
+import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
+import { discardOutcomeHeader, messageNamedBy } from '../../format/fleet/message.js'
+import { parseIdsKey } from '../../format/fleet/state.js'
 import type { GuardedMessage } from '../../index.js'
 import type { Membership } from '../member/membership.js'
 import type { StatePlace } from './state-records.js'
@@ -31,7 +32,7 @@ export function receiptOf({ id }: ForgetRequest, outcome: ForgetOutcome): Guarde
 /** The tombstones for the entity's messages, their attempts, and the requests to discard them. */
 export async function messageTombstones(context: ErasureContext, place: StatePlace): Promise<GuardedMessage[]> {
   const isOfEntity = (key: Uint8Array): boolean =>
-    (mayBeMessageKey(key) || mayBeAttemptsKey(key)) &&
+    namesMessage(keyKind(key)) &&
     isSameBytes(key.subarray(-place.key.length), place.key) &&
     messageNamedBy(context.membership.fleet, key)?.entity === place.entity
   return (await tombstonesFor(context, place, isOfEntity)).map((tombstone) =>
@@ -42,7 +43,11 @@ export async function messageTombstones(context: ErasureContext, place: StatePla
 /** The tombstones for the entity's id records. They hold the results of its updates. */
 export function idTombstones(context: ErasureContext, place: StatePlace): Promise<GuardedMessage[]> {
   const { fleet } = context.membership
-  return tombstonesFor(context, place, (key) => mayBeIdsKey(key) && parseIdsKey(fleet, key)?.entity === place.entity)
+  return tombstonesFor(
+    context,
+    place,
+    (key) => keyKind(key) === 'ids' && parseIdsKey(fleet, key)?.entity === place.entity,
+  )
 }
 
 async function tombstonesFor({ store }: ErasureContext, place: StatePlace, isWanted: (key: Uint8Array) => boolean) {

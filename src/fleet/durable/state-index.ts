@@ -1,12 +1,11 @@
 /** Maps each key of one partition of a state topic to the offset of its newest committed record. */
+
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
-import { mayBeAttemptsKey } from '../../format/fleet/attempts.js'
-import { isMarkKey, markIn } from '../../format/fleet/mark.js'
-import { isUndelayedKey, mayBeMessageKey } from '../../format/fleet/message.js'
+import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
+import { markIn } from '../../format/fleet/mark.js'
+import { isUndelayedKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import { mayBeIdsKey, mayBeLayoutKey } from '../../format/fleet/state.js'
-import { mayBeTimersKey } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import type { Follower } from '../../topics/read/follower.js'
@@ -130,7 +129,7 @@ export class StateIndex {
   }
 
   cached(offset: number, key: Uint8Array): FoundRecord | undefined {
-    return (mayBeMessageKey(key) ? this.#options.bodies : this.#options.values)?.get(offset, key)
+    return (isMessageOrDiscard(keyKind(key)) ? this.#options.bodies : this.#options.values)?.get(offset, key)
   }
 
   get size(): number {
@@ -220,7 +219,7 @@ export class StateIndex {
     for (const batches of follower.openTransactions(partition).values()) {
       for (const record of batches.flatMap(({ records }) => records)) {
         const text = record.key === null ? '' : keyText(record.key)
-        if (record.key !== null && mayBeTimersKey(record.key)) this.mayHaveTimers = true
+        if (record.key !== null && keyKind(record.key) === 'timers') this.mayHaveTimers = true
         if (open.get(text)?.push(record) === undefined) open.set(text, [record])
       }
     }
@@ -248,16 +247,17 @@ export class StateIndex {
       // Records come in the order of their markers. Compaction keeps the highest offset, so the index does too.
       if (offset > this.#highest) this.#highest = offset
       else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
-      if (mayBeIdsKey(key)) this.#date(key, record)
-      else if (this.#isComplete && mayBeLayoutKey(key)) layoutChanged()
+      const kind = keyKind(key)
+      if (kind === 'ids') this.#date(key, record)
+      else if (this.#isComplete && kind === 'layout') layoutChanged()
       const replaced = record.value === null ? this.#delete(key, offset) : offsets.set(key, offset)
       if (replaced !== undefined) values?.release(replaced)
       if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
-      if (mayBeMessageKey(key)) this.#takeMessage(key, record, replaced)
-      else if (isMarkKey(key)) this.messages.marked = { mark: markIn(record, follower.topicId), offset }
+      if (isMessageOrDiscard(kind)) this.#takeMessage(key, record, replaced)
+      else if (kind === 'mark') this.messages.marked = { mark: markIn(record, follower.topicId), offset }
       else values?.add(offset, record)
-      if (mayBeAttemptsKey(key)) this.messages.takeAttempts(key, record)
-      else if (mayBeTimersKey(key)) this.#takeTimers(key, record, replaced)
+      if (kind === 'attempts') this.messages.takeAttempts(key, record)
+      else if (kind === 'timers') this.#takeTimers(key, record, replaced)
     }
     if (this.#isComplete && this.messages.marked !== marked) this.messages.stopCovered()
     this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))

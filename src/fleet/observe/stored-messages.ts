@@ -1,8 +1,10 @@
 /** Reads the pending messages of durable entities, for a process that need not be a member. It writes nothing. */
+
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
-import { type Attempts, attemptsIn, mayBeAttemptsKey, noAttempts } from '../../format/fleet/attempts.js'
+import { type Attempts, attemptsIn, noAttempts } from '../../format/fleet/attempts.js'
+import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
 import { covers } from '../../format/fleet/mark.js'
 import {
   decodeMessageValue,
@@ -10,7 +12,6 @@ import {
   encodeMessageValue,
   entityBytesOf,
   type MessageKey,
-  mayBeMessageKey,
   messageNamedBy,
   messagePath,
 } from '../../format/fleet/message.js'
@@ -19,7 +20,6 @@ import {
   areVoid,
   entityBytesOfTimers,
   keyOfTimer,
-  mayBeTimersKey,
   type StoredTimer,
   timersOrUnknown,
   unknownTimerId,
@@ -154,21 +154,22 @@ export async function* messageEntries(
 ): AsyncGenerator<readonly MessageEntry[]> {
   const name = entity === undefined ? undefined : Buffer.from(entity)
   const isWanted = (key: Uint8Array): boolean =>
-    (mayBeMessageKey(key) || mayBeAttemptsKey(key) || mayBeTimersKey(key)) &&
-    (name === undefined || isSameBytes(nameIn(key), name))
+    (namesMessage(keyKind(key)) || keyKind(key) === 'timers') && (name === undefined || isSameBytes(nameIn(key), name))
   const selection = { entity, isWanted, nameIn, takesMisplaced: true, tracksStates: true }
   for await (const records of selectedRecords(client, fleet, selection, options)) {
     yield records.flatMap((record) => {
       const bytes = record.message.key
-      if (bytes && mayBeTimersKey(bytes)) return timerEntries(record)
-      const key = bytes && messageNamedBy(fleet, bytes)
-      return key ? [{ kind: kindOf(bytes), key, record }] : []
+      if (bytes === null) return []
+      const kind = keyKind(bytes)
+      if (!namesMessage(kind)) return timerEntries(record)
+      const key = messageNamedBy(fleet, bytes)
+      return key ? [{ kind, key, record }] : []
     })
   }
 }
 
 function nameIn(key: Uint8Array): Uint8Array {
-  return mayBeTimersKey(key) ? entityBytesOfTimers(key) : entityBytesOf(key)
+  return keyKind(key) === 'timers' ? entityBytesOfTimers(key) : entityBytesOf(key)
 }
 
 function timerEntries(record: StoredRecord): readonly MessageEntry[] {
@@ -192,11 +193,6 @@ function isStopped({ key, record: { mark, message } }: MessageEntry): boolean {
   return (
     !key.isNamed && covers(mark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
   )
-}
-
-function kindOf(key: Uint8Array): MessageEntry['kind'] {
-  if (mayBeAttemptsKey(key)) return 'attempts'
-  return key[1] === 'd'.charCodeAt(0) ? 'discard' : 'message'
 }
 
 /** The record of a message's attempts follows the message in the log, so the message is in `earliest` or never will be. */

@@ -1,4 +1,5 @@
 /** Reads the committed records of durable entities, for a process that need not be a member. It writes nothing. */
+
 import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import {
@@ -13,7 +14,8 @@ import {
   stateTopicSpec,
 } from '../../client/internals.js'
 import { isSameBytes, utf8Text } from '../../format/bytes.js'
-import { isMarkKey, type Mark, markIn } from '../../format/fleet/mark.js'
+import { keyKind } from '../../format/fleet/key-kind.js'
+import { type Mark, markIn } from '../../format/fleet/mark.js'
 import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
@@ -77,8 +79,6 @@ interface Newest {
   readonly mark: Mark | undefined
 }
 
-const slash = 0x2f
-
 /** @throws `TOPIC`, with the setting `existence` if the topic is missing; `CONFIG`; as `CoordinationClient.read`. */
 export async function storedState(
   client: CoordinationClient,
@@ -110,7 +110,8 @@ export function storedRecords(
   { prefix = '', ...options }: AskOptions & { readonly prefix?: string | undefined },
 ): AsyncGenerator<readonly StoredRecord[]> {
   const start = Buffer.from(prefix)
-  const isWanted = (key: Uint8Array): boolean => key[0] !== slash && start.every((byte, index) => key[index] === byte)
+  const isWanted = (key: Uint8Array): boolean =>
+    keyKind(key) === 'state' && start.every((byte, index) => key[index] === byte)
   return selectedRecords(client, fleetName, { isWanted, nameIn: (key) => key }, options)
 }
 
@@ -184,11 +185,11 @@ async function newestOffsets(
   const offsets = new KeyOffsets(seed)
   const states = tracksStates ? new KeyOffsets(seed) : undefined
   const only = entity && Buffer.from(entity)
-  const isTracked = (key: Uint8Array): boolean => (only ? isSameBytes(key, only) : key[0] !== slash)
+  const isTracked = (key: Uint8Array): boolean => (only ? isSameBytes(key, only) : keyKind(key) === 'state')
   for await (const records of passOver(services, partition, pass)) {
     for (const { key, value, offset } of records) {
       if (key === null) continue
-      if (isMarkKey(key)) mark = markIn({ value, offset }, pass.topicId)
+      if (keyKind(key) === 'mark') mark = markIn({ value, offset }, pass.topicId)
       const kept = isWanted(key) ? offsets : isTracked(key) ? states : undefined
       if (value === null) kept?.delete(key)
       else kept?.set(key, Number(offset))

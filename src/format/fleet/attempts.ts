@@ -3,8 +3,10 @@
  *
  * It has a key of its own, because writing the message again would change its order and its due time.
  */
+
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn } from './document.js'
+import { keyKind } from './key-kind.js'
 import { type MessageKey, messageNamedBy, messagePath } from './message.js'
 import type { FleetName } from './names.js'
 
@@ -49,14 +51,9 @@ export function encodeAttemptsKey(message: MessageKey): string {
   return `/a/${messagePath(message)}`
 }
 
-/** A quick test for keys that `parseAttemptsKey` may accept. */
-export function mayBeAttemptsKey(key: Uint8Array): boolean {
-  return key[0] === 0x2f && key[1] === 0x61
-}
-
 /** Undefined for any key that `encodeAttemptsKey` does not make. */
 export function parseAttemptsKey(fleet: FleetName, key: Uint8Array): MessageKey | undefined {
-  return mayBeAttemptsKey(key) ? messageNamedBy(fleet, key) : undefined
+  return keyKind(key) === 'attempts' ? messageNamedBy(fleet, key) : undefined
 }
 
 export function encodeAttempts(attempts: Attempts): string {

@@ -3,7 +3,9 @@
  *
  * Neither tombstone's key ever has a value, so neither has to be deleted again.
  */
+
 import { utf8Text } from '../bytes.js'
+import { keyKind } from './key-kind.js'
 
 /** A request to forget an entity is void this long after the broker has appended it. */
 export const forgetWindowMs = 60_000
@@ -34,7 +36,7 @@ export function receiptKey(id: bigint): string {
 
 /** The id of the request. Undefined for any key that `receiptKey` does not make. */
 export function parseReceiptKey(key: Uint8Array): bigint | undefined {
-  if (key[0] !== 0x2f || key[1] !== 0x66) return undefined
+  if (keyKind(key) !== 'receipt') return undefined
   const [, id] = /^\/f\/(0|[1-9]\d{0,18})$/.exec(utf8Text(key) ?? '') ?? []
   return id === undefined ? undefined : BigInt(id)
 }

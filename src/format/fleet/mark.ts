@@ -1,9 +1,4 @@
-/**
- * The mark of a state partition, below which no message is pending. `golden-vectors/messages.md` describes it.
- *
- * Compaction removes the tombstones of messages, so a replica that was away may never get them. It does get the mark.
- */
-import { isSameBytes, utf8 } from '../bytes.js'
+import { utf8 } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn, isWithin } from './document.js'
 
@@ -20,10 +15,6 @@ export interface Mark {
 export const markKey = '/received'
 export const markKeyBytes: Uint8Array = utf8(markKey)
 export const maxExceptions = 1_000
-
-export function isMarkKey(key: Uint8Array): boolean {
-  return key[0] === 0x2f && key[1] === 0x72 && isSameBytes(key, markKeyBytes)
-}
 
 export function covers(mark: Mark | undefined, { offset, dueAt }: Pick<Mark, 'offset' | 'dueAt'>): boolean {
   return mark !== undefined && offset < mark.offset && dueAt < mark.dueAt && !mark.except.includes(offset)

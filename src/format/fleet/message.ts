@@ -3,9 +3,11 @@
  *
  * Both lie in the state partition of their entity. The key has all that an owner needs until the message is due.
  */
+
 import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn } from './document.js'
+import { isMessageOrDiscard, keyKind } from './key-kind.js'
 import { type EntityName, type FleetName, parseEntityName } from './names.js'
 
 export interface MessageKey {
@@ -52,14 +54,9 @@ export const discardOutcomeHeader = 'mandate-outcome'
 export const discardOutcomes = ['discarded', 'too-late', 'stopped'] as const
 export type DiscardOutcome = (typeof discardOutcomes)[number]
 
-/** A quick test for keys that `parseMessageKey` may accept. */
-export function mayBeMessageKey(key: Uint8Array): boolean {
-  return key[0] === slash && (key[1] === 0x6d || key[1] === 0x64)
-}
-
 /** A quick test for the key of a message without a delay. */
 export function isUndelayedKey(key: Uint8Array): boolean {
-  return key[0] === slash && key[1] === 0x6d && key[3] === 0x30
+  return keyKind(key) === 'message' && key[3] === 0x30
 }
 
 /** Undefined for any key that neither `encodeMessageKey` nor `encodeDiscardKey` makes. */
@@ -67,8 +64,9 @@ export function parseMessageKey(
   fleet: FleetName,
   key: Uint8Array,
 ): (MessageKey & { readonly isDiscard: boolean }) | undefined {
-  const named = mayBeMessageKey(key) ? messageNamedBy(fleet, key) : undefined
-  const isDiscard = key[1] === 0x64
+  const kind = keyKind(key)
+  const named = isMessageOrDiscard(kind) ? messageNamedBy(fleet, key) : undefined
+  const isDiscard = kind === 'discard'
   if (named?.isNamed) return { ...named, isDiscard }
   return named && { afterMs: named.afterMs, id: named.id, entity: named.entity, isDiscard }
 }
@@ -82,7 +80,7 @@ export function messageNamedBy(fleet: FleetName, key: Uint8Array): MessageKey | 
   try {
     const entity = parseEntityName(fleet, name)
     if (after !== 't') return { afterMs, id, entity }
-    return key[1] === 0x6d ? undefined : { afterMs: 0, id, entity, isNamed: true }
+    return keyKind(key) === 'message' ? undefined : { afterMs: 0, id, entity, isNamed: true }
   } catch {
     return undefined
   }
@@ -90,7 +88,7 @@ export function messageNamedBy(fleet: FleetName, key: Uint8Array): MessageKey | 
 
 /** Whether the key is that of a message which has no id yet. */
 export function isUnsentMessageKey(key: Uint8Array | null): key is Uint8Array {
-  if (key?.[0] !== slash || key[1] !== 0x6d || key[2] !== slash) return false
+  if (key === null || keyKind(key) !== 'message' || key[2] !== slash) return false
   const idAt = key.indexOf(slash, 3) + 1
   return idAt > 0 && key[idAt] === slash
 }

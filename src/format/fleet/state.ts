@@ -1,9 +1,3 @@
-/**
- * The state topic of a durable fleet. `golden-vectors/state.md` and `partitions.md` describe it.
- *
- * An entity's record has the entity's name as its key, and the bytes of the fleet's codec as its value. The keys of all
- * other records begin with a slash, which no entity's name does. Their values are JSON.
- */
 import { createHash } from 'node:crypto'
 import { coordinationError } from '../../base/errors.js'
 import { maxInt32, utf8, utf8Text } from '../bytes.js'
@@ -113,11 +107,6 @@ export function parseIdsKey(
   }
 }
 
-/** A quick test for keys that `parseIdsKey` may accept. */
-export function mayBeIdsKey(key: Uint8Array): boolean {
-  return key[0] === 0x2f && key[1] === 0x69
-}
-
 /** What is stored of a fingerprint. It has a fixed size, and does not show the request. */
 export function fingerprintDigest(fingerprint: string): string {
   return createHash('sha256').update(fingerprint).digest().toString('base64url', 0, 16)
@@ -133,11 +122,6 @@ export function decodeLayout(bytes: Uint8Array): StateLayout {
   const document = documentIn('partitions', bytes, byPartitionVersion)
   const isByPartition = document.fields.version === byPartitionVersion
   return { partitions: integerIn(document, 'partitions', 1, maxInt32), isByPartition }
-}
-
-/** A quick test for `partitionsKey` and `placementKey`. */
-export function mayBeLayoutKey(key: Uint8Array): boolean {
-  return key[0] === 0x2f && key[1] === 0x70
 }
 
 export function encodeIdsHeader({ first, next, ids, clocks, shape = 0 }: IdsHeader): string {

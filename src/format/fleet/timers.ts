@@ -4,9 +4,11 @@
  * They share one record in the entity's partition. It stays, empty, until the entity is forgotten, so that a replica
  * which misses a tombstone cannot bring a cancelled timer back.
  */
+
 import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, isWithin } from './document.js'
+import { keyKind } from './key-kind.js'
 import { covers, type Mark } from './mark.js'
 import { isMessageId, type MessageKey } from './message.js'
 import { type EntityName, type FleetName, parseEntityName } from './names.js'
@@ -35,12 +37,7 @@ export function timersKey(entity: EntityName): string {
   return timersKeyPrefix + entity
 }
 
-/** A quick test for keys that `parseTimersKey` may accept. */
-export function mayBeTimersKey(key: Uint8Array): boolean {
-  return key[0] === 0x2f && key[1] === 0x74 && key[2] === 0x2f
-}
-
-/** The entity's name in a key that `mayBeTimersKey`, by which the record is placed. */
+/** The entity's name in a key of named timers, by which the record is placed. */
 export function entityBytesOfTimers(key: Uint8Array): Uint8Array {
   return key.subarray(timersKeyPrefix.length)
 }
@@ -48,7 +45,7 @@ export function entityBytesOfTimers(key: Uint8Array): Uint8Array {
 /** Undefined for any key that `timersKey` does not make. */
 export function parseTimersKey(fleet: FleetName, key: Uint8Array): EntityName | undefined {
   try {
-    return mayBeTimersKey(key) ? parseEntityName(fleet, utf8Text(entityBytesOfTimers(key)) ?? '') : undefined
+    return keyKind(key) === 'timers' ? parseEntityName(fleet, utf8Text(entityBytesOfTimers(key)) ?? '') : undefined
   } catch {
     return undefined
   }

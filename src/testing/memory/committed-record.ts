@@ -1,5 +1,6 @@
 /** A committed record as a test reads it, in the shape of a message of a kafkajs consumer. */
-import { decodeMessageValue, mayBeMessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
+import { decodeMessageValue, parseMessageKey } from '../../format/fleet/message.js'
 import { parseFleetName } from '../../format/fleet/names.js'
 import type { StoredBatch, StoredRecord } from './served.js'
 
@@ -56,7 +57,7 @@ export function committedRecord(
 }
 
 function messageIn(key: Uint8Array | null, value: Uint8Array | null): Pick<CommittedRecord, 'message'> {
-  if (key === null || value === null || !mayBeMessageKey(key)) return {}
+  if (key === null || value === null || !isMessageOrDiscard(keyKind(key))) return {}
   const parsed = parseMessageKey(anyFleet, key)
   if (parsed?.isDiscard !== false) return {}
   try {
