@@ -2,7 +2,7 @@
 import { leavable } from '../base/leavable.js'
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
 import type { ClientInternals } from '../client/internals.js'
-import { idsHeader, shapeIn } from '../format/fleet/state.js'
+import { shapeIn, stateHeader } from '../format/fleet/state.js'
 import type { ReadMessage } from '../index.js'
 import { decodeState, type EntityNames, encodedOf, undecodable } from './durable/encoding.js'
 import type { DurableSettings } from './durable/options.js'
@@ -59,7 +59,7 @@ function stateOf(
   { value, headers }: ReadMessage & { readonly value: Buffer },
 ): object | Promise<object> {
   if (durable === undefined) return decodeState({ codec: undefined }, names, encodedOf({ codec: undefined }, value))
-  const header = headers[idsHeader]
+  const header = headers[stateHeader]
   let shape = 0
   try {
     shape = shapeIn(Array.isArray(header) ? header.at(-1) : header)

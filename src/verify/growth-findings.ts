@@ -7,6 +7,7 @@
 import { addressOf } from '../base/broker-list.js'
 import { maxOf } from '../base/extremes.js'
 import { durationText, limitOf, retentionSetting as retention, shortestRetentionMs } from '../base/retention.js'
+import { shellWord } from '../base/shell-word.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import { shortestMarkerBytes } from '../kafka/requests/record-types.js'
 import { growthSettings, stateGrowthSettings } from '../kafka/requests/topic-creation.js'
@@ -266,10 +267,6 @@ function retentionTrade({ check: { settings } }: GrowthFacts): string | undefine
   const retentionMs = settings.kind === 'answered' ? limitOf(settings.value, retention) : undefined
   if (retentionMs === undefined || retentionMs <= shortestRetentionMs) return undefined
   return `The topic keeps markers for ${durationText(retentionMs)}. A shorter ${retention}, of an hour at least, makes starts faster, but ${priceOfShorter}.`
-}
-
-function shellWord(text: string): string {
-  return /^[\w.,:=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'"'"'`)}'`
 }
 
 /** With the broker's own text, because a number loses digits of the largest 64-bit value. */

@@ -1,5 +1,4 @@
 /** Checks what a state topic has stored about itself: its partition count and its way of owning. */
-
 import { type CoordinationErrorOf, isCoordinationError } from '../base/errors.js'
 import { utf8Text } from '../format/bytes.js'
 import { importKey } from '../format/fleet/import-record.js'

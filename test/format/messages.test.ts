@@ -1,5 +1,4 @@
 /** Messages and requests to discard them, against their golden vectors. */
-
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { KeyOffsets } from '../../src/fleet/durable/key-offsets.js'

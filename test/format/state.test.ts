@@ -6,11 +6,11 @@ import * as codec from '../../src/format/fleet/state.js'
 import { keyPartition } from '../../src/format/partition.js'
 import { projectPath } from '../support/project-root.js'
 
-const decoders = { partitions: codec.decodeLayout, headers: codec.decodeIdsHeader, records: codec.decodeIdsRecord }
+const decoders = { partitions: codec.decodeLayout, headers: codec.decodeStateHeader, records: codec.decodeIdsRecord }
 const vectors: {
   places: { entity: EntityName; partitions: number; partition: number; idsKey: string; number: number }[]
   partitions: { partitions: number; text: string }[]
-  headers: { fields: codec.IdsHeader; text: string }[]
+  headers: { fields: codec.StateHeader; text: string }[]
   records: (codec.StoredIds & { text: string })[]
   fingerprints: { text: string; digest: string }[]
   invalid: { thing: keyof typeof decoders; text: string }[]
@@ -26,7 +26,7 @@ test.each(vectors.partitions)('the partition count $text', ({ partitions, text }
 })
 
 test.each(vectors.headers)('the header $text', ({ fields, text }) => {
-  expect([codec.encodeIdsHeader(fields), codec.decodeIdsHeader(Buffer.from(text))]).toEqual([text, fields])
+  expect([codec.encodeStateHeader(fields), codec.decodeStateHeader(Buffer.from(text))]).toEqual([text, fields])
 })
 
 test.each(vectors.records)('the id record $text', ({ ids, clocks, text }) => {

@@ -5,13 +5,13 @@ import { encodeAttemptsKey, parseAttemptsKey } from '../../src/format/fleet/atte
 import { encodeDiscardKey, parseMessageKey } from '../../src/format/fleet/message.js'
 import { type EntityName, parseFleetName } from '../../src/format/fleet/names.js'
 import {
-  decodeIdsHeader,
+  decodeStateHeader,
   encodeLayout,
-  idsHeaderFor,
   partitionsKey,
   placementKey,
   placementValue,
   shapeIn,
+  stateHeaderFor,
 } from '../../src/format/fleet/state.js'
 import {
   decodeTimers,
@@ -85,8 +85,8 @@ test.each(vectors.invalid)('the invalid value: $name', ({ text, part }) => {
 
 test.each(vectors.shapes)('the shape: $name', ({ shape, text, withIds }) => {
   const header = { shape, first: 1, next: 3, ids: [{ id: 'a', ageMs: 0, answer: undefined }] }
-  expect(idsHeaderFor({ shape, first: 0, next: 0, ids: [], clocks: { member: 1, broker: 1 } })).toBe(text)
-  expect([idsHeaderFor(header), decodeIdsHeader(Buffer.from(withIds))]).toEqual([withIds, header])
+  expect(stateHeaderFor({ shape, first: 0, next: 0, ids: [], clocks: { member: 1, broker: 1 } })).toBe(text)
+  expect([stateHeaderFor(header), decodeStateHeader(Buffer.from(withIds))]).toEqual([withIds, header])
   expect(shapeIn(Buffer.from(text))).toBe(shape)
 })
 

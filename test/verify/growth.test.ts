@@ -106,7 +106,7 @@ describe('the rules', () => {
 
   test.each([
     ['::1', "'[::1]:9092'"],
-    ["it's a $name", `'it'"'"'s a $name:9092'`],
+    ["it's a $name", `'it'\\''s a $name:9092'`],
   ])('the host %s stays one word of the command', (host, word) => {
     expect(judged(short, [], { broker: { id: 1, host, port: 9092 } })[0]?.command).toBe(
       `kafka-configs.sh --bootstrap-server ${word} --entity-type topics --entity-name t --alter --add-config delete.retention.ms=3600000`,

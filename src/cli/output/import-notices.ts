@@ -1,4 +1,6 @@
 /** Builds the notices that an operator needs between an import and the start of the members. Pure. */
+
+import { shellWord } from '../../base/shell-word.js'
 import type { Imported } from '../../fleet/backup/import.js'
 import type { ClusterFlags } from '../session.js'
 
@@ -33,8 +35,4 @@ function termsNotice({ terms }: Imported, flags: ClusterFlags): string | undefin
     case 'too-high':
       return `New terms are lower than the old ones, because ${terms.wanted} is too high to reach by padding. If a database fences by term, reset its terms before a member starts; see ${page}#keep-the-terms-rising`
   }
-}
-
-function shellWord(text: string): string {
-  return /^[\w.,:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 }

@@ -2,9 +2,10 @@
 import { createHash } from 'node:crypto'
 import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
+import { decodeStateHeader, stateHeader } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
-import { orUndefined, parseEntityKey } from './record-entries.js'
+import { decoded } from '../../topics/table/rows.js'
+import { parseEntityKey } from './record-entries.js'
 
 export interface Tail {
   readonly fleet: FleetName
@@ -47,8 +48,8 @@ async function hasOtherState(
 }
 
 function contentOf({ value, headers }: FeedRecord): { readonly digest: string; readonly hasNewId: boolean } {
-  const stored = headerValue(headers, idsHeader)
-  const header = stored ? orUndefined('FORMAT', () => decodeIdsHeader(stored)) : undefined
+  const stored = headerValue(headers, stateHeader)
+  const header = stored ? decoded(stored, decodeStateHeader).value : undefined
   const digest = value === null ? '' : `${header?.shape} ${createHash('sha256').update(value).digest('hex')}`
   return { digest, hasNewId: header?.ids.some(({ ageMs }) => ageMs === 0) === true }
 }

@@ -2,7 +2,7 @@
 import type { PreparedSend } from '../../client/internals.js'
 import { encodeMessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { encodeIdsRecord, idsHeader, idsHeaderFor, idsKey, type StoredIds } from '../../format/fleet/state.js'
+import { encodeIdsRecord, idsKey, type StoredIds, stateHeader, stateHeaderFor } from '../../format/fleet/state.js'
 import { timersKey } from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
 import { contentOf, type MessageEntry, type RecordEntry, type StateEntry, type WithIds } from './entries.js'
@@ -80,11 +80,11 @@ export class EntryRecords {
 
   #headersOf(entry: StateEntry): ImportedRecord['headers'] {
     const { undecoded, ids, shape, idRecords } = entry
-    if (undecoded !== undefined) return [[idsHeader, contentOf(undecoded)]]
+    if (undecoded !== undefined) return [[stateHeader, contentOf(undecoded)]]
     if (ids === undefined && shape === undefined && idRecords === undefined) return noHeaders
     const [first, next] = idRecords ?? [0, 0]
-    const header = idsHeaderFor({ first, next, shape, ...this.#idsOf(entry) })
-    return header === undefined ? noHeaders : [[idsHeader, header]]
+    const header = stateHeaderFor({ first, next, shape, ...this.#idsOf(entry) })
+    return header === undefined ? noHeaders : [[stateHeader, header]]
   }
 
   #idsOf({ ids = [] }: WithIds): StoredIds {

@@ -4,9 +4,8 @@ import { markKey } from '../../format/fleet/mark.js'
 import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
 import { parseFleetName } from '../../format/fleet/names.js'
 import { wayOf } from '../../format/fleet/state.js'
-import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
+import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import { retryRequest } from '../../kafka/requests/retry.js'
 import { checkSameTopic, openPasses } from '../observe/stored-state.js'
 import { hasChanged } from './changes.js'
 import { backupVersion, entryText } from './entries.js'
@@ -45,10 +44,8 @@ export async function exportFleet(client: ClientInternals, name: string, options
   const pass = await openPasses(client, fleet, { signal, timeoutMs })
   const { topic, partitions, partitionCount } = pass
   const deadline = (): Deadline => firstReads.deadline(timeoutMs, { signal })
-  const endOf = (partition: number): Promise<bigint> => {
-    const [place, within] = [{ topic, partition }, deadline()]
-    return retryRequest(runtime, readingOf(place), within, () => listOffset(services.cluster, place, 'latest', within))
-  }
+  const endOf = (partition: number): Promise<bigint> =>
+    retryListOffset(services.cluster, { topic, partition }, 'latest', deadline())
   const ends = (): Promise<bigint[]> => Promise.all(Array.from({ length: partitionCount }, (_, at) => endOf(at)))
   const starts = await ends()
   const isChanged = async (partition: number, end: bigint): Promise<boolean> => {

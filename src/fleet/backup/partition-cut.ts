@@ -3,15 +3,13 @@
  *
  * The read applies commit markers, as a member does. A read up to some offset could end between two batches of one transaction.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
 import { type Mark, markIn } from '../../format/fleet/mark.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
-import { keyText } from '../../topics/table/judge.js'
-import { KeyOffsets } from '../durable/key-offsets.js'
+import { NewestOffsets } from '../durable/newest-offsets.js'
 
 export interface CutOptions {
   readonly follower: Follower
@@ -26,21 +24,18 @@ export interface CutOptions {
 const usualMarkerMs = 100
 
 export class PartitionCut {
-  readonly offsets: KeyOffsets
+  readonly offsets: NewestOffsets
   mark: Mark | undefined
-  lastOffset = -1
   /** The first offsets of the transactions whose markers a stale replica has missed. */
   readonly unmarked: bigint[] = []
   #undecodable: string | undefined
   /** By append time, the latest of the slow markers. */
   readonly #slowMarkers = new Map<bigint, bigint>()
-  /** The tombstones that lie above a record whose transaction is still open. */
-  readonly #tombstones = new Map<string, number>()
   readonly #options: CutOptions
 
   private constructor(options: CutOptions) {
     this.#options = options
-    this.offsets = new KeyOffsets(options.seed)
+    this.offsets = new NewestOffsets(options.seed)
   }
 
   /** The cut has all that was committed before the call. @throws as `Follower.readToEnd`; `TOPIC` for an unreadable batch. */
@@ -93,21 +88,12 @@ export class PartitionCut {
       if (key !== null && keyKind(key) === 'mark') this.mark = markIn(record, follower.topicId)
       if (key === null || !isWanted(key)) continue
       const offset = Number(record.offset)
-      // Records come in the order of their markers, but the highest offset counts.
-      if (offset > this.lastOffset) this.lastOffset = offset
-      else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
-      if (value !== null) offsets.set(key, offset)
-      else {
-        offsets.delete(key)
-        this.#tombstones.set(keyText(key), offset)
-      }
+      if (offsets.isOutdated(key, offset)) continue
+      offsets.take(key, offset, value === null)
       if (appendTime === last?.appendTime && markerTime === last.markerTime) continue
       if (markerTime > this.committedAt(appendTime)) this.#slowMarkers.set(appendTime, markerTime)
       last = record
     }
-    for (const [key, offset] of this.#tombstones) {
-      if (offset >= settledBelow) break
-      this.#tombstones.delete(key)
-    }
+    offsets.settleBelow(settledBelow)
   }
 }

@@ -9,8 +9,7 @@ import { staleReplicaRunbook } from '../../base/retention.js'
 import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
-import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
-import { retryRequest } from '../../kafka/requests/retry.js'
+import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import { entryText } from './entries.js'
 import { type CutOptions, PartitionCut } from './partition-cut.js'
 import { entryOf, isHousekeeping, parseEntityKey } from './record-entries.js'
@@ -63,11 +62,8 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
 /** The second pass reads committed records, which a stale broker withholds behind a transaction that it has left open. */
 async function checkReadable(source: PartitionSource, partition: number, { unmarked }: PartitionCut): Promise<void> {
   if (unmarked.length === 0) return
-  const { cluster, runtime } = source.services
-  const [place, deadline] = [{ topic: source.follower.topic, partition }, source.deadline()]
-  const stable = await retryRequest(runtime, readingOf(place), deadline, () =>
-    listOffset(cluster, place, 'stable', deadline),
-  )
+  const place = { topic: source.follower.topic, partition }
+  const stable = await retryListOffset(source.services.cluster, place, 'stable', source.deadline())
   if (unmarked.every((offset) => offset < stable)) return
   const message = `${place.topic}-${partition} cannot be exported, because its leader has a stale replica, in which the transaction at offset ${stable} stays open. Replace that replica, and export again; see ${staleReplicaRunbook}`
   throw retriableError(message)
@@ -83,7 +79,7 @@ async function* cutEntries(
   const { offsets } = cut
   const timers: Timer[] = []
   let held = 0
-  for await (const records of recordsUpTo(source, partition, offsets.size === 0 ? -1 : cut.lastOffset)) {
+  for await (const records of recordsUpTo(source, partition, offsets.size === 0 ? -1 : offsets.highest)) {
     const texts: string[] = []
     for (const record of records) {
       const { key } = record

@@ -1,24 +1,23 @@
 /** Turns the records of a state topic into the entries of a backup. No I/O. */
-
-import { isCoordinationError } from '../../base/errors.js'
 import type { FeedRecord } from '../../client/internals.js'
 import { utf8, utf8Text } from '../../format/bytes.js'
 import { importKey } from '../../format/fleet/import-record.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
 import { covers, markKey } from '../../format/fleet/mark.js'
 import { encodeDiscardKey, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
-import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
+import { type EntityName, entityNamed, type FleetName } from '../../format/fleet/names.js'
 import {
-  decodeIdsHeader,
   decodeIdsRecord,
-  idsHeader,
+  decodeStateHeader,
   parseIdsKey,
   partitionsKey,
   placementKey,
   type StoredIds,
+  stateHeader,
 } from '../../format/fleet/state.js'
-import { areVoid, encodeTimers, keyOfTimer, parseTimersKey, timersOrUnknown } from '../../format/fleet/timers.js'
+import { encodeTimers, keyOfTimer, parseTimersKey, timersInForce } from '../../format/fleet/timers.js'
 import { headerValue } from '../../format/headers.js'
+import { decoded } from '../../topics/table/rows.js'
 import { datesOf } from '../durable/id-dates.js'
 import { bytesFor, type DatedId, type RecordEntry } from './entries.js'
 import type { PartitionCut } from './partition-cut.js'
@@ -43,7 +42,10 @@ export function isHousekeeping(key: Uint8Array): boolean {
 
 /** Undefined for a key that no member reads. */
 export function parseEntityKey(fleet: FleetName, key: Uint8Array): EntityKey | undefined {
-  if (keyKind(key) === 'state') return orUndefined('CONFIG', () => stateKey(fleet, key))
+  if (keyKind(key) === 'state') {
+    const entity = entityNamed(fleet, utf8Text(key))
+    return entity && { kind: 'state', entity }
+  }
   const message = parseMessageKey(fleet, key)
   if (message?.isDiscard) return { kind: 'discard', entity: message.entity }
   if (message !== undefined) return { kind: 'message', entity: message.entity, message }
@@ -51,10 +53,6 @@ export function parseEntityKey(fleet: FleetName, key: Uint8Array): EntityKey | u
   if (entity !== undefined) return { kind: 'timers', entity }
   const ids = parseIdsKey(fleet, key)
   return ids && { kind: 'ids', ...ids }
-}
-
-function stateKey(fleet: FleetName, key: Uint8Array): EntityKey {
-  return { kind: 'state', entity: parseEntityName(fleet, utf8Text(key) ?? '') }
 }
 
 /** Undefined for a record that no longer counts, or that only takes another one out. */
@@ -67,7 +65,7 @@ export function entryOf(cut: PartitionCut, key: EntityKey, record: FeedRecord): 
       return stateEntry(cut, entity, value, record)
     case 'ids': {
       if (!has(cut, entity)) return undefined
-      const stored = orUndefined('FORMAT', () => decodeIdsRecord(value))
+      const stored = decoded(value, decodeIdsRecord).value
       const ids = stored ? { ids: datedIds(cut, stored, record) } : { undecoded: bytesFor(value) }
       return { kind: 'ids', entity, number: key.number, ...ids }
     }
@@ -82,9 +80,9 @@ export function entryOf(cut: PartitionCut, key: EntityKey, record: FeedRecord): 
 
 function stateEntry(cut: PartitionCut, entity: EntityName, bytes: Uint8Array, record: FeedRecord): RecordEntry {
   const value = bytesFor(bytes)
-  const stored = headerValue(record.headers, idsHeader)
+  const stored = headerValue(record.headers, stateHeader)
   if (!stored) return { kind: 'state', entity, value }
-  const header = orUndefined('FORMAT', () => decodeIdsHeader(stored))
+  const header = decoded(stored, decodeStateHeader).value
   if (header === undefined) return { kind: 'state', entity, value, undecoded: bytesFor(stored) }
   const { first, next, shape } = header
   const ids = header.ids.length > 0 ? datedIds(cut, header, record) : undefined
@@ -111,8 +109,7 @@ function timersEntry(
   value: Uint8Array,
   record: FeedRecord,
 ): RecordEntry | undefined {
-  const all = timersOrUnknown(value, Number(record.timestamp))
-  if (areVoid(all, { offset: Number(record.offset), hasState: has(cut, entity), mark: cut.mark })) return undefined
+  const all = timersInForce({ ...record, value }, has(cut, entity), cut.mark)
   const kept = all.filter(({ id }) => !has(cut, encodeDiscardKey(keyOfTimer(entity, id))))
   if (kept.length === 0) return undefined
   return { kind: 'timers', entity, value: kept.length === all.length ? bytesFor(value) : encodeTimers(kept) }
@@ -132,13 +129,4 @@ function datedIds(cut: PartitionCut, { ids, clocks }: StoredIds, { timestamp }: 
 
 function has({ offsets }: PartitionCut, key: string): boolean {
   return offsets.get(utf8(key)) !== undefined
-}
-
-export function orUndefined<T>(code: 'CONFIG' | 'FORMAT', decode: () => T): T | undefined {
-  try {
-    return decode()
-  } catch (error) {
-    if (!isCoordinationError(error, code)) throw error
-    return undefined
-  }
 }

@@ -9,9 +9,8 @@ import { type ClientInternals, fleetTopicSpec, maxPaddingRecords, padFleetPartit
 import type { FleetName } from '../../format/fleet/names.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
-import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
+import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import { retryRequest } from '../../kafka/requests/retry.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import { countPartitions, ensureTopic } from '../../kafka/requests/topic.js'
 import type { CheckedBackup } from './backup-file.js'
@@ -84,12 +83,9 @@ export class FleetTerms {
   }
 
   async #endOf(partition: number): Promise<number> {
-    const { cluster, runtime } = this.#client.services
+    const { cluster } = this.#client.services
     const place = { topic: this.#topic, partition }
-    const end = await this.#ask((deadline) =>
-      retryRequest(runtime, readingOf(place), deadline, () => listOffset(cluster, place, 'latest', deadline)),
-    )
-    return Number(end)
+    return Number(await this.#ask((deadline) => retryListOffset(cluster, place, 'latest', deadline)))
   }
 
   #ask<T>(question: (deadline: Deadline) => Promise<T>): Promise<T> {

@@ -6,7 +6,7 @@
  */
 import { longestAfterMs } from '../../format/fleet/message.js'
 import { decodeTimers, encodeTimers, type StoredTimer } from '../../format/fleet/timers.js'
-import { orUndefined } from './record-entries.js'
+import { decoded } from '../../topics/table/rows.js'
 
 /** How long a record waits for its append, unless Kafka is in trouble. */
 const appendMs = 2_000
@@ -54,7 +54,7 @@ export class TimerOrder {
   #placeNamed(until: number): void {
     const stored = this.#stored
     if (stored === undefined) return
-    this.#named ??= [...(orUndefined('FORMAT', () => decodeTimers(Buffer.from(stored))) ?? [])]
+    this.#named ??= [...(decoded(Buffer.from(stored), decodeTimers).value ?? [])]
     for (let next = this.#named[this.#placed]; next && next.dueAt <= until; next = this.#named[++this.#placed]) {
       if (next.dueAt >= this.#namedNotBefore) continue
       this.#named[this.#placed] = { ...next, dueAt: this.#namedNotBefore }

@@ -1,5 +1,5 @@
 /** Estimates how much of a member's load each of its entities causes. */
-import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
+import { nextTurnOf, type Runtime, wallNow } from '../../base/runtime.js'
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { Tally } from '../member/traffic.js'
 import { candidatesAmong, type EntityLoad } from '../placement/moves.js'
@@ -24,7 +24,7 @@ const entitiesPerTurn = 5_000
 /** Yields the items in parts, and lets the event loop run between two parts. */
 export async function* inTurns<T>(runtime: Runtime, items: readonly T[]): AsyncGenerator<readonly T[]> {
   for (let first = 0; first < items.length; first += entitiesPerTurn) {
-    if (first > 0) await sleep(runtime, 0)
+    if (first > 0) await nextTurnOf(runtime)
     yield items.slice(first, first + entitiesPerTurn)
   }
 }

@@ -4,7 +4,7 @@
  * Such a write obeys the rule of a claim: it is read back, and commits only if nobody else has written its key. A claim
  * that lies behind it in the log sees it and waits. So it never hides an owner, and terms, which are offsets, only rise.
  */
-import { type Runtime, sleep } from '../../base/runtime.js'
+import { nextTurnOf, type Runtime } from '../../base/runtime.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -72,7 +72,7 @@ export async function leftoverRows(
       const picked = pick({ kind, name: entity, row, found: [{ key: { kind: 'entity', entity }, offset }] })
       if (picked !== undefined) leftovers.push(picked)
     }
-    if (++seen % rowsPerTurn === 0) await sleep(runtime, 0)
+    if (++seen % rowsPerTurn === 0) await nextTurnOf(runtime)
   }
   return leftovers
 }

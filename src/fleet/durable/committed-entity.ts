@@ -60,7 +60,7 @@ export function planWrite(before: CommittedEntity, changes: EntityChanges, times
   const state = changes.state ?? (!before.hasState && changes.timers?.length ? before.state : undefined)
   const idsWrite = state && before.ids.write(changes.ids?.values() ?? [], times(), state.shape)
   const records: StateRecord[] = idsWrite?.records.map(([number, value]) => ({ number, value })) ?? []
-  if (state !== undefined) records.push({ value: state.encoded, idsHeader: idsWrite?.header })
+  if (state !== undefined) records.push({ value: state.encoded, stateHeader: idsWrite?.header })
   const hasState = before.hasState || state !== undefined
   // A new state must not make void timers count again.
   const timers = changes.timers ?? (state !== undefined && before.timersRecord === 'void' ? noTimers : undefined)

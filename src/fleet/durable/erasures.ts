@@ -1,5 +1,4 @@
 /** Tracks the erasures in one partition of a state topic: the time of the last, and the requests that they served. No I/O. */
-
 import { forgetWindowMs, parseReceiptKey } from '../../format/fleet/erasure.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
 

@@ -1,6 +1,6 @@
 /** Finds out which id records of an entity can be deleted. It reads the state topic, and needs no ownership. */
 import { isCoordinationError } from '../../base/errors.js'
-import { decodeIdsRecord, type IdsHeader, idsHeaderFor } from '../../format/fleet/state.js'
+import { decodeIdsRecord, type StateHeader, stateHeaderFor } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { clocksOf, datesOf } from './id-dates.js'
@@ -43,7 +43,7 @@ export async function deletionOf(
 async function expiredOf(
   context: StorageContext,
   candidate: ExpiryCandidate,
-  { record, header }: { readonly record: FoundRecord; readonly header: IdsHeader },
+  { record, header }: { readonly record: FoundRecord; readonly header: StateHeader },
   deadline: Deadline,
 ): Promise<readonly StateRecord[]> {
   const { partition } = candidate.place
@@ -59,9 +59,9 @@ async function expiredOf(
   const isLive = (at: number): boolean => now.monotonic - at <= now.idMs
   if (isLive(datesOf(found, decodeIdsRecord(found.value).clocks, now)(0))) return []
   const ids = dated(header, record, now).flatMap((one) => (isLive(one.at) ? storedId(one, now.monotonic) : []))
-  const idsHeader = idsHeaderFor({ first: last + 1, next, ids, clocks: clocksOf(now), shape: header.shape })
+  const stateHeader = stateHeaderFor({ first: last + 1, next, ids, clocks: clocksOf(now), shape: header.shape })
   const tombstones = numbers.slice(0, last + 1 - first).map((number) => ({ number, value: null }))
-  return [...tombstones, { value: record.value, idsHeader }]
+  return [...tombstones, { value: record.value, stateHeader }]
 }
 
 function isOld({ store }: StorageContext, { place, writtenBefore }: ExpiryCandidate, number: number): boolean {

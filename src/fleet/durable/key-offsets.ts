@@ -45,10 +45,12 @@ export class KeyOffsets {
     return undefined
   }
 
-  delete(key: Uint8Array): void {
+  /** Returns the number that the key had. */
+  delete(key: Uint8Array): number | undefined {
     const mask = this.#offsets.length - 1
     let hole = this.#slotOf(key, this.hashOf(key))
-    if (this.#placeAt(hole) === empty) return
+    if (this.#placeAt(hole) === empty) return undefined
+    const before = this.#offsets[hole]
     // A search ends at an empty slot, so later keys that have passed this slot move up.
     for (let slot = (hole + 1) & mask; this.#placeAt(slot) !== empty; slot = (slot + 1) & mask) {
       const home = (this.#slots[2 * slot] ?? 0) & mask
@@ -60,6 +62,7 @@ export class KeyOffsets {
     this.#slots[2 * hole + 1] = empty
     this.size -= 1
     this.#deletedBytes += lengthBytes + key.length
+    return before
   }
 
   /** The key with this `hashOf` and this number, if the map has one. Its bytes never change. */

@@ -6,12 +6,12 @@ import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { PreparedSend } from '../../client/internals.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import {
-  decodeIdsHeader,
   decodeIdsRecord,
-  type IdsHeader,
-  idsHeader,
+  decodeStateHeader,
   idsKey,
+  type StateHeader,
   type StoredIds,
+  stateHeader,
   type WriteClocks,
 } from '../../format/fleet/state.js'
 import { areVoid, decodeTimers, encodeTimers, timersOrUnknown } from '../../format/fleet/timers.js'
@@ -122,7 +122,7 @@ export class MemberStorage implements EntityStorage {
     for (let inBulk = this.#takeFromBulk(); inBulk !== undefined; inBulk = this.#takeFromBulk()) await inBulk
     if (request !== undefined && !(await isInForce(this.#context, place, request))) return false
     const [record, timers] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
-    let header: IdsHeader | undefined
+    let header: StateHeader | undefined
     let others: readonly GuardedMessage[] = []
     try {
       header = record && headerOf(record)
@@ -268,7 +268,7 @@ export class MemberStorage implements EntityStorage {
     return { value, shape: header?.shape ?? 0, ids }
   }
 
-  async #idsOf(header: IdsHeader, record: FoundRecord, calledAt: number, deadline: Deadline): Promise<LoadedIds> {
+  async #idsOf(header: StateHeader, record: FoundRecord, calledAt: number, deadline: Deadline): Promise<LoadedIds> {
     const { store } = this.#context
     const { first, next } = header
     const now = datingOf(this.#context)
@@ -290,7 +290,7 @@ export class MemberStorage implements EntityStorage {
 
 /** The entity's ids, unless its id records have to be read. */
 function idsWithoutRecords(
-  header: IdsHeader,
+  header: StateHeader,
   record: FoundRecord,
   calledAt: number,
   now: Dating,
@@ -318,7 +318,7 @@ export function dated({ ids, clocks }: StoredIds, record: FoundRecord, now: Dati
 }
 
 /** @throws `FORMAT` */
-export function headerOf({ headers }: FoundRecord): IdsHeader | undefined {
-  const value = headerValue(headers, idsHeader)
-  return value ? decodeIdsHeader(value) : undefined
+export function headerOf({ headers }: FoundRecord): StateHeader | undefined {
+  const value = headerValue(headers, stateHeader)
+  return value ? decodeStateHeader(value) : undefined
 }

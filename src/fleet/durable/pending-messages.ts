@@ -4,7 +4,6 @@
  *
  * The named timers of an entity wait as one message, which is due with the earliest of them.
  */
-
 import { utf8 } from '../../format/bytes.js'
 import { parseAttemptsKey } from '../../format/fleet/attempts.js'
 import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'

@@ -4,7 +4,7 @@
  * The newest ids are in a header of the state's record. When they outgrow it, they move into an id record, which is never
  * written again. So a write costs what is new, however many ids there are.
  */
-import { encodeIdsRecord, idsHeaderFor, type StoredId, type WriteClocks } from '../../format/fleet/state.js'
+import { encodeIdsRecord, type StoredId, stateHeaderFor, type WriteClocks } from '../../format/fleet/state.js'
 
 export interface NewId {
   readonly id: string
@@ -131,7 +131,7 @@ export class RememberedIds {
     ])
     for (let number = this.#first; number < first; number++) records.push([number, null])
     return {
-      header: idsHeaderFor({ first, next, ids: newest.map(stored), clocks, shape }),
+      header: stateHeaderFor({ first, next, ids: newest.map(stored), clocks, shape }),
       records,
       committed: (at) => {
         this.#first = first

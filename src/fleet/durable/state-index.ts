@@ -1,5 +1,4 @@
 /** Maps each key of one partition of a state topic to the offset of its newest committed record. */
-
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
@@ -14,6 +13,7 @@ import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { keyText } from '../../topics/table/judge.js'
 import { Erasures } from './erasures.js'
 import { KeyOffsets } from './key-offsets.js'
+import { NewestOffsets } from './newest-offsets.js'
 import { PendingMessages, type PendingOptions } from './pending-messages.js'
 import type { SoleWriter } from './sole-writer.js'
 import type { PartitionValues } from './value-cache.js'
@@ -60,11 +60,8 @@ export class StateIndex {
   readonly #ends: SharedRequests<OpenRecords>
   /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
   #next: Promise<OpenRecords> | undefined
-  #offsets = new KeyOffsets(0)
+  #offsets = new NewestOffsets(0)
   #idRecordDates = new KeyOffsets(0)
-  /** The tombstones that lie above a record whose transaction is still open, in the order in which they settled. */
-  readonly #tombstones = new Map<string, number>()
-  #highest = -1
   /** False during a read from the earliest offset, when a missing key proves nothing. */
   #isComplete = false
   #isClosed = false
@@ -84,10 +81,8 @@ export class StateIndex {
       started: () => {
         this.#isComplete = false
         const seed = Math.floor(options.runtime.random() * 2 ** 31)
-        this.#offsets = new KeyOffsets(seed)
+        this.#offsets = new NewestOffsets(seed)
         this.#idRecordDates = new KeyOffsets(seed)
-        this.#tombstones.clear()
-        this.#highest = -1
         this.#undecodable = undefined
         this.soleWriter?.doubt()
         this.messages.clear()
@@ -244,13 +239,11 @@ export class StateIndex {
       const { key } = record
       if (key === null) continue
       const offset = Number(record.offset)
-      // Records come in the order of their markers. Compaction keeps the highest offset, so the index does too.
-      if (offset > this.#highest) this.#highest = offset
-      else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
+      if (offsets.isOutdated(key, offset)) continue
       const kind = keyKind(key)
       if (kind === 'ids') this.#date(key, record)
       else if (this.#isComplete && kind === 'layout') layoutChanged()
-      const replaced = record.value === null ? this.#delete(key, offset) : offsets.set(key, offset)
+      const replaced = offsets.take(key, offset, record.value === null)
       if (replaced !== undefined) values?.release(replaced)
       if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
       if (isMessageOrDiscard(kind)) this.#takeMessage(key, record, replaced)
@@ -263,11 +256,7 @@ export class StateIndex {
     this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))
     if (this.#isComplete && this.erasures.lastAt > erasedAt) this.#options.erased()
     this.soleWriter?.indexedBelow(settledBelow)
-    // A crashed sender of messages may leave its transaction open while very many tombstones are written.
-    for (const [key, offset] of this.#tombstones) {
-      if (offset >= settledBelow) break
-      this.#tombstones.delete(key)
-    }
+    offsets.settleBelow(settledBelow)
   }
 
   #takeMessage(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
@@ -280,16 +269,6 @@ export class StateIndex {
   #takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     this.mayHaveTimers = true
     this.messages.takeTimers(key, record, replaced)
-  }
-
-  /** Returns the offset that the key had. */
-  #delete(key: Uint8Array, offset: number): number | undefined {
-    const replaced = this.#offsets.get(key)
-    this.#offsets.delete(key)
-    const text = keyText(key)
-    this.#tombstones.delete(text)
-    this.#tombstones.set(text, offset)
-    return replaced
   }
 
   #date(key: Uint8Array, { value, appendTime, receivedAt }: SettledRecord): void {

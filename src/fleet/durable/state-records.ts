@@ -1,7 +1,7 @@
 /** Builds the records that an entity writes to its partition of the state topic. */
 import type { MessageRecord, PreparedSend } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { idsHeader, idsKey } from '../../format/fleet/state.js'
+import { idsKey, stateHeader } from '../../format/fleet/state.js'
 import { timersKey } from '../../format/fleet/timers.js'
 import { keyPartition } from '../../format/partition.js'
 import type { GuardedMessage } from '../../index.js'
@@ -50,21 +50,21 @@ export function producedRecords(
   records: readonly StateRecord[],
   timestamp: bigint,
 ): readonly ProducedRecord[] {
-  return records.map(({ number, value, idsHeader: ids }) => ({
+  return records.map(({ number, value, stateHeader: ids }) => ({
     key: keyOf(place, number),
     value: typeof value === 'string' ? Buffer.from(value) : value,
-    headers: ids === undefined ? [] : [[idsHeader, Buffer.from(ids)] as const],
+    headers: ids === undefined ? [] : [[stateHeader, Buffer.from(ids)] as const],
     timestamp,
   }))
 }
 
 export function stateSend(place: StatePlace, records: readonly StateRecord[], timestamp: bigint): PreparedSend {
   const { topic, partition } = place
-  const messages = records.map(({ number, value, idsHeader: ids }) => ({
+  const messages = records.map(({ number, value, stateHeader: ids }) => ({
     partition,
     key: keyOf(place, number),
     value,
-    headers: ids === undefined ? [] : [[idsHeader, ids] as const],
+    headers: ids === undefined ? [] : [[stateHeader, ids] as const],
     timestamp,
   }))
   return { topic, messages, partitionsNamed: partition + 1 }

@@ -10,7 +10,7 @@ import { retentionSetting } from '../../base/retention.js'
 import { checkNewestLayout, ensureLayout, type Services, stateRunbook, stateTopicSpec } from '../../client/internals.js'
 import { markKey } from '../../format/fleet/mark.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import { idsHeader, partitionsKey, placementKey } from '../../format/fleet/state.js'
+import { partitionsKey, placementKey, stateHeader } from '../../format/fleet/state.js'
 import { timersKeyPrefix } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { retry } from '../../kafka/requests/retry.js'
@@ -40,7 +40,7 @@ export async function openStateStore(
     spec,
     `state ${fleet}`,
     deadline,
-    cacheBytes > 0 ? { header: idsHeader } : { keysAndValuesOf: [markKey, timersKeyPrefix] },
+    cacheBytes > 0 ? { header: stateHeader } : { keysAndValuesOf: [markKey, timersKeyPrefix] },
   )
   try {
     const layout = await ensureLayout(services.cluster, follower, { partitions, isByPartition }, deadline)

@@ -24,7 +24,7 @@ export interface StateRecord {
   /** The number of an id record, or `timers` for the record of named timers. Undefined for the entity's own record. */
   readonly number?: number | 'timers'
   readonly value: string | Uint8Array | null
-  readonly idsHeader?: string | undefined
+  readonly stateHeader?: string | undefined
 }
 
 /** It serves one entity for one term. */

@@ -5,7 +5,7 @@
  * their offsets. So a record costs its own bytes and 24 more, and the garbage collector does not visit it.
  */
 import { maxInt32 } from '../../format/bytes.js'
-import { idsHeader } from '../../format/fleet/state.js'
+import { stateHeader } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
@@ -78,7 +78,7 @@ export class PartitionValues {
   /** Caches the record, unless it is a tombstone, too large, or out of order. */
   add(offset: number, { value, headers, appendTime, markerTime }: SettledRecord): void {
     if (value === null || appendTime === undefined || markerTime === undefined || offset <= this.#highest) return
-    const header = headerValue(headers, idsHeader)
+    const header = headerValue(headers, stateHeader)
     const size = headBytes + value.length + (header?.length ?? 0)
     if (appendTime !== this.#times.appendTime || markerTime !== this.#times.markerTime) {
       this.#times = { appendTime, markerTime, appendedAt: Number(appendTime), openMs: Number(markerTime - appendTime) }
@@ -111,7 +111,7 @@ export class PartitionValues {
       offset: BigInt(offset),
       key,
       value: bytes.subarray(place + headBytes, valueEnd),
-      headers: end === valueEnd ? [] : [[idsHeader, bytes.subarray(valueEnd, end)]],
+      headers: end === valueEnd ? [] : [[stateHeader, bytes.subarray(valueEnd, end)]],
       timestamp,
       markerTimestamp: timestamp + view.getInt32(place + 8),
     }

@@ -8,7 +8,7 @@ import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
 import { newestShapeOf, shapeOf } from '../placement/newest-shape.js'
 import { joinedIn } from '../placement/placement.js'
-import type { Barrier, Throttle } from './pacing.js'
+import type { Barrier, Throttle } from './throttle.js'
 
 /** Describes how this member gives up an entity: to another member if `handoff` is set, otherwise to nobody. */
 export interface Ending {

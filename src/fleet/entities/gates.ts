@@ -1,7 +1,7 @@
 /** Gates that keep work on very many entities from blocking the event loop, or from running ahead of the log. */
 
 import { Notifier } from '../../base/notifier.js'
-import type { Runtime } from '../../base/runtime.js'
+import { nextTurnOf, type Runtime } from '../../base/runtime.js'
 
 export interface Gate {
   /** Returns undefined if the next step may run now. Otherwise the caller must await the promise first. */
@@ -33,15 +33,12 @@ export class Slices implements Gate {
     return this.#cost > costPerSlice || now > this.#endsAt ? this.#next : undefined
   }
 
-  // The timer is set when the slice begins, so that it is already due when the slice is used up.
+  // The next turn is asked for when the slice begins, so that it is already due when the slice is used up.
   #begin(now: number): void {
     this.#cost = 0
     this.#endsAt = now + sliceMs
-    this.#next = new Promise((resolve) => {
-      this.#runtime.setTimer(0, () => {
-        this.#next = undefined
-        resolve()
-      })
+    this.#next = nextTurnOf(this.#runtime).then(() => {
+      this.#next = undefined
     })
   }
 }

@@ -22,9 +22,9 @@ import { unused } from './ending.js'
 import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
 import { IdleStates } from './idle-states.js'
-import { Barrier, Throttle } from './pacing.js'
 import type { Phase } from './phases.js'
 import { type EntityContext, type EntityPartition, ServedEntity, type TermKeeper } from './served-entity.js'
+import { Barrier, Throttle } from './throttle.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   readonly idleMs: number

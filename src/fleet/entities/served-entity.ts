@@ -29,8 +29,8 @@ import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
 import type { IdleStates, StateHolder } from './idle-states.js'
-import type { Throttle } from './pacing.js'
 import { checkedPhase, type Phase } from './phases.js'
+import type { Throttle } from './throttle.js'
 
 export interface EntityHooks<State> {
   start(entity: Ownership, last: LastTerm | undefined): State | Promise<State>

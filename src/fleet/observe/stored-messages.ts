@@ -1,6 +1,4 @@
 /** Reads the pending messages of durable entities, for a process that need not be a member. It writes nothing. */
-
-import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { type Attempts, attemptsIn, noAttempts } from '../../format/fleet/attempts.js'
@@ -17,14 +15,14 @@ import {
 } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
-  areVoid,
   entityBytesOfTimers,
   keyOfTimer,
   type StoredTimer,
-  timersOrUnknown,
+  timersInForce,
   unknownTimerId,
 } from '../../format/fleet/timers.js'
 import type { AskOptions } from '../../index.js'
+import { decoded } from '../../topics/table/rows.js'
 import { type StoredRecord, selectedRecords } from './stored-state.js'
 
 /** A message that is committed, and that its entity has not received. */
@@ -174,8 +172,7 @@ function nameIn(key: Uint8Array): Uint8Array {
 
 function timerEntries(record: StoredRecord): readonly MessageEntry[] {
   const { entity, message, mark, hasState = false } = record
-  const timers = timersOrUnknown(message.value, Number(message.timestamp))
-  if (areVoid(timers, { offset: Number(message.offset), hasState, mark })) return []
+  const timers = timersInForce(message, hasState, mark)
   return timers.map((timer) => ({ kind: 'message', key: keyOfTimer(entity as EntityName, timer.id), record, timer }))
 }
 
@@ -183,7 +180,7 @@ export function statusOfMessage(message: StoredMessage): MessageStatus {
   const { id, entity, name, value, sentAt, dueAt, sender, isDiscardRequested, attempts, error, retryAt } = message
   return {
     ...{ id, entity, ...(name !== undefined && { name }) },
-    ...{ body: bodyOf(value), sentAt, dueAt, sender, isDiscardRequested },
+    ...{ body: decoded(value, decodeMessageValue).value, sentAt, dueAt, sender, isDiscardRequested },
     ...(attempts !== undefined && { attempts, error: error ?? '' }),
     ...(retryAt !== undefined && { retryAt }),
   }
@@ -226,13 +223,4 @@ function keepIfEarly(
     ? { name: timer.name, value: Buffer.from(encodeMessageValue(timer.body)) }
     : { value: Buffer.from(message.value) }
   earliest.splice(place, 0, { ...key, ...content, sentAt, dueAt, sender: stampOf(message)?.role, partition })
-}
-
-function bodyOf(value: Uint8Array): unknown {
-  try {
-    return decodeMessageValue(value)
-  } catch (error) {
-    if (!isCoordinationError(error, 'FORMAT')) throw error
-    return undefined
-  }
 }

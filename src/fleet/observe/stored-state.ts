@@ -1,5 +1,4 @@
 /** Reads the committed records of durable entities, for a process that need not be a member. It writes nothing. */
-
 import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import {
@@ -16,14 +15,21 @@ import {
 import { isSameBytes, utf8Text } from '../../format/bytes.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
 import { type Mark, markIn } from '../../format/fleet/mark.js'
-import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
-import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
+import {
+  type EntityName,
+  entityNamed,
+  type FleetName,
+  parseEntityName,
+  parseFleetName,
+} from '../../format/fleet/names.js'
+import { decodeStateHeader, stateHeader } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
 import type { AskOptions, CoordinationClient, ReadMessage } from '../../index.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { untilAborted } from '../../kafka/requests/retry.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import { countPartitions } from '../../kafka/requests/topic.js'
+import { decoded } from '../../topics/table/rows.js'
 import { KeyOffsets } from '../durable/key-offsets.js'
 
 export interface StoredState {
@@ -219,7 +225,7 @@ async function* pendingRecords(
       const name = nameIn(key)
       // No member loads a record that another producer has put into the wrong partition.
       const isMisplaced = keyPartition(name, pass.partitions) !== partition
-      const entity = !isMisplaced || takesMisplaced ? entityOf(fleet, name) : undefined
+      const entity = !isMisplaced || takesMisplaced ? entityNamed(fleet, utf8Text(name)) : undefined
       const message = messageOf(record, true)
       if (entity === undefined || !hasState(message)) continue
       const facts = { ...(isMisplaced && { isMisplaced }), ...(states && { hasState: states.get(name) !== undefined }) }
@@ -257,27 +263,12 @@ function hasState(message: ReadMessage): message is StateMessage {
   return message.value !== null
 }
 
-/** Undefined for a key that no entity can have. */
-function entityOf(fleet: FleetName, key: Uint8Array): EntityName | undefined {
-  try {
-    return parseEntityName(fleet, utf8Text(key) ?? '')
-  } catch (error) {
-    if (!isCoordinationError(error, 'CONFIG')) throw error
-    return undefined
-  }
-}
-
 /** The state's shape, how many id records it names, and how many ids it holds itself. Undefined if that cannot be decoded. */
 export function headerFactsOf({
   headers,
 }: ReadMessage): { readonly shape: number; readonly records: number; readonly inHeader: number } | undefined {
-  const value = [headers[idsHeader]].flat().at(-1)
+  const value = [headers[stateHeader]].flat().at(-1)
   if (!value) return { shape: 0, records: 0, inHeader: 0 }
-  try {
-    const { first, next, ids, shape = 0 } = decodeIdsHeader(value)
-    return { shape, records: next - first, inHeader: ids.length }
-  } catch (error) {
-    if (!isCoordinationError(error, 'FORMAT')) throw error
-    return undefined
-  }
+  const header = decoded(value, decodeStateHeader).value
+  return header && { shape: header.shape ?? 0, records: header.next - header.first, inHeader: header.ids.length }
 }

@@ -3,7 +3,6 @@
  *
  * It has a key of its own, because writing the message again would change its order and its due time.
  */
-
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn } from './document.js'
 import { keyKind } from './key-kind.js'

@@ -3,7 +3,6 @@
  *
  * Neither tombstone's key ever has a value, so neither has to be deleted again.
  */
-
 import { utf8Text } from '../bytes.js'
 import { keyKind } from './key-kind.js'
 

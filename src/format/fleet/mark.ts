@@ -1,3 +1,8 @@
+/**
+ * The mark of a state partition, below which no message is pending. `golden-vectors/messages.md` describes it.
+ *
+ * Compaction removes the tombstones of messages, so a replica that was away may never get them. It does get the mark.
+ */
 import { utf8 } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn, isWithin } from './document.js'

@@ -3,12 +3,11 @@
  *
  * Both lie in the state partition of their entity. The key has all that an owner needs until the message is due.
  */
-
 import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn } from './document.js'
 import { isMessageOrDiscard, keyKind } from './key-kind.js'
-import { type EntityName, type FleetName, parseEntityName } from './names.js'
+import { type EntityName, entityNamed, type FleetName } from './names.js'
 
 export interface MessageKey {
   /** The message is due this long after its append. A timer has more than 0. */
@@ -76,14 +75,10 @@ export function messageNamedBy(fleet: FleetName, key: Uint8Array): MessageKey | 
   const [, after, id = '', name] =
     /^\/[a-z]\/(t|0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
   const afterMs = Number(after)
-  if (name === undefined || afterMs > longestAfterMs) return undefined
-  try {
-    const entity = parseEntityName(fleet, name)
-    if (after !== 't') return { afterMs, id, entity }
-    return keyKind(key) === 'message' ? undefined : { afterMs: 0, id, entity, isNamed: true }
-  } catch {
-    return undefined
-  }
+  const entity = entityNamed(fleet, name)
+  if (entity === undefined || afterMs > longestAfterMs) return undefined
+  if (after !== 't') return { afterMs, id, entity }
+  return keyKind(key) === 'message' ? undefined : { afterMs: 0, id, entity, isNamed: true }
 }
 
 /** Whether the key is that of a message which has no id yet. */

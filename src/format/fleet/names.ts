@@ -139,3 +139,12 @@ const usualName = /^[ -.0-~][ -~]*$/
 function maxBytesIn(fleet: FleetName): number {
   return maxNameBytes - 1 - utf8Length(fleet)
 }
+
+/** Reads an entity's name from a key, or from a part of one. Undefined if no entity can have that name. */
+export function entityNamed(fleet: FleetName, text: string | undefined): EntityName | undefined {
+  try {
+    return text === undefined ? undefined : parseEntityName(fleet, text)
+  } catch {
+    return undefined
+  }
+}

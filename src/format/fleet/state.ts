@@ -1,13 +1,19 @@
+/**
+ * The state topic of a durable fleet. `golden-vectors/state.md` and `partitions.md` describe it.
+ *
+ * An entity's record has the entity's name as its key, and the bytes of the fleet's codec as its value. The keys of all
+ * other records begin with a slash, which no entity's name does. Their values are JSON.
+ */
 import { createHash } from 'node:crypto'
 import { coordinationError } from '../../base/errors.js'
 import { maxInt32, utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { type Document, documentIn, integerIn, isWithin } from './document.js'
-import { type EntityName, type FleetName, parseEntityName } from './names.js'
+import { type EntityName, entityNamed, type FleetName } from './names.js'
 import { fleetTopic } from './topic.js'
 
 /** The header of an entity's record that holds its shape, its newest ids, and the numbers of its id records. */
-export const idsHeader = 'mandate-ids'
+export const stateHeader = 'mandate-ids'
 /** The key, in partition 0, of the partition count by which keys were placed. */
 export const partitionsKey = '/partitions'
 /** The key, in partition 0, that marks a topic as owned by partition. It outlasts an overwritten `partitionsKey`. */
@@ -56,7 +62,7 @@ export interface StoredIds {
 }
 
 /** The entity's id records have the numbers from `first` to `next - 1`. `ids` are newer than theirs. */
-export interface IdsHeader extends StoredIds {
+export interface StateHeader extends StoredIds {
   readonly first: number
   readonly next: number
   /** The number of migrations that the writer of the state had. Absent for 0. */
@@ -100,11 +106,8 @@ export function parseIdsKey(
   key: Uint8Array,
 ): { readonly entity: EntityName; readonly number: number } | undefined {
   const [, number, name] = /^\/ids\/(0|[1-9]\d{0,14})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
-  try {
-    return name === undefined ? undefined : { entity: parseEntityName(fleet, name), number: Number(number) }
-  } catch {
-    return undefined
-  }
+  const entity = entityNamed(fleet, name)
+  return entity && { entity, number: Number(number) }
 }
 
 /** What is stored of a fingerprint. It has a fixed size, and does not show the request. */
@@ -124,26 +127,26 @@ export function decodeLayout(bytes: Uint8Array): StateLayout {
   return { partitions: integerIn(document, 'partitions', 1, maxInt32), isByPartition }
 }
 
-export function encodeIdsHeader({ first, next, ids, clocks, shape = 0 }: IdsHeader): string {
+export function encodeStateHeader({ first, next, ids, clocks, shape = 0 }: StateHeader): string {
   const version = shape === 0 ? formatVersion : `${shapedVersion},"shape":${shape}`
   return `{"version":${version},"first":${first},"next":${next},${idsText(ids, clocks)}}`
 }
 
 /** The header that a state's record needs. Undefined if the state has neither ids nor a shape. */
-export function idsHeaderFor(header: IdsHeader): string | undefined {
+export function stateHeaderFor(header: StateHeader): string | undefined {
   const { first, next, ids, shape } = header
-  if (first < next || ids.length > 0) return encodeIdsHeader(header)
-  return shape ? encodeIdsHeader({ first, next, ids, shape }) : undefined
+  if (first < next || ids.length > 0) return encodeStateHeader(header)
+  return shape ? encodeStateHeader({ first, next, ids, shape }) : undefined
 }
 
 /** The shape of a state with this header. It decodes no header that begins with version 0. @throws `FORMAT` */
 export function shapeIn(header: Uint8Array | null | undefined): number {
   if (!header || unshapedStart.every((byte, index) => header[index] === byte)) return 0
-  return decodeIdsHeader(header).shape ?? 0
+  return decodeStateHeader(header).shape ?? 0
 }
 
 /** @throws `FORMAT` */
-export function decodeIdsHeader(bytes: Uint8Array): IdsHeader {
+export function decodeStateHeader(bytes: Uint8Array): StateHeader {
   const document = documentIn('ids-header', bytes, shapedVersion)
   const first = integerIn(document, 'first', 0, Number.MAX_SAFE_INTEGER - maxIdRecords)
   return {

@@ -4,14 +4,13 @@
  * They share one record in the entity's partition. It stays, empty, until the entity is forgotten, so that a replica
  * which misses a tombstone cannot bring a cancelled timer back.
  */
-
 import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, isWithin } from './document.js'
 import { keyKind } from './key-kind.js'
 import { covers, type Mark } from './mark.js'
 import { isMessageId, type MessageKey } from './message.js'
-import { type EntityName, type FleetName, parseEntityName } from './names.js'
+import { type EntityName, entityNamed, type FleetName } from './names.js'
 
 export interface StoredTimer {
   /** In ms since 1970, on the brokers' clock. */
@@ -44,11 +43,7 @@ export function entityBytesOfTimers(key: Uint8Array): Uint8Array {
 
 /** Undefined for any key that `timersKey` does not make. */
 export function parseTimersKey(fleet: FleetName, key: Uint8Array): EntityName | undefined {
-  try {
-    return keyKind(key) === 'timers' ? parseEntityName(fleet, utf8Text(entityBytesOfTimers(key)) ?? '') : undefined
-  } catch {
-    return undefined
-  }
+  return keyKind(key) === 'timers' ? entityNamed(fleet, utf8Text(entityBytesOfTimers(key))) : undefined
 }
 
 /** Names a timer in the keys of its attempts and of a request to discard it. */
@@ -136,4 +131,14 @@ export function areVoid(
   { offset, hasState, mark }: { readonly offset: number; readonly hasState: boolean; readonly mark: Mark | undefined },
 ): boolean {
   return !hasState || (first !== undefined && covers(mark, { offset, dueAt: first.dueAt }))
+}
+
+/** The timers of a record, or none if they `areVoid`. */
+export function timersInForce(
+  record: { readonly value: Uint8Array; readonly offset: bigint | string; readonly timestamp: bigint | string },
+  hasState: boolean,
+  mark: Mark | undefined,
+): readonly StoredTimer[] {
+  const timers = timersOrUnknown(record.value, Number(record.timestamp))
+  return areVoid(timers, { offset: Number(record.offset), hasState, mark }) ? [] : timers
 }

@@ -13,7 +13,7 @@ import { type Attempted, dispositionOf } from './error-table.js'
 import { checkAnswer, checkRetriable, OperatingFailure } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
 import type { FetchedBatch } from './record-types.js'
-import { retry } from './retry.js'
+import { retry, retryRequest } from './retry.js'
 
 export interface TopicPartition {
   readonly topic: string
@@ -196,4 +196,9 @@ export function retryRead<T>(
     if (attempt + 1 >= maxAttempts || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
   }
   return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
+}
+
+/** As `listOffset`, but tries again until the deadline. */
+export function retryListOffset(...[cluster, place, at, deadline]: Parameters<typeof listOffset>): Promise<bigint> {
+  return retryRequest(cluster.runtime, readingOf(place), deadline, () => listOffset(cluster, place, at, deadline))
 }

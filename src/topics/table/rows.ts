@@ -42,7 +42,7 @@ export function emptyRows<Name, Row>(): MutableRows<Name, Row> {
 }
 
 /** Drops tombstones below `settledBelow`. The map is only roughly sorted, so some stay longer, which is harmless. */
-export function forgetBelow<Name>(tombstones: Map<Name, bigint>, settledBelow: bigint): void {
+export function forgetBelow<Name>(tombstones: Map<Name, bigint | number>, settledBelow: bigint | number): void {
   for (const [name, offset] of tombstones) {
     if (offset >= settledBelow) return
     tombstones.delete(name)

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { type LoadedIds, type RememberedId, RememberedIds } from '../../../src/fleet/durable/remembered-ids.js'
-import { decodeIdsHeader, decodeIdsRecord, type StoredId } from '../../../src/format/fleet/state.js'
+import { decodeIdsRecord, decodeStateHeader, type StoredId } from '../../../src/format/fleet/state.js'
 import { clock, cluster, failure, useCluster, withOrders } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 import { balanceOf, debit, joined, outcomes, partitionOf, stateTopic, stored, wallet } from './wallets.js'
@@ -123,7 +123,7 @@ function loadedFrom(topic: ReadonlyMap<number | 'header', { readonly text: strin
   const { text = '{"version":0,"first":0,"next":0,"ids":[]}', at = 0 } = topic.get('header') ?? {}
   const dated = (ids: readonly StoredId[], writtenAt: number): RememberedId[] =>
     ids.map(({ id, answer, ageMs }) => ({ id, answer, at: writtenAt - ageMs }))
-  const { first, next, ids } = decodeIdsHeader(Buffer.from(text))
+  const { first, next, ids } = decodeStateHeader(Buffer.from(text))
   const records = Array.from({ length: next - first }, (_, index) => topic.get(first + index)).map((record) =>
     dated(decodeIdsRecord(Buffer.from(record?.text ?? '')).ids, record?.at ?? 0),
   )

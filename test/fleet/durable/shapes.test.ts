@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { StateCodec } from '../../../src/fleet/index.js'
-import { idsHeader } from '../../../src/format/fleet/state.js'
+import { stateHeader } from '../../../src/format/fleet/state.js'
 import { clock, cluster, freshCluster, useCluster, withOrders } from '../../support/memory.js'
 import { notesAfter, receiving } from '../messages/inboxes.js'
 import { add } from '../partitions/pods.js'
@@ -44,7 +44,7 @@ test('in any order of deploys each migration takes effect once, and only a chang
         expect([...listing, ...result]).toEqual(Array(2).fill(shape < model.shape ? 'SCHEMA' : seen))
         if (shape >= model.shape && after !== seen) model = { shape, balance: after }
         await clock.settle(entity.close().then(() => member.client.close()))
-        const header = cluster.committed(stateTopic).findLast(({ key }) => String(key) === 'acme')?.headers[idsHeader]
+        const header = cluster.committed(stateTopic).findLast(({ key }) => String(key) === 'acme')?.headers[stateHeader]
         const storedShape = header === undefined ? 0 : (JSON.parse(String(header)).shape ?? 0)
         expect({ shape: storedShape, ...JSON.parse((await stored()).get('acme') ?? '') }).toEqual(model)
       }
@@ -119,7 +119,7 @@ describe('a state that a member cannot bring to its shape', () => {
     await outcomes([again.update(() => 0)])
     await clock.settle(again.close())
     await clock.advance(30_000)
-    const header = cluster.committed(stateTopic).findLast(({ key }) => String(key) === 'acme')?.headers[idsHeader]
+    const header = cluster.committed(stateTopic).findLast(({ key }) => String(key) === 'acme')?.headers[stateHeader]
     expect([[...(await stored())], JSON.parse(String(header))]).toMatchObject([
       [['acme', '{"balance":100}']],
       { shape: 1 },

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { Fleet } from '../../../src/fleet/index.js'
 import { encodeFleetKey } from '../../../src/format/fleet/key.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
-import { encodeIdsHeader, idsHeader, stateTopic } from '../../../src/format/fleet/state.js'
+import { encodeStateHeader, stateHeader, stateTopic } from '../../../src/format/fleet/state.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { notesTopic } from '../../../src/format/notes/topic.js'
 import { rolePartition } from '../../../src/format/partition.js'
@@ -149,8 +149,8 @@ function position({ number }: Commit): Content {
 const agedState = Buffer.from(JSON.stringify({ count: agedCount, details: 'x'.repeat(173) }))
 
 function update(entity: string, number: number): Content {
-  const ids = encodeIdsHeader({ first: 0, next: 0, ids: [{ id: `id-${number}`, ageMs: 0, answer: `${agedCount}` }] })
-  return { key: Buffer.from(entity), value: agedState, headers: [[idsHeader, Buffer.from(ids)]] }
+  const ids = encodeStateHeader({ first: 0, next: 0, ids: [{ id: `id-${number}`, ageMs: 0, answer: `${agedCount}` }] })
+  return { key: Buffer.from(entity), value: agedState, headers: [[stateHeader, Buffer.from(ids)]] }
 }
 
 /** A member's own role lies in a young partition, so that a fleet's start reads only one aged partition. */

@@ -18,7 +18,7 @@ import { decodeMemberRow } from '../../../src/format/fleet/member.js'
 import { decodeMessageValue, parseMessageKey } from '../../../src/format/fleet/message.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
 import { decodeRequestRow } from '../../../src/format/fleet/request.js'
-import { decodeIdsHeader, decodeIdsRecord, decodeLayout, parseIdsKey } from '../../../src/format/fleet/state.js'
+import { decodeIdsRecord, decodeLayout, decodeStateHeader, parseIdsKey } from '../../../src/format/fleet/state.js'
 import { decodeStoreKey } from '../../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeTimers, parseTimersKey } from '../../../src/format/fleet/timers.js'
@@ -183,7 +183,7 @@ export const decoders: readonly Decoder[] = [
     samples: timers.keys.map(({ key }) => Buffer.from(key)),
     decode: (bytes) => parseTimersKey(parseFleetName('accounts'), bytes),
   },
-  format(decodeIdsHeader, [...stateVectors('headers'), ...timers.shapes.map(({ text }) => Buffer.from(text))]),
+  format(decodeStateHeader, [...stateVectors('headers'), ...timers.shapes.map(({ text }) => Buffer.from(text))]),
   {
     ...format(decodeIdsRecord, stateVectors('records')),
     shapes: { ids: (size) => Buffer.from(`{"version":0,"ids":[${repeated(size, (id) => `["${id}",1,2],`)}["",0]]}`) },
