@@ -58,7 +58,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       ...['durable-export', 'durable-import'],
       ...['idle-trips', 'idle-trips-beside', 'idle-index', 'idle-eviction', 'idle-eviction-all'],
       ...['idle-share', 'idle-share-start', 'idle-share-keys', 'http-deploy-read'],
-      ...['message-transfers', 'message-transfers-bytes'],
+      ...['message-transfers', 'message-transfers-cpu'],
       ...['message-credit', 'message-lateness', 'message-backlog', 'message-pending-memory'],
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
       ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],
@@ -69,7 +69,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       'mandate fleet',
       'mandate, 512 callers',
       "mandate, a dead pod's",
-      'mandate, shards feed',
+      'four statements',
       'mandate, 20,000 throw',
     ]
     const chosen = ['--measure', names.join(), ...subjects.flatMap((text) => ['--subject', text])]
@@ -78,6 +78,16 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       expect.objectContaining({ subject: expect.stringMatching(/^mandate/), median: expect.any(Number) }),
     ])
     expect(figures).toMatchObject({ shrink: 100, results: names.map((name) => ({ name, rows })) })
+  })
+
+  test('gives another commit a row in the same table', async () => {
+    const chosen = ['--measure', 'message-lateness', '--shrink', '100']
+    const { figures } = await bench(...chosen, '--beside', 'HEAD')
+    const rows = [/^mandate$/, /^mandate, [0-9a-f]{7,}$/].map((name) => ({
+      ...summary,
+      subject: expect.stringMatching(name),
+    }))
+    expect(figures).toMatchObject({ results: [{ rows }] })
   })
 
   test('compares two builds, and says when it was too short to tell', async () => {

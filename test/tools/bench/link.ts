@@ -27,10 +27,6 @@ export class Link {
     return sumOf(this.#sockets.map(({ bytesRead }) => bytesRead))
   }
 
-  get bytesWritten(): number {
-    return sumOf(this.#sockets.map(({ bytesWritten }) => bytesWritten))
-  }
-
   /** Limits what all connections together receive. */
   limit(megabitsPerSecond: number): void {
     this.#bytesPerMs = (megabitsPerSecond * 1_000) / 8

@@ -22,14 +22,18 @@ const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), no
 
 /** Prints and saves each result as soon as it is there. */
 async function run(options: Options, signal: AbortSignal): Promise<readonly Result[]> {
-  await using older = options.against === undefined ? undefined : await buildRevision(options.against, signal)
+  const revision = options.against ?? options.beside
+  await using older = revision === undefined ? undefined : await buildRevision(revision, signal)
   await using cluster = await warmCluster(options.nodes, signal)
   const bench = benchOn(cluster, options.shrink)
   const about = { commit: await currentCommit(), ...machine, brokers: bench.brokers.length, shrink: options.shrink }
   const startedAt = performance.now()
   const results: Result[] = []
   save(options.json, { ...about, results })
-  const all = older === undefined ? sideBySide(options, bench, signal) : against(older, options, bench, signal)
+  const all =
+    older === undefined || options.against === undefined
+      ? sideBySide(options, bench, signal, older)
+      : against(older, options, bench, signal)
   for await (const result of all) {
     console.log(`${tableOf(result)}\n`)
     results.push(result)
@@ -84,12 +88,22 @@ function isChosen({ subjects }: Options, name: string): boolean {
   return subjects?.some((text) => name.includes(text)) ?? true
 }
 
-/** Measures all subjects of each measure. */
-async function* sideBySide(options: Options, shared: Bench, signal: AbortSignal): AsyncGenerator<Result, void> {
+/** Measures all subjects of each measure, and those that use the library also on `older`. */
+async function* sideBySide(
+  options: Options,
+  shared: Bench,
+  signal: AbortSignal,
+  older?: Revision,
+): AsyncGenerator<Result, void> {
   for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
     const contestants = measure.subjects
       .map(({ name }, index) => ({ name, index, bench }))
       .filter(({ name, index }) => index === 0 || isChosen(options, name))
+      .flatMap((row) =>
+        older !== undefined && measure.subjects[row.index]?.usesLibrary
+          ? [row, { ...row, name: `${row.name}, ${older.commit}`, bench: { ...bench, library: older.folder } }]
+          : [row],
+      )
     yield resultOf(measure, await runSubjects(measure, contestants, options.rounds ?? measure.rounds, signal))
   }
 }

@@ -77,6 +77,11 @@ export async function loadFleet(folder: string): Promise<typeof import('../../..
   return await import(pathToFileURL(join(folder, 'dist', 'fleet', 'index.js')).href)
 }
 
+/** As `loadLibrary`, for `mandate/metrics`. */
+export async function loadMetrics(folder: string): Promise<typeof import('../../../src/metrics/index.js')> {
+  return await import(pathToFileURL(join(folder, 'dist', 'metrics', 'index.js')).href)
+}
+
 /** As `loadLibrary`, for what the package does not export. */
 export async function loadInternals(folder: string): Promise<typeof import('../../../src/client/internals.js')> {
   return await import(pathToFileURL(join(folder, 'dist', 'client', 'internals.js')).href)

@@ -4,9 +4,14 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Bench } from './measure.js'
 
+const fileOf = ({ shared }: Bench, name: string): string =>
+  join(shared, `${createHash('sha256').update(name).digest('hex')}.json`)
+
+export const wasDone = (bench: Bench, name: string): boolean => existsSync(fileOf(bench, name))
+
 /** Only the first caller with this `name` does the work. All get its result, which must survive JSON, or its failure. */
-export async function oncePerRun<T>({ shared }: Bench, name: string, work: () => Promise<T>): Promise<T> {
-  const file = join(shared, `${createHash('sha256').update(name).digest('hex')}.json`)
+export async function oncePerRun<T>(bench: Bench, name: string, work: () => Promise<T>): Promise<T> {
+  const file = fileOf(bench, name)
   if (!existsSync(file)) {
     const outcome = await work().then(
       (value) => ({ value }),

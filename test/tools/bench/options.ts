@@ -15,6 +15,7 @@ export interface Options {
   readonly shrink: number | undefined
   readonly json: string
   readonly against: string | undefined
+  readonly beside: string | undefined
   /** The page whose measures are run, and whose tables are written. */
   readonly page: string | undefined
 }
@@ -29,6 +30,7 @@ export function usageOf(measures: readonly Measure[]): string {
   --shrink N      divide the stored entities and the times of durable-*, idle-* and message-*, and the rates of age, by N, to try them out; the figures mean nothing
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
+  --beside REV    add a row for another commit below each row of the library; quicker than --against, and gives no verdict
   --page          run what docs/reference/performance.md lists, and write its tables; keep the machine quiet
   --scale-page    the same for docs/reference/scale.md
 
@@ -48,19 +50,21 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
       shrink: { type: 'string' },
       json: { type: 'string', default: 'build/bench.json' },
       against: { type: 'string' },
+      beside: { type: 'string' },
       page: { type: 'boolean', default: false },
       'scale-page': { type: 'boolean', default: false },
       help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
-  const { measure, subject: subjects, rounds, brokers, shrink, json, against } = values
+  const { measure, subject: subjects, rounds, brokers, shrink, json, against, beside } = values
   const [page, otherPage] = [...(values.page ? [performancePage] : []), ...(values['scale-page'] ? [scalePage] : [])]
-  if (page && (otherPage ?? measure ?? subjects ?? rounds ?? brokers ?? shrink ?? against) !== undefined) {
+  if (page && (otherPage ?? measure ?? subjects ?? rounds ?? brokers ?? shrink ?? against ?? beside) !== undefined) {
     throw new Error(
       `--${values.page ? '' : 'scale-'}page takes no other option but --json: the page says what is to run`,
     )
   }
+  if (against !== undefined && beside !== undefined) throw new Error('Give either --against or --beside, not both')
   const wanted = measure?.flatMap((names) => names.split(','))
   const unknown = wanted?.find((name) => !measures.some((measure) => measure.name === name))
   if (unknown !== undefined) throw new Error(`--measure takes a name of the list below, not "${unknown}"`)
@@ -86,6 +90,7 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     shrink: shrink === undefined ? undefined : Number(shrink),
     json,
     against,
+    beside,
     page,
   }
 }

@@ -46,6 +46,25 @@ export function defaultPartitions(placement: DurableStage['placement']): number 
 /** Its JSON has 200 bytes while the balance has one digit. */
 export const newAccount = (): Account => ({ balance: 0, details: 'x'.repeat(174) })
 
+const bookings = Array.from({ length: 12 }, (_, index) => ({
+  id: `booking-${1_000 + index}`,
+  at: 1_700_000_000_000 + index,
+  amount: 100 + index,
+  kind: 'card',
+}))
+const profile = {
+  owner: 'customer-1000',
+  currency: 'EUR',
+  country: 'DE',
+  limit: 5_000,
+  isOpen: true,
+  tier: 2,
+  bookings,
+}
+
+/** It has 56 values, and its JSON has 1,000 bytes while the balance has one digit. */
+export const largeAccount: Account = { balance: 0, details: 'x'.repeat(53), ...profile }
+
 /** The value of the record that tells others of a deposit. */
 export const notice: string = 'n'.repeat(100)
 

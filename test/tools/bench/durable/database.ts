@@ -1,7 +1,7 @@
 /** A PostgreSQL server with a table of accounts, and connections to it. */
 import { createRequire } from 'node:module'
 import { postgresql, startServer } from '../../../support/servers.js'
-import { accountName, newAccount } from './accounts.js'
+import { type Account, accountName, newAccount } from './accounts.js'
 
 /** The part of `pg` that is used here. It comes without types. */
 interface Queries {
@@ -17,6 +17,8 @@ export interface DatabaseOptions {
   /** What the workload needs beside the table `accounts`. */
   readonly schema: string
   readonly accounts: number
+  /** Of each account. Default `newAccount()`. */
+  readonly state?: Account
   readonly synchronousCommit: 'on' | 'off'
   readonly poolSize: number
 }
@@ -42,7 +44,7 @@ export async function startDatabase(options: DatabaseOptions): Promise<Database>
   await chores.query('create table accounts (name text primary key, state jsonb not null) with (fillfactor = 70)')
   await chores.query(options.schema)
   const names = Array.from({ length: options.accounts }, (_, index) => accountName(index))
-  await chores.query('insert into accounts select unnest($1::text[]), $2', [names, newAccount()])
+  await chores.query('insert into accounts select unnest($1::text[]), $2', [names, options.state ?? newAccount()])
   const close = async (): Promise<void> => {
     // The server may end a connection that the pool is still closing.
     for (const one of [pool, chores]) one.on('error', () => undefined)

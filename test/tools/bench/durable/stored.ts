@@ -10,7 +10,7 @@ import { runJava } from '../../../support/java.js'
 import { stageOn } from '../fleet/stage.js'
 import type { Bench } from '../measure.js'
 import { oncePerRun } from '../once-per-run.js'
-import type { DurableStage } from './accounts.js'
+import type { Account, DurableStage } from './accounts.js'
 import {
   accountName,
   accountsOn,
@@ -49,14 +49,14 @@ export function storedAccounts(bench: Bench): Promise<Stored> {
   return oncePerRun(bench, 'stored accounts', async () => await fill(await unstoredAccounts(bench)))
 }
 
-export async function fill(stored: Stored, hasTail = true): Promise<Stored> {
+export async function fill(stored: Stored, hasTail = true, state: Account = newAccount()): Promise<Stored> {
   const { stage, accounts } = stored
   await runJava('tools/bench/durable/StateWriter', {
     bootstrap: stage.brokers.join(),
     topic: stateTopicOf(stage),
     accounts,
     perTransaction: 512,
-    values: (hasTail ? [1, 2] : [1]).map((balance) => JSON.stringify({ ...newAccount(), balance })),
+    values: (hasTail ? [1, 2] : [1]).map((balance) => JSON.stringify({ ...state, balance })),
     headers: await headersOfMember(stage),
   })
   return stored

@@ -20,6 +20,11 @@ export interface Feed {
 export interface Ledger {
   /** The balance of each account before the first transfer. */
   readonly opening: number
+  /** Default 3. */
+  readonly warmUpRounds?: number
+  warmedUp?(): Promise<unknown>
+  /** The CPU time of all its threads so far. */
+  cpuUs?(): Promise<number>
   /** Resolves when the credits of the topic's first `count` transfers are committed. */
   credited(count: number): Promise<unknown>
   balances(): Promise<ReadonlyMap<string, number>>
@@ -28,9 +33,13 @@ export interface Ledger {
   close(): Promise<unknown>
 }
 
-export const feedAccounts = 100_000
+export interface FedSubject extends OpenSubject {
+  /** The ledger's CPU time for a transfer in each round so far, in µs. */
+  readonly cpuSamples: readonly number[]
+}
+
+const feedAccounts = 100_000
 const roundMs = 5_000
-const warmUpRounds = 3
 const longestPauseMs = 100
 const perRequest = 2_000
 
@@ -44,7 +53,7 @@ export async function withFeed(
   bench: Bench,
   open: (feed: Feed) => Promise<Ledger>,
   sample: 'rate' | 'ms' = 'rate',
-): Promise<OpenSubject> {
+): Promise<FedSubject> {
   const feed = { topic: freshName(), partitions: 4, accounts: shrunkAccounts(bench, feedAccounts) }
   const { topic, accounts } = feed
   await makeTopics(bench.brokers, [{ topic, numPartitions: feed.partitions }])
@@ -52,6 +61,7 @@ export async function withFeed(
   const producer = kafkaAt(bench.brokers).producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
   const expected = Array<number>(accounts).fill(ledger.opening)
+  const cpuSamples: number[] = []
   let [sent, rate] = [0, 1_000]
 
   function draw(): { readonly key: string; readonly value: string } {
@@ -88,16 +98,21 @@ export async function withFeed(
 
   async function run(ms: number): Promise<readonly number[]> {
     const count = Math.ceil((rate * shrunk(bench, ms)) / 1_000)
+    const cpuBefore = (await ledger.cpuUs?.()) ?? 0
     const found = (count / (await timeOf(count))) * 1_000
+    if (ledger.cpuUs) cpuSamples.push(((await ledger.cpuUs()) - cpuBefore) / count)
     // A shrunk round is mostly latency, and would shrink the next one further.
     rate = Math.max(1_000, found)
     await ledger.tidy?.()
     return [found]
   }
 
-  for (let left = shrunk(bench, warmUpRounds); left > 0; left--)
+  for (let left = shrunk(bench, ledger.warmUpRounds ?? 3); left > 0; left--)
     await (sample === 'ms' ? oneByOne(5) : run(roundMs / 2))
+  cpuSamples.length = 0
+  await ledger.warmedUp?.()
   return {
+    cpuSamples,
     round: () => (sample === 'ms' ? oneByOne(50) : run(roundMs)),
     async close() {
       const balances = await ledger.balances()

@@ -5,11 +5,11 @@ import { badEntityMeasures } from './bad-entities.js'
 import { creditMeasure } from './credit.js'
 import { latenessMeasure } from './lateness.js'
 import { namedTimerMeasures } from './named-timers.js'
-import { transferBytesMeasure, transferMeasure, transferTimeMeasure } from './transfers.js'
+import { transferCpuMeasure, transferMeasure, transferTimeMeasure } from './transfers.js'
 
 export const messageMeasures: readonly Measure[] = [
   transferMeasure,
-  transferBytesMeasure,
+  transferCpuMeasure,
   transferTimeMeasure,
   creditMeasure,
   latenessMeasure,

@@ -2,7 +2,7 @@
 import { CoordinationClient } from '../../../../src/index.js'
 import { kafkaAt } from '../../../support/kafkajs.js'
 import { missingServer, postgresql } from '../../../support/servers.js'
-import type { Account } from '../durable/accounts.js'
+import { type Account, largeAccount } from '../durable/accounts.js'
 import { inTransaction, type Pool, startDatabase } from '../durable/database.js'
 import type { Bench, Subject } from '../measure.js'
 import { type Feed, type Ledger, type Transfer, withFeed } from './feed.js'
@@ -47,7 +47,13 @@ const inServer: Booker = (pool, id, from, { to, amount }) => pool.query(call, [i
 
 /** It commits no offsets, and keeps no order among the transfers of a batch. Both spare it work. */
 async function openLedger({ brokers }: Bench, { topic, accounts }: Feed, book: Booker): Promise<Ledger> {
-  const { pool, chores, close } = await startDatabase({ schema, accounts, poolSize, synchronousCommit: 'on' })
+  const { pool, chores, close } = await startDatabase({
+    schema,
+    accounts,
+    state: largeAccount,
+    poolSize,
+    synchronousCommit: 'on',
+  })
   await chores.query('analyze')
   const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
   const batches = client.read(topic)[Symbol.asyncIterator]()
