@@ -8,7 +8,7 @@ export type WorkKind =
   | '`finish` of the entity'
   | 'an update or `receive` of the entity'
 
-interface RunningCall {
+export interface RunningCall {
   readonly kind: WorkKind
   readonly name: string
 }
@@ -27,9 +27,18 @@ export class UserWork {
     return result
   }
 
+  /** Counts a call as running until `end`. */
+  begin(call: RunningCall): void {
+    this.#running.set(call, call)
+  }
+
+  end(call: RunningCall): void {
+    this.#running.delete(call)
+  }
+
   /** Stops counting a call that may never settle, unless a shutdown has begun. A later shutdown is not what cut it off. */
-  giveUp(result: Promise<unknown>): void {
-    if (this.#cutOff === undefined) this.#running.delete(result)
+  giveUp(call: RunningCall | Promise<unknown>): void {
+    if (this.#cutOff === undefined) this.#running.delete(call)
   }
 
   /** Tracks each call of a leader's work. Such a work may itself await the shutdown, which then does not cut it off. */
@@ -37,12 +46,12 @@ export class UserWork {
     return async (...given) => {
       const call: RunningCall = { kind: 'the work of the role', name: role }
       const { run, end } = trackCallback(call, work)
-      this.#running.set(call, call)
+      this.begin(call)
       try {
         return await run(...given)
       } finally {
         end()
-        this.#running.delete(call)
+        this.end(call)
       }
     }
   }

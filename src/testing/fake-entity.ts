@@ -5,13 +5,11 @@
  */
 
 import { type CoordinationError, coordinationError } from '../base/errors.js'
-import { FailingCalls } from '../base/failing-calls.js'
 import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
-import { EntityUpdates } from '../fleet/durable/entity-updates.js'
+import { Cell, cellContext } from '../fleet/durable/cell.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
-import { Pace } from '../fleet/durable/pace.js'
 import {
   Handle,
   type HandleTools,
@@ -89,21 +87,18 @@ export function fakeEntity<State = undefined, Stored = never>(
   const name = parseEntityName(fleet, options.name)
   const leadership = fakeLeadership({ role: entityRole(fleet, name), term: options.term })
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
-  const failures = new FailingCalls(systemRuntime, leadership.remainingMs())
   const { alert: warn } = diagnosticsTo(undefined)
-  const context = { runtime: systemRuntime, pace: new Pace(systemRuntime, leadership.remainingMs()), failures, warn }
-  const updates =
-    settings &&
-    new EntityUpdates({ ...context, settings }, new FakeStorage(fleet, name, leadership, settings.migrations.length))
+  const context = settings && cellContext({ runtime: systemRuntime, settings, warn }, leadership.remainingMs())
+  const updates = context && new Cell(context, new FakeStorage(fleet, name, leadership, settings.migrations.length))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }
 
 class FakeEntityHandle<State> extends Handle<State> {
   readonly #leadership: FakeLeadership
-  readonly #updates: EntityUpdates | undefined
+  readonly #updates: Cell | undefined
 
-  constructor(name: string, state: State, leadership: FakeLeadership, updates: EntityUpdates | undefined) {
+  constructor(name: string, state: State, leadership: FakeLeadership, updates: Cell | undefined) {
     const { term } = leadership
     const tools: HandleTools = {
       name,

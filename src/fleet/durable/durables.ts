@@ -1,5 +1,4 @@
 /** What the durable entities of one member share. */
-import { FailingCalls } from '../../base/failing-calls.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
@@ -8,39 +7,24 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
-import { EntityUpdates, isAsyncFunction, type UpdatesContext } from './entity-updates.js'
+import { Cell, type CellContext, cellContext } from './cell.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext, type TimerRemoval } from './member-storage.js'
 import type { DurableSettings } from './options.js'
-import { Pace } from './pace.js'
 import { isInForce } from './requested-erasure.js'
 import { SegmentRoller } from './segment-roller.js'
-import { ShapeRefusals } from './shapes.js'
 import { statePlace } from './state-records.js'
 import type { StateStore } from './state-store.js'
 
 export class Durables {
-  readonly #context: StorageContext & UpdatesContext
+  readonly #context: StorageContext & CellContext
   readonly #services: Services
   readonly #roller: SegmentRoller
 
   constructor(membership: Membership, store: StateStore, services: Services, settings: DurableSettings) {
     const { runtime, diagnostics, userWork } = services
-    const failures = new FailingCalls(runtime, membership.leaseMs)
-    const hasSeenPromise = isAsyncFunction(settings.receive)
-    const pace = new Pace(runtime, membership.leaseMs)
-    this.#context = {
-      membership,
-      store,
-      runtime,
-      settings,
-      failures,
-      shapeRefusals: new ShapeRefusals(runtime),
-      warn: diagnostics.alert,
-      hasSeenPromise,
-      pace,
-      userWork,
-    }
+    const shared = cellContext({ runtime, settings, userWork, warn: diagnostics.alert }, membership.leaseMs)
+    this.#context = { ...shared, membership, store }
     this.#services = services
     this.#roller = new SegmentRoller(this.#context, services)
   }
@@ -49,8 +33,8 @@ export class Durables {
     return this.#context.store
   }
 
-  get context(): StorageContext & UpdatesContext {
-    return this.#context
+  get budget(): CellContext['budget'] {
+    return this.#context.budget
   }
 
   /** The runtime that the client was given, which it shares with the other clients of its process. */
@@ -64,12 +48,12 @@ export class Durables {
 
   get problem(): string | undefined {
     const { store, shapeRefusals, failures } = this.#context
-    return store.ended?.message ?? shapeRefusals?.problem ?? failures.problem
+    return store.ended?.message ?? shapeRefusals.problem ?? failures.problem
   }
 
   /** The result is valid for that term only, because another owner may change the state before the next. */
-  updatesOf({ name, term, shard }: EntityTerm): EntityUpdates {
-    return new EntityUpdates(this.#context, new MemberStorage(this.#context, { name, term, shard }))
+  cellOf({ name, term, shard }: EntityTerm): Cell {
+    return new Cell(this.#context, new MemberStorage(this.#context, { name, term, shard }))
   }
 
   /** Commits records beside the updates of the term. It loads nothing. */

@@ -7,29 +7,38 @@
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
+import type { Runtime } from '../../base/runtime.js'
 import { bytesOfSends, noStamp, type PreparedSend } from '../../client/internals.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
-import { type CommittedEntity, planWrite } from './committed-entity.js'
+import { type CommittedEntity, type PlannedWrite, planWrite } from './committed-entity.js'
 import { named, type ShapedState } from './encoding.js'
+import type { LoopBudget } from './loop-budget.js'
 import { noTimers } from './named-timers.js'
 import { charactersOf, type NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
-import type { Update } from './update.js'
-import { type MergedChanges, merge, type UpdateOutcome } from './update-outcome.js'
+import { appended, type Update } from './update.js'
+import type { UpdateOutcome } from './update-outcome.js'
 
-export interface WritesOptions {
-  readonly storage: EntityStorage
-  now(): number
-  /** When the oldest waiting update was called, or now. */
-  oldestCall(): number
-  /** Resolves when the calls that are ready have run. Entities share it, so that their writes share a transaction. */
-  gathered(): Promise<void>
-  /** Called after each write. With `failure`, no update that has begun may go on, because its state is void. */
-  settled(failure?: { readonly error: unknown; readonly behind: Error }): void
+export interface WritesContext {
+  readonly runtime: Runtime
+  readonly budget: LoopBudget
 }
 
-interface Write extends MergedChanges {
-  readonly parts: (Part & { readonly update: Update; readonly result: unknown })[]
+export interface WritesOwner {
+  readonly storage: EntityStorage
+  /** When the oldest waiting update was called, or now. */
+  oldestCall(): number
+  /** Called after each write. With `failure`, no update that has begun may go on, because its state is void. */
+  written(failure?: { readonly error: unknown; readonly behind: Error }): void
+}
+
+/** The changes of the updates that share a write. */
+interface Write {
+  state: ShapedState | undefined
+  timers: readonly StoredTimer[] | undefined
+  forgets: boolean
+  hasSends: boolean
+  parts: (Part & { readonly update: Update; readonly result: unknown })[]
   ids: Map<string, NewId> | undefined
   idCharacters: number
   bytes: number
@@ -44,7 +53,8 @@ const writesUntilRepeats = 100
 export class EntityWrites {
   /** Undefined until it is loaded, after a commit whose outcome is unknown, and after `turn.forget`. */
   committed: CommittedEntity | undefined
-  readonly #options: WritesOptions
+  readonly #context: WritesContext
+  readonly #owner: WritesOwner
   #inFlight: Write | undefined
   #next: Write | undefined
   #isWriting = false
@@ -52,8 +62,9 @@ export class EntityWrites {
   #singleWrites = 0
   readonly #progress = new Notifier()
 
-  constructor(options: WritesOptions) {
-    this.#options = options
+  constructor(context: WritesContext, owner: WritesOwner) {
+    this.#context = context
+    this.#owner = owner
   }
 
   /** The state after all updates so far, committed or not. */
@@ -75,7 +86,7 @@ export class EntityWrites {
   get isFull(): boolean {
     const next = this.#next
     if (this.#isForgetting) return true
-    return next !== undefined && (next.bytes > maxWriteBytes || (this.#singleWrites > 0 && next.sends.length > 0))
+    return next !== undefined && (next.bytes > maxWriteBytes || (this.#singleWrites > 0 && next.hasSends))
   }
 
   get isWriting(): boolean {
@@ -106,8 +117,13 @@ export class EntityWrites {
     const { kind, result, id } = outcome
     const write = this.#nextWrite()
     const sends = kind === 'wrote' ? update.sends : []
-    write.parts.push({ update, kind, result, sends })
-    merge(write, update, outcome)
+    write.parts = appended(write.parts, { update, kind, result, sends })
+    if (kind === 'wrote') {
+      write.state = outcome.state ?? write.state
+      write.timers = update.timers ?? write.timers
+      write.forgets = update.forgets
+      write.hasSends ||= sends.length > 0
+    }
     write.bytes += bytesOfSends(sends, noStamp)
     if (id !== undefined) {
       write.ids ??= new Map()
@@ -124,7 +140,7 @@ export class EntityWrites {
    */
   deleteExpiredIds(): Promise<void> | undefined {
     const { committed, state } = this
-    committed?.ids.expire(this.#options.oldestCall())
+    committed?.ids.expire(this.#owner.oldestCall())
     if (committed?.ids.hasExpiredRecords !== true || this.#isForgetting) return undefined
     const write = this.#nextWrite()
     write.state = state
@@ -149,7 +165,7 @@ export class EntityWrites {
   #nextWrite(): Write {
     this.#next ??= {
       parts: [],
-      sends: [],
+      hasSends: false,
       state: undefined,
       ids: undefined,
       timers: undefined,
@@ -164,18 +180,20 @@ export class EntityWrites {
     this.#isWriting = true
     while (this.#next !== undefined) {
       // The callers of the last write can then join this one. Otherwise they would alternate with those that waited.
-      await this.#options.gathered()
+      await this.#context.budget.nextTurn()
       const write = this.#takeNext()
       if (write === undefined) break
       try {
-        this.committed = await this.#commit(write)
+        const plan = this.#plan(write)
+        await this.#owner.storage.commit(plan.records, sendsOf(write.parts))
+        this.committed = plan.committed(this.#context.runtime.monotonicNow())
         this.#inFlight = undefined
         if (this.#singleWrites > 0) this.#singleWrites -= 1
         for (const { update, kind, result } of write.parts) {
           if (kind === 'threw') update.reject(result)
           else update.resolve(result)
         }
-        this.#options.settled()
+        this.#owner.written()
         write.deletion?.resolve()
       } catch (error) {
         write.deletion?.reject(error)
@@ -193,17 +211,19 @@ export class EntityWrites {
     return this.#inFlight
   }
 
-  async #commit(write: Write): Promise<CommittedEntity | undefined> {
-    const { storage, now, oldestCall } = this.#options
-    const { committed } = this
-    if (committed === undefined) throw new Error(`${named(storage.names)} writes before it is loaded`)
-    const plan = planWrite(committed, write, () => ({ now: now(), oldestCall: oldestCall(), clocks: storage.clocks() }))
-    await storage.commit(plan.records, write.sends)
-    return plan.committed(now())
+  #plan(write: Write): PlannedWrite {
+    const { storage } = this.#owner
+    if (this.committed === undefined) throw new Error(`${named(storage.names)} writes before it is loaded`)
+    const now = this.#context.runtime.monotonicNow()
+    return planWrite(this.committed, write, () => ({
+      now,
+      oldestCall: this.#owner.oldestCall(),
+      clocks: storage.clocks(),
+    }))
   }
 
   #fail(write: Write, error: unknown): void {
-    const { names } = this.#options.storage
+    const { names } = this.#owner.storage
     const why = thrownMessage(error)
     const message = `An update of ${named(names)} had no effect, because a write that it waited for failed; retry it. ${why}`
     const role = `${names.fleet}/${names.entity}`
@@ -215,13 +235,17 @@ export class EntityWrites {
     for (const { update } of blamed) update.fail(error)
     for (const { update } of write.parts) update.fail(behind)
     this.dropNext(behind)
-    this.#options.settled({ error, behind })
+    this.#owner.written({ error, behind })
   }
 }
 
 interface Part {
   readonly kind: UpdateOutcome['kind']
   readonly sends: readonly PreparedSend[]
+}
+
+function sendsOf(parts: readonly Part[]): readonly PreparedSend[] {
+  return parts.length > 1 ? parts.flatMap(({ sends }) => sends) : (parts[0]?.sends ?? [])
 }
 
 interface Blame<P> {

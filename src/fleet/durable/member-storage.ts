@@ -55,18 +55,16 @@ export class MemberStorage implements EntityStorage {
   readonly #term: EntityTerm
   readonly #place: StatePlace
 
-  constructor(context: StorageContext, term: EntityTerm, place: StatePlace = statePlace(context.store, term.name)) {
+  constructor(context: StorageContext, term: EntityTerm) {
     this.names = { fleet: context.membership.fleet, entity: term.name }
     this.#context = context
     this.#term = term
-    this.#place = place
+    this.#place = statePlace(context.store, term.name)
   }
 
-  load(calledAt: number): Promise<LoadedEntity> {
-    const inBulk = this.#takeFromBulk()
-    if (inBulk !== undefined) return inBulk.then(() => this.load(calledAt))
-    const atOnce = this.loadFromMemory(calledAt)
-    if (atOnce !== undefined) return Promise.resolve(atOnce)
+  load(calledAt: number): LoadedEntity | Promise<LoadedEntity> {
+    const atOnce = this.#loadFromMemory(calledAt)
+    if (atOnce !== undefined) return atOnce
     return this.#reading(async (record, deadline) => {
       const state = record?.value ? await this.#stateOf(record, record.value, calledAt, deadline) : undefined
       return { state, timers: this.#timersOf(await this.#timersRecord(deadline), state) }
@@ -119,7 +117,6 @@ export class MemberStorage implements EntityStorage {
   async erase(request?: ForgetRequest): Promise<boolean> {
     const { store } = this.#context
     const place = this.#place
-    for (let inBulk = this.#takeFromBulk(); inBulk !== undefined; inBulk = this.#takeFromBulk()) await inBulk
     if (request !== undefined && !(await isInForce(this.#context, place, request))) return false
     const [record, timers] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
     let header: StateHeader | undefined
@@ -136,7 +133,7 @@ export class MemberStorage implements EntityStorage {
         await this.#commitErasure([], others.slice(first, first + tombstonesPerWrite))
       }
     } finally {
-      if (others.length > 0) store.messagesOf(place.partition)?.noteErased()
+      if (others.length > 0) store.inboxOf(place.partition)?.noteErased()
     }
     const hasState = record !== undefined
     await this.#commitErasure(
@@ -148,9 +145,8 @@ export class MemberStorage implements EntityStorage {
 
   /** Decodes neither the state nor its ids. Returns whether the timer was set. No update of the entity may run meanwhile. */
   async removeTimer({ id, recordsOf }: TimerRemoval): Promise<boolean> {
-    for (let inBulk = this.#takeFromBulk(); inBulk !== undefined; inBulk = this.#takeFromBulk()) await inBulk
     const [state, record] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
-    const mark = this.#context.store.messagesOf(this.#place.partition)?.marked.mark
+    const mark = this.#context.store.inboxOf(this.#place.partition)?.marked.mark
     const stored = record?.value ? timersOrUnknown(record.value, Number.POSITIVE_INFINITY) : []
     const isVoid = !record || areVoid(stored, { offset: Number(record.offset), hasState: state !== undefined, mark })
     const left = stored.filter((timer) => timer.id !== id)
@@ -183,16 +179,8 @@ export class MemberStorage implements EntityStorage {
     }
   }
 
-  /** The wait for the entity's bulk receipt, if one has not settled. No further one begins while the entity has a term. */
-  #takeFromBulk(): Promise<void> | undefined {
-    const { partition, entity } = this.#place
-    const writer = this.#context.store.soleWriterOf(partition)
-    writer?.afterBulk.delete(entity)
-    return writer?.inBulk.get(entity)?.()
-  }
-
   /** Spares most loads their timer and their span. Undefined if a record has to be read. */
-  loadFromMemory(calledAt: number): LoadedEntity | undefined {
+  #loadFromMemory(calledAt: number): LoadedEntity | undefined {
     const { store } = this.#context
     const { partition, key } = this.#place
     const record = store.inMemory(partition, key)
@@ -224,7 +212,7 @@ export class MemberStorage implements EntityStorage {
   /** @throws `SCHEMA` */
   #timersOf(record: FoundRecord | null | undefined, state: LoadedState | undefined): LoadedEntity['timers'] {
     if (!record?.value) return undefined
-    const mark = this.#context.store.messagesOf(this.#place.partition)?.marked.mark
+    const mark = this.#context.store.inboxOf(this.#place.partition)?.marked.mark
     try {
       const timers = state === undefined ? [] : decodeTimers(record.value)
       return areVoid(timers, { offset: Number(record.offset), hasState: state !== undefined, mark }) ? 'void' : timers

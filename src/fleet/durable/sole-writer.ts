@@ -5,21 +5,20 @@
  * earlier owners, and after that only the member's own commits can be missing from the index. EndTxn is answered before
  * the marker is written, so they often are.
  */
-import type { EntityName } from '../../format/fleet/names.js'
-import { keyText } from '../../topics/table/judge.js'
-import type { CommittedEntity } from './committed-entity.js'
 
 export class SoleWriter {
-  /** The entities that are being received in bulk. Call the function for a promise that resolves when the write has settled. */
-  readonly inBulk: Map<EntityName, () => Promise<void>> = new Map()
-  /** What bulk receipts have committed and the index may lack, oldest first. Whoever else loads an entity deletes it here. */
-  readonly afterBulk: Map<EntityName, CommittedEntity> = new Map()
+  /** Tells the owner that the inbox may have new work. */
+  readonly wake: () => void
   /** Counts the events after which an earlier end proves nothing. */
   #doubts = 0
   /** The keys whose transactions were open at the last end that counts. Undefined until there is such an end. */
   #openAtEnd: Pick<ReadonlySet<string>, 'has'> | undefined
   /** By key, the offset of an own commit that the index may lack. Oldest first. */
   readonly #unindexed = new Map<string, number>()
+
+  constructor(wake: () => void) {
+    this.wake = wake
+  }
 
   /** Whether the index, if it is complete, has the key's newest committed record. */
   isIndexed(key: string): boolean {
@@ -48,13 +47,6 @@ export class SoleWriter {
   doubt(): void {
     this.#doubts += 1
     this.#openAtEnd = undefined
-  }
-
-  dropIndexedAfterBulk(): void {
-    for (const entity of this.afterBulk.keys()) {
-      if (!this.isIndexed(keyText(Buffer.from(entity)))) return
-      this.afterBulk.delete(entity)
-    }
   }
 
   /** The index has all records below this offset. */

@@ -12,9 +12,9 @@ import { oldestOpenOffset, type SettledRecord } from '../../topics/read/markers.
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { keyText } from '../../topics/table/judge.js'
 import { Erasures } from './erasures.js'
+import { Inbox, type InboxOptions } from './inbox.js'
 import { KeyOffsets } from './key-offsets.js'
 import { NewestOffsets } from './newest-offsets.js'
-import { PendingMessages, type PendingOptions } from './pending-messages.js'
 import type { SoleWriter } from './sole-writer.js'
 import type { PartitionValues } from './value-cache.js'
 
@@ -37,7 +37,7 @@ export interface IndexOptions {
   erased(): void
   /** Called if a record about the topic's layout is written after the index is complete. */
   layoutChanged(): void
-  misplaced: PendingOptions['misplaced']
+  misplaced: InboxOptions['misplaced']
 }
 
 /** By `keyText`, the records whose transactions had no marker when the partition was read to its end. */
@@ -54,7 +54,7 @@ export class StateIndex {
   mayHaveTimers = false
   /** Indexes that nobody waits for are built in the order of their ranks. */
   rank = 0
-  readonly messages: PendingMessages
+  readonly inbox: Inbox
   readonly erasures: Erasures = new Erasures()
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
@@ -70,11 +70,12 @@ export class StateIndex {
   constructor(options: IndexOptions) {
     this.#options = options
     this.#ends = new SharedRequests(options.runtime, () => this.#readToEnd())
-    this.messages = new PendingMessages({
+    this.inbox = new Inbox({
       ...options,
       offsets: () => this.#offsets,
       isReplaced: (key, offset) => this.soleWriter?.hasReplaced(keyText(key), offset) === true,
       openBatches: () => [...options.follower.openTransactions(options.partition).values()].flat(),
+      changed: () => this.soleWriter?.wake(),
       settled: (record) => this.#settled(record),
     })
     options.follower.follow(options.partition, {
@@ -85,19 +86,19 @@ export class StateIndex {
         this.#idRecordDates = new KeyOffsets(seed)
         this.#undecodable = undefined
         this.soleWriter?.doubt()
-        this.messages.clear()
+        this.inbox.clear()
         options.values?.clear()
         options.bodies?.clear()
       },
       records: (records, settledBelow) => this.#take(records, Number(settledBelow)),
       caughtUp: () => {
         this.#isComplete = true
-        this.messages.stopCovered()
+        this.inbox.stopCovered()
         // A hole may be all that is left of a receipt.
-        this.messages.noteDeleted(Number(options.follower.holesEndOf(options.partition)) - 1 - offsetsOfMark)
+        this.inbox.noteDeleted(Number(options.follower.holesEndOf(options.partition)) - 1 - offsetsOfMark)
         options.completed()
         if (this.erasures.lastAt >= 0) options.erased()
-        this.messages.onChange?.()
+        this.soleWriter?.wake()
       },
       topicChanged: options.ended,
       undecodable: (offset, reason) => {
@@ -233,7 +234,7 @@ export class StateIndex {
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
     const { follower, values, layoutChanged } = this.#options
-    const { marked } = this.messages
+    const { marked } = this.inbox
     const erasedAt = this.erasures.lastAt
     for (const record of records) {
       const { key } = record
@@ -247,12 +248,12 @@ export class StateIndex {
       if (replaced !== undefined) values?.release(replaced)
       if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
       if (isMessageOrDiscard(kind)) this.#takeMessage(key, record, replaced)
-      else if (kind === 'mark') this.messages.marked = { mark: markIn(record, follower.topicId), offset }
+      else if (kind === 'mark') this.inbox.marked = { mark: markIn(record, follower.topicId), offset }
       else values?.add(offset, record)
-      if (kind === 'attempts') this.messages.takeAttempts(key, record)
+      if (kind === 'attempts') this.inbox.takeAttempts(key, record)
       else if (kind === 'timers') this.#takeTimers(key, record, replaced)
     }
-    if (this.#isComplete && this.messages.marked !== marked) this.messages.stopCovered()
+    if (this.#isComplete && this.inbox.marked !== marked) this.inbox.stopCovered()
     this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))
     if (this.#isComplete && this.erasures.lastAt > erasedAt) this.#options.erased()
     this.soleWriter?.indexedBelow(settledBelow)
@@ -263,12 +264,12 @@ export class StateIndex {
     const { bodies } = this.#options
     if (replaced !== undefined) bodies?.release(replaced)
     if (this.#isComplete && isUndelayedKey(key)) bodies?.add(Number(record.offset), record)
-    this.messages.take(key, record, replaced)
+    this.inbox.take(key, record, replaced)
   }
 
   #takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     this.mayHaveTimers = true
-    this.messages.takeTimers(key, record, replaced)
+    this.inbox.takeTimers(key, record, replaced)
   }
 
   #date(key: Uint8Array, { value, appendTime, receivedAt }: SettledRecord): void {

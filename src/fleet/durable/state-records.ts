@@ -75,3 +75,9 @@ export function mailboxRecords(topic: string, partition: number, records: readon
   const messages = records.map(({ key = null, value, headers }) => ({ key, value, headers, partition }))
   return { topic, messages, isMessage: true, isFromMailbox: true }
 }
+
+/** As `mailboxRecords` with one tombstone, without the checks and copies that the records of users need. */
+export function mailboxTombstone(topic: string, partition: number, key: Uint8Array, timestamp: bigint): PreparedSend {
+  const messages = [{ partition, key, value: null, headers: [], timestamp }]
+  return { topic, messages, partitionsNamed: partition + 1, isFromMailbox: true }
+}

@@ -154,8 +154,8 @@ export class StateStore {
     return this.#indexes.get(partition)?.idRecordDates
   }
 
-  messagesOf(partition: number): StateIndex['messages'] | undefined {
-    return this.#indexes.get(partition)?.messages
+  inboxOf(partition: number): StateIndex['inbox'] | undefined {
+    return this.#indexes.get(partition)?.inbox
   }
 
   /** False only if no entity of the partition had named timers at the last end that was read, or has got one here since. */
@@ -208,11 +208,12 @@ export class StateStore {
   }
 
   /** Says that no other member writes to the partition until `disown`, and that all own writes are told to `soleWriterOf`. */
-  own(partition: number): void {
-    if (!this.#isUsable) return
+  own(partition: number, wake: () => void): StateIndex['inbox'] | undefined {
+    if (!this.#isUsable) return undefined
     const index = this.#indexOf(partition)
-    index.soleWriter = new SoleWriter()
+    index.soleWriter = new SoleWriter(wake)
     void index.catchUp()
+    return index.inbox
   }
 
   disown(partition: number): void {

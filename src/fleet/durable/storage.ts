@@ -34,7 +34,7 @@ export interface EntityStorage {
    * Reads what earlier terms and this one have committed. It may leave out ids that had expired at `calledAt`, in
    * monotonic ms.
    */
-  load(calledAt: number): Promise<LoadedEntity>
+  load(calledAt: number): LoadedEntity | Promise<LoadedEntity>
   /** The times that a write stores with its ids, so that a later owner can date them. */
   clocks(): WriteClocks | undefined
   /** The brokers' time, in ms since 1970. @throws `CONFIG` if the entity cannot have named timers */

@@ -32,7 +32,7 @@ export class UpdateTurn implements ReceiveTurn {
     this.send = (records: Sendable, ...rest: readonly unknown[]): void => {
       if (rest.length > 0) checkNoMessageBeside(records, rest[0])
       this.#checkOpen('send')
-      for (const one of storage.prepare(records)) update.sends.push(one)
+      for (const one of storage.prepare(records)) update.addSend(one)
     }
   }
 
@@ -76,8 +76,7 @@ export class UpdateTurn implements ReceiveTurn {
     }
   }
 
-  /** How far the update of a turn has come. If it `isApplied`, later updates see its change, and fail if its commit does. */
-  static progressOf(turn: Turn): Readonly<Pick<Update, 'isApplied' | 'fault' | 'stateBytes'>> {
+  static updateOf(turn: Turn): Update {
     return (turn as UpdateTurn).#update
   }
 

@@ -1,6 +1,4 @@
-/** What the function of an update has done, and how that joins the entity's next write. Updates and bulk receipts share it. */
-import type { PreparedSend } from '../../client/internals.js'
-import type { StoredTimer } from '../../format/fleet/timers.js'
+/** What the function of an update has done. */
 import { type EntityNames, encodeAnswer, named, type ShapedState } from './encoding.js'
 import type { NewId } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
@@ -28,14 +26,6 @@ export interface OutcomeContext {
   hasWarnedOfNewState?: boolean
 }
 
-/** The changes of the updates that share a write. */
-export interface MergedChanges {
-  state: ShapedState | undefined
-  timers: readonly StoredTimer[] | undefined
-  forgets: boolean
-  readonly sends: PreparedSend[]
-}
-
 /** Call it when the function has returned `answer`. */
 export function outcomeOf(
   context: OutcomeContext,
@@ -44,11 +34,11 @@ export function outcomeOf(
   { before, decoded, encode }: GivenState,
   answer: unknown,
 ): UpdateOutcome {
-  const { id, digest, sends, timers, forgets, given } = update
+  const { id, digest, sends, timers, forgets, change } = update
   if (forgets) return { kind: 'wrote', result: answer }
   try {
     const state = encode()
-    if (state === before && context.hasWarnedOfNewState !== true && looksLikeNewState(decoded, answer, given)) {
+    if (state === before && context.hasWarnedOfNewState !== true && looksLikeNewState(decoded, answer, change)) {
       context.hasWarnedOfNewState = true
       const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
       context.warn(names, message)
@@ -61,12 +51,4 @@ export function outcomeOf(
   } catch (error) {
     return { kind: 'threw', result: error }
   }
-}
-
-export function merge(changes: MergedChanges, update: Update, { kind, state }: UpdateOutcome): void {
-  if (kind !== 'wrote') return
-  changes.state = state ?? changes.state
-  changes.timers = update.timers ?? changes.timers
-  changes.forgets = update.forgets
-  for (const send of update.sends) changes.sends.push(send)
 }

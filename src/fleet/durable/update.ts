@@ -13,27 +13,26 @@ export interface UpdateCaller {
   /** Set once the library has ended the handle. An update whose function has not returned by then writes nothing. */
   readonly endError: Error | undefined
   /** Set if its updates receive messages. */
-  readonly delivery?: DeliveryTerms | undefined
+  readonly delivery?: Delivery | undefined
 }
 
-export interface DeliveryTerms {
+export interface Delivery {
   readonly attempt: number
   /** No other update of the entity shares the write, so none is aborted with it. */
   readonly commitsAlone: boolean
+  /** Called when the function of one of its updates has returned or thrown. */
+  returned(): void
 }
 
 export class Update {
-  /** The function as the caller gave it. */
-  readonly given: EntityChange<unknown, unknown>
-  /** The same, bound to the async context of the call. */
-  change: EntityChange<unknown, unknown>
+  readonly change: EntityChange<unknown, unknown>
   readonly id: string | undefined
   readonly digest: string | undefined
   readonly caller: UpdateCaller
   /** In monotonic ms. An id counts as known if it was at this time, however long the update waits. */
   readonly calledAt: number
   readonly answer: Promise<unknown>
-  readonly sends: PreparedSend[] = []
+  sends: PreparedSend[] = []
   /** The entity's named timers, if the function has changed them. */
   timers: readonly StoredTimer[] | undefined
   /** Set if the function has called `turn.forget`. */
@@ -47,7 +46,7 @@ export class Update {
   stateBytes = 0
   /** Set if its id was known, so that it resolves with the stored response. */
   isReplay = false
-  /** Set while an update that its function has called uses its place in the window of `Pace`. */
+  /** Set while an update that its function has called uses its place in the window of `LoopBudget`. */
   hasLentPlace = false
   /** Stops listening to the caller's signal. */
   unlink: (() => void) | undefined
@@ -57,9 +56,8 @@ export class Update {
   #isTurnOpen = false
   #givenUp: AbortController | undefined
 
-  constructor(given: Update['change'], { id, fingerprint }: UpdateOptions, caller: UpdateCaller, calledAt: number) {
-    this.given = given
-    this.change = given
+  constructor(change: Update['change'], { id, fingerprint }: UpdateOptions, caller: UpdateCaller, calledAt: number) {
+    this.change = change
     this.id = id
     this.digest = fingerprint === undefined ? undefined : fingerprintDigest(fingerprint)
     this.caller = caller
@@ -74,6 +72,10 @@ export class Update {
   dependOn(outer: Update, cancel: () => void): void {
     if (outer.signal.aborted) cancel()
     else this.#unlinkOuter = whenAborted(outer.signal, cancel)
+  }
+
+  addSend(send: PreparedSend): void {
+    this.sends = appended(this.sends, send)
   }
 
   get isTurnOpen(): boolean {
@@ -124,6 +126,13 @@ export class Update {
     this.unlink?.()
     this.#unlinkOuter?.()
   }
+}
+
+/** A push onto an empty list reserves room for 17 items, and thousands of lists of one item wait for each commit. */
+export function appended<T>(list: T[], item: T): T[] {
+  if (list.length === 0) return [item]
+  list.push(item)
+  return list
 }
 
 export function abortedError({ fleet, entity }: EntityNames, message: string): Error {

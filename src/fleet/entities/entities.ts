@@ -150,8 +150,9 @@ export abstract class Entities<State> {
     return served.isErased && !isTooLate
   }
 
-  protected openForMailbox(entity: EntityName): Promise<OwnedEntity<State>> {
-    return this.#open(entity, 'mailbox', undefined)
+  protected openForMailbox(entity: EntityName): OwnedEntity<State> | Promise<OwnedEntity<State>> {
+    this.throwIfEnded()
+    return this.termFor(entity, 'mailbox').open('mailbox') ?? this.#open(entity, 'mailbox', undefined)
   }
 
   protected sweepIds(hooks: Omit<SweeperHooks, 'warn'>): void {

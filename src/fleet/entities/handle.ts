@@ -6,7 +6,7 @@ import { coordinationError } from '../../base/errors.js'
 import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { EntityChange, UpdateOptions } from '../durable/options.js'
-import type { DeliveryTerms, UpdateCaller } from '../durable/update.js'
+import type { Delivery, UpdateCaller } from '../durable/update.js'
 
 /**
  * This process's ownership of one entity for one term. It has the `term`, `signal`, `send`, `renew` and `remainingMs`
@@ -110,7 +110,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   /** Set once no update of the handle may write. After `close` that is when they have settled. */
   #ended: Reason | undefined
   #updates = 0
-  #delivery: DeliveryTerms | undefined
+  #delivery: Delivery | undefined
 
   constructor(tools: HandleTools, state: State) {
     this.name = tools.name
@@ -141,12 +141,13 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     }
   }
 
-  /** Says that the updates of this handle receive messages. */
-  deliver(terms: DeliveryTerms): void {
-    this.#delivery = terms
+  /** As `update`, for a function that receives a message. The caller ends the handle when all these have settled. */
+  deliver(delivery: Delivery, change: EntityChange<never, unknown>): Promise<unknown> {
+    this.#delivery = delivery
+    return this.#ended === undefined ? this.#tools.update(change, noOptions, this) : Promise.reject(this.endError)
   }
 
-  get delivery(): DeliveryTerms | undefined {
+  get delivery(): Delivery | undefined {
     return this.#delivery
   }
 

@@ -19,6 +19,10 @@ export class IdleList<T> {
     this.#expire = expire
   }
 
+  get size(): number {
+    return this.#dueAt.size
+  }
+
   add(item: T): void {
     if (this.#idleMs === Number.POSITIVE_INFINITY) return
     this.#dueAt.delete(item)

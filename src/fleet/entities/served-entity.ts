@@ -18,8 +18,8 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
+import type { Cell } from '../durable/cell.js'
 import type { Durables } from '../durable/durables.js'
-import type { EntityUpdates } from '../durable/entity-updates.js'
 import type { EntityChange, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
 import { cleanEnd, type LastTerm, lastTermIn } from '../log/last-term.js'
@@ -129,7 +129,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<OpenWaiter> | undefined
   #sends = 0
-  #updates: EntityUpdates | undefined
+  #cell: Cell | undefined
   #hasBegunErasure = false
   #isErased = false
   #hasBegunLastRow = false
@@ -156,7 +156,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#term = owned?.term ?? -1n
     this.#last = owned?.last
     this.#handoffReason = owned?.handoffReason
-    if (owned?.former !== undefined) this.#updates = owned.former.#updates
+    if (owned?.former !== undefined) this.#cell = owned.former.#cell
     this.#partition = owned?.partition
     if (this.#partition?.isBare !== true) return
     this.#phase = 'serving'
@@ -170,7 +170,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   /** Whether the term can end at once, because nothing uses it and its end needs neither `finish` nor a row. */
   get isSpare(): boolean {
     const isUnused = this.#phase === 'serving' && !this.isInUse && this.#sends === 0
-    return isUnused && this.#partition?.isBare === true && this.#updates?.isAtRest !== false
+    return isUnused && this.#partition?.isBare === true && this.#cell?.isAtRest !== false
   }
 
   /**
@@ -178,23 +178,23 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
    * may still run, and those of the next term would overlap it.
    */
   get isCheapToRestart(): boolean {
-    const updates = this.#updates
-    return this.#partition?.isBare === true && updates?.hasIdRecords !== true && updates?.isAtRest !== false
+    const cell = this.#cell
+    return this.#partition?.isBare === true && cell?.hasIdRecords !== true && cell?.isAtRest !== false
   }
 
   get heldBytes(): number {
-    return this.#updates?.bytes ?? 0
+    return this.#cell?.bytes ?? 0
   }
 
   get hasIdRecords(): boolean {
-    return this.#updates?.hasIdRecords === true
+    return this.#cell?.hasIdRecords === true
   }
 
   /** Undefined unless the running code was called from the function of an update. It tells whether that still runs. */
   get callingUpdate(): (() => boolean) | undefined {
-    const updates = this.#updates
-    const current = updates?.isCalledWithin === true ? updates.current : undefined
-    return current && (() => updates?.current === current)
+    const cell = this.#cell
+    const current = cell?.isCalledWithin === true ? cell.current : undefined
+    return current && (() => cell?.current === current)
   }
 
   get phase(): Phase {
@@ -415,7 +415,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#reportUnfinished()
     this.#lost = error
     this.#rejectWaiters(error)
-    this.#updates?.lose(error)
+    this.#cell?.lose(error)
     if (this.#phase === 'dormant' || this.#phase === 'serving') {
       this.#phase = checkedPhase(this.name, this.#phase, 'ending')
       this.#ending = ending
@@ -441,16 +441,16 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     const { membership, durables } = this.#keeper
     if (durables === undefined) throw notDurableError(this.name)
     membership.traffic.workFor(this.name)
-    const updates = this.#updates ?? durables.updatesOf(this)
-    this.#updates = updates
-    const answer = this.#traced('update', () => updates.update(change, options, caller), true)
+    const cell = this.#cell ?? durables.cellOf(this)
+    this.#cell = cell
+    const answer = this.#traced('update', () => cell.update(change, options, caller), true)
     // The handle that `start` got can load or enlarge the state while the entity is idle.
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
   dropState(): boolean {
-    if (this.#updates?.isAtRest === false) return false
-    this.#updates = undefined
+    if (this.#cell?.isAtRest === false) return false
+    this.#cell = undefined
     return true
   }
 
@@ -458,14 +458,14 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   async deleteExpiredIds(): Promise<void> {
     const mayWrite = (): boolean => this.#term >= 0n && !this.isEnding
     if (!mayWrite()) return
-    this.#updates ??= this.#keeper.durables?.updatesOf(this)
-    await this.#updates?.deleteExpiredIds(mayWrite)
+    this.#cell ??= this.#keeper.durables?.cellOf(this)
+    await this.#cell?.deleteExpiredIds(mayWrite)
   }
 
-  /** As `EntityUpdates.whileUnloaded`. It does not start the entity. */
+  /** As `Cell.whileUnloaded`. It does not start the entity. */
   whileUnloaded<T>(write: () => Promise<T>): Promise<T> {
-    this.#updates ??= this.#keeper.durables?.updatesOf(this)
-    return this.#updates?.whileUnloaded(write) ?? write()
+    this.#cell ??= this.#keeper.durables?.cellOf(this)
+    return this.#cell?.whileUnloaded(write) ?? write()
   }
 
   get hasSends(): boolean {
@@ -486,7 +486,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   closed(handle: Handle<unknown>): void {
-    this.#updates?.noteEnded(handle)
+    this.#cell?.noteEnded(handle)
     const before = this.handles
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
     if (this.#handles?.get(handle) === 'mailbox') this.#mailboxes -= 1
@@ -545,7 +545,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#keeper.endings.countUnwritten(1)
     // All handles have ended. Await their sends, so that these commit before the row that ends the term.
     await this.#until(() => this.#sends === 0)
-    if (this.#updates !== undefined) await this.#updates.settle()
+    if (this.#cell !== undefined) await this.#cell.settle()
     if (this.#keeper.hooks.halt !== undefined) await this.#keeper.hooks.halt(this.name)
     if (this.#ending?.erasesState === true && !this.isLost) await this.#erase()
     if (this.#partition === undefined) {
@@ -563,7 +563,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   async #erase(): Promise<void> {
     try {
       // If the row then cannot be deleted, the term goes on. It must not keep the deleted state in memory.
-      this.#updates = undefined
+      this.#cell = undefined
       this.#hasBegunErasure = true
       this.#isErased = (await this.#keeper.durables?.erase(this, this.#ending?.request)) !== false
       if (!this.#isErased) this.#ending = unused

@@ -10,18 +10,18 @@ import {
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { GuardedMessage, Sendable } from '../../index.js'
-import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
+import type { PendingMessage } from '../durable/due-messages.js'
+import type { Inbox } from '../durable/inbox.js'
 import { mailboxRecords } from '../durable/state-records.js'
 import { afterDeath, announced, type Company } from './attempt-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 
 export interface AttemptLogOptions extends PartitionTerm {
-  readonly pending: PendingMessages
+  readonly inbox: Inbox
   /** The random name that tells this member's own announcements from those of a process that has died. */
   readonly process: { readonly name: string; rename(): void }
   /** The brokers' time at the start of this term, if the term before it had no clean end. */
   readonly uncleanAt: number | undefined
-  brokerNow(): number
   commit(entity: EntityName, records: Sendable): Promise<unknown>
 }
 
@@ -49,7 +49,7 @@ export class AttemptLog {
   }
 
   isLoaded({ id }: MessageKey): boolean {
-    return this.#known.has(id) || !this.#options.pending.hasAttempts(id)
+    return this.#known.has(id) || !this.#options.inbox.hasAttempts(id)
   }
 
   mayHaveRecord({ id }: MessageKey): boolean {
@@ -60,8 +60,8 @@ export class AttemptLog {
   mayHaveKilled({ id, ref }: PendingMessage): boolean {
     // A record without a failure stems from an announcement. So a handover does not make the search begin anew.
     if (this.#known.get(id)?.failures === 0) return true
-    const { uncleanAt, brokerNow } = this.#options
-    return uncleanAt !== undefined && Math.min(ref.dueAt, brokerNow()) <= uncleanAt + clockSlackMs
+    const { uncleanAt, membership } = this.#options
+    return uncleanAt !== undefined && Math.min(ref.dueAt, membership.brokerNow()) <= uncleanAt + clockSlackMs
   }
 
   /** Undefined if there is nothing to read. Call it once the index has been read to an end in this term. */
@@ -98,7 +98,7 @@ export class AttemptLog {
    */
   withdraw(): Promise<unknown> | undefined {
     const records = [...this.#announced.values()]
-      .filter(({ isNamed, ref }) => isNamed || this.#options.pending.isUndeleted(ref))
+      .filter(({ isNamed, ref }) => isNamed || this.#options.inbox.isUndeleted(ref))
       .map((message) => recordOf(message, this.of(message)))
     if (records.length === 0 || !isOwnerOf(this.#options)) return undefined
     const writes: Promise<unknown>[] = []
@@ -127,11 +127,11 @@ export class AttemptLog {
   }
 
   async #read(message: MessageKey): Promise<void> {
-    const { store, partition, process, uncleanAt, brokerNow } = this.#options
+    const { store, partition, process, uncleanAt, membership } = this.#options
     const record = await store.newest(partition, utf8(encodeAttemptsKey(message)), store.loadDeadline())
     const { aloneIn, ...attempts } = attemptsIn(record?.value)
     const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
-    if (hasDied) await this.store(message, afterDeath(attempts, brokerNow()))
+    if (hasDied) await this.store(message, afterDeath(attempts, membership.brokerNow()))
     // The message may wait long for its turn, and a death meanwhile must not count against it.
     else if (aloneIn !== undefined) await this.store(message, { ...attempts, isBesideSlow: undefined })
     else this.note(message, attempts)

@@ -4,28 +4,31 @@
  * The updates are called together, so that they share a commit. Each runs only if the one before it has succeeded, so a
  * failure leaves no gap.
  */
-import type { Runtime } from '../../base/runtime.js'
+import { type Runtime, wallNow } from '../../base/runtime.js'
+import { utf8 } from '../../format/bytes.js'
+import { type Attempts, encodeAttemptsKey } from '../../format/fleet/attempts.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
-import type { Sendable } from '../../index.js'
+import { isThenable } from '../durable/encoding.js'
 import type { DurableSettings, ReceiveTurn, Turn } from '../durable/options.js'
+import { mailboxTombstone } from '../durable/state-records.js'
 import { UpdateTurn } from '../durable/turn.js'
+import type { Delivery, Update } from '../durable/update.js'
 import type { Handle } from '../entities/handle.js'
 import { isOfOutage, isOfRecords } from './attempt-rules.js'
+import type { LoadedMessage, LoadingContext } from './message-loading.js'
+import type { Trial } from './search.js'
+import type { SlotHolder, Slots } from './slots.js'
 
-export interface BatchOptions {
+export interface BatchContext extends LoadingContext {
   readonly runtime: Runtime
   readonly receive: DurableSettings['receive']
-  readonly stateTopic: string
-  isStopped(): boolean
-  /** Called before each `receive`, with the size of its state and its body. */
-  began(bytes: number): void
+  readonly slots: Slots
 }
 
-export interface Delivery {
-  /** The value of a message's record, or the id of a named timer. */
-  readonly value: Uint8Array | string
-  /** The tombstones of the message's own records. A named timer may have none. */
-  readonly deletion: Sendable | undefined
+export interface BatchOwner extends SlotHolder {
+  readonly isClosed: boolean
+  /** Set if the messages are suspects. */
+  readonly trial: Trial | undefined
 }
 
 export interface BatchResult {
@@ -44,57 +47,105 @@ export interface BatchFailure {
 
 /** A batch receives no further message after this long, because the entity's other updates wait for it. */
 const batchMs = 100
-const { progressOf } = UpdateTurn
+/** A `receive` that is pending for so long is not quick. */
+const quickMs = 10
 
-export async function receiveBatch(
-  handle: Handle<unknown>,
-  deliveries: readonly Delivery[],
-  { runtime, receive, stateTopic, isStopped, began }: BatchOptions,
-): Promise<BatchResult> {
-  /** The turns of the updates that have called `receive`. */
-  const turns: Turn[] = []
-  let endsAt: number | undefined
-  // The result of `receive` is passed on, because `update` warns of a returned state.
-  const receiveOne = (state: never, turn: ReceiveTurn, { value, deletion }: Delivery, index: number): unknown => {
-    const before = turns[index - 1]
-    const isInOrder = index === 0 || (before !== undefined && progressOf(before).isApplied)
-    const isLate = endsAt !== undefined && runtime.monotonicNow() >= endsAt
-    if (!isInOrder || isLate || isStopped()) return undefined
-    turns.push(turn)
-    endsAt ??= runtime.monotonicNow() + batchMs
-    const stored = takeBody(turn, value)
-    began(progressOf(turn).stateBytes + (stored?.length ?? 0))
-    if (deletion !== undefined) turn.send(deletion)
-    return callReceive(receive, state, stored, turn)
+export class Batch implements Delivery {
+  readonly attempt: number
+  readonly commitsAlone: boolean
+  readonly #context: BatchContext
+  readonly #owner: BatchOwner
+  readonly #messages: readonly LoadedMessage[]
+  /** How many updates have called `receive`, and the last of them. */
+  #calls = 0
+  #last: Update | undefined
+  #returns = 0
+  #endsAt = Number.POSITIVE_INFINITY
+  #firstRejected: { readonly index: number; readonly error: unknown } | undefined
+
+  constructor(context: BatchContext, owner: BatchOwner, messages: readonly LoadedMessage[], before: Attempts) {
+    this.attempt = before.caused + 1
+    this.commitsAlone = before.failures > 0
+    this.#context = context
+    this.#owner = owner
+    this.#messages = messages
   }
-  const results = await Promise.allSettled(
-    deliveries.map((one, index) => handle.update((state, turn) => receiveOne(state, turn as ReceiveTurn, one, index))),
-  )
-  const received = results.findIndex(({ status }, at) => status === 'rejected' || at >= turns.length)
-  if (received < 0) return { received: deliveries.length }
-  const [result, turn] = [results[received], turns[received]]
-  if (result?.status !== 'rejected') return { received }
-  const error: unknown = result.reason
-  const { isApplied, fault } = turn === undefined ? { isApplied: false, fault: undefined } : progressOf(turn)
-  const isCaused = isApplied
-    ? deliveries.length === 1 && isOfRecords(error, stateTopic)
-    : fault !== undefined && Object.is(fault.error, error) && !isOfOutage(error)
-  return { received, failure: { error, isOfFirst: turn !== undefined && !isApplied, isCaused } }
-}
 
-/** Takes a named timer out of the entity's timers. Undefined if an earlier update has cancelled or replaced it. */
-export function takeBody(turn: Turn, value: Delivery['value']): Delivery['value'] | undefined {
-  return typeof value === 'string' ? UpdateTurn.takeTimer(turn, value)?.body : value
-}
+  /** Ends the handle when all updates have settled. Never rejects. */
+  run(handle: Handle<unknown>): Promise<BatchResult> {
+    return new Promise((resolve) => {
+      let unsettled = this.#messages.length
+      const settled = (): void => {
+        if (--unsettled > 0) return
+        const result = this.#result()
+        // The end of the handle may end the partition's term, which withdraws the announcements that are left.
+        for (const { id } of this.#messages.slice(0, result.received)) this.#context.attempts.forget(id)
+        handle.end('its messages are received')
+        resolve(result)
+      }
+      this.#messages.forEach((message, index) => {
+        const answer = handle.deliver(
+          this,
+          (state, turn) => this.#mayReceive(index) && this.#receive(message, state, turn),
+        )
+        answer.then(settled, (error: unknown) => {
+          if (index <= (this.#firstRejected?.index ?? index)) this.#firstRejected = { index, error }
+          settled()
+        })
+      })
+    })
+  }
 
-/** `stored` is the result of `takeBody`. @throws `FORMAT`; what `receive` throws */
-export function callReceive(
-  receive: DurableSettings['receive'],
-  state: object,
-  stored: Delivery['value'] | undefined,
-  turn: Turn,
-): unknown {
-  if (stored === undefined) return undefined
-  const body: unknown = typeof stored === 'string' ? JSON.parse(stored) : decodeMessageValue(stored)
-  return receive?.(state as never, body as never, turn as ReceiveTurn<never>)
+  returned(): void {
+    if (++this.#returns === this.#messages.length) this.#context.slots.noteWriting(this.#owner)
+  }
+
+  #mayReceive(index: number): boolean {
+    if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
+    if (this.#messages.length === 1) return true
+    const now = this.#context.runtime.monotonicNow()
+    this.#endsAt = Math.min(this.#endsAt, now + batchMs)
+    return now < this.#endsAt
+  }
+
+  /** The result of `receive` is passed on, because an update warns of a returned state. */
+  #receive(message: LoadedMessage, state: never, turn: Turn): unknown {
+    const { runtime, receive, slots } = this.#context
+    const update = UpdateTurn.updateOf(turn)
+    this.#calls += 1
+    this.#last = update
+    const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
+    slots.noteBytes(this.#owner, update.stateBytes + (stored?.length ?? 0))
+    this.#delete(message, update)
+    // An earlier update has cancelled or replaced the named timer.
+    if (stored === undefined) return undefined
+    const body: unknown = typeof stored === 'string' ? JSON.parse(stored) : decodeMessageValue(stored)
+    const result = receive?.(state, body as never, turn as ReceiveTurn<never>)
+    const { trial } = this.#owner
+    if (trial === undefined || !isThenable(result)) return result
+    const timer = runtime.setTimer(quickMs, trial.noteSlow)
+    return Promise.resolve(result).finally(() => timer.cancel())
+  }
+
+  #delete(message: LoadedMessage, update: Update): void {
+    const { runtime, store, partition, inbox, attempts } = this.#context
+    const add = (key: Uint8Array): void =>
+      update.addSend(mailboxTombstone(store.topic, partition, key, wallNow(runtime)))
+    if (!message.isNamed) add(message.key)
+    if (attempts.mayHaveRecord(message)) add(utf8(encodeAttemptsKey(message)))
+    // The term may end before the index has the tombstone.
+    inbox.noteDeleted(message.ref.offset, message.ref.dueAt)
+  }
+
+  #result(): BatchResult {
+    const calls = this.#calls
+    if (this.#firstRejected === undefined || this.#firstRejected.index > calls) return { received: calls }
+    const { index: received, error } = this.#firstRejected
+    const isOfFirst = received === calls - 1 && this.#last?.isApplied === false
+    const fault = this.#last?.fault
+    const isCaused = isOfFirst
+      ? fault !== undefined && Object.is(fault.error, error) && !isOfOutage(error)
+      : calls === 1 && this.#messages.length === 1 && isOfRecords(error, this.#context.store.topic)
+    return { received, failure: { error, isOfFirst, isCaused } }
+  }
 }

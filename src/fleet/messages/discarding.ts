@@ -18,7 +18,7 @@ import { type LoadingContext, namedTimersOf } from './message-loading.js'
 
 /** How a mailbox reaches its entity. */
 export interface Recipients {
-  open(entity: EntityName): Promise<Handle<unknown>>
+  open(entity: EntityName): Handle<unknown> | Promise<Handle<unknown>>
   /** Commits records for the entity, without starting it or loading its state. */
   commit(entity: EntityName, records: Sendable): Promise<unknown>
   /** Removes a named timer in the same way. Returns whether it was set. */
@@ -34,9 +34,9 @@ type DiscardContext = LoadingContext & Recipients
 export async function discardMessage(
   context: DiscardContext,
   message: MessageKey,
-  isStopped: () => boolean,
+  mailbox: { readonly isClosed: boolean },
 ): Promise<DiscardOutcome | 'pending' | 'gone'> {
-  const { store, partition, pending, commit } = context
+  const { store, partition, inbox, commit } = context
   const { entity, id, isNamed } = message
   const deadline = store.loadDeadline()
   const has = async (key: string): Promise<boolean> =>
@@ -47,11 +47,11 @@ export async function discardMessage(
       : has(encodeMessageKey(message)),
     has(encodeDiscardKey(message)),
   ])
-  if (isStopped() || (isPending && !isRequested)) return 'pending'
-  if (isPending && isNamed) return await cancelTimer(context, message, isStopped)
+  if (mailbox.isClosed || (isPending && !isRequested)) return 'pending'
+  if (isPending && isNamed) return await cancelTimer(context, message, mailbox)
   // The receipt of a named timer deletes its attempts too, and may come before this check.
   if (isNamed && !isRequested && !(await has(encodeAttemptsKey(message)))) return 'gone'
-  const outcome = pending.isStopped(message) ? 'stopped' : isPending ? 'discarded' : 'too-late'
+  const outcome = inbox.isStopped(message) ? 'stopped' : isPending ? 'discarded' : 'too-late'
   await commit(entity, tombstonesOf(context, message, isRequested ? outcome : undefined))
   return isRequested ? outcome : 'gone'
 }
@@ -60,13 +60,13 @@ export async function discardMessage(
 async function cancelTimer(
   context: DiscardContext,
   timer: MessageKey,
-  isStopped: () => boolean,
+  mailbox: { readonly isClosed: boolean },
 ): Promise<DiscardOutcome | 'pending'> {
   let handle: Handle<unknown> | undefined
   let hasRun = false
   try {
     handle = await context.open(timer.entity)
-    if (isStopped()) return 'pending'
+    if (mailbox.isClosed) return 'pending'
     return await handle.update((_, turn) => {
       hasRun = true
       const outcome = UpdateTurn.takeTimer(turn, timer.id) === undefined ? 'too-late' : 'discarded'
@@ -78,7 +78,7 @@ async function cancelTimer(
   } finally {
     await handle?.close()
   }
-  if (isStopped()) return 'pending'
+  if (mailbox.isClosed) return 'pending'
   const outcomeOf = (wasSet: boolean): DiscardOutcome => (wasSet ? 'discarded' : 'too-late')
   const recordsOf = (wasSet: boolean): Sendable => tombstonesOf(context, timer, outcomeOf(wasSet))
   return outcomeOf(await context.removeTimer(timer.entity, { id: timer.id, recordsOf }))

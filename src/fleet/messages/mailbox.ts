@@ -1,42 +1,25 @@
-/** The due messages of one entity. It receives them in order, and tries a failed one again before any later one. */
+/** Receives the due messages of one entity in order, and tries a failed one again before any later one. It only borrows them. */
 import type { Timer } from '../../base/runtime.js'
-import { utf8 } from '../../format/bytes.js'
-import { type Attempts, encodeAttemptsKey, isStuck, noAttempts } from '../../format/fleet/attempts.js'
-import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
+import { type Attempts, isStuck, noAttempts } from '../../format/fleet/attempts.js'
+import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
-import { isThenable } from '../durable/encoding.js'
-import { MessageQueue, type MessageRef, type RefVisitor } from '../durable/message-queue.js'
-import type { DurableSettings } from '../durable/options.js'
-import type { PendingMessage } from '../durable/pending-messages.js'
-import { mailboxRecords } from '../durable/state-records.js'
+import type { DueMessages, PendingMessage } from '../durable/due-messages.js'
+import type { Handle } from '../entities/handle.js'
 import { type AnnouncingContext, attemptAnnounced } from './announced-attempt.js'
-import { afterFailure, isOfOutage, isSuspect, mayShareAttempt } from './attempt-rules.js'
-import { type BatchFailure, type BatchResult, receiveBatch } from './batch.js'
-import type { Thrown } from './bulk-entity.js'
+import { afterFailure, isSuspect, mayShareAttempt } from './attempt-rules.js'
+import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './batch.js'
 import { discardMessage, type Recipients } from './discarding.js'
-import { type LoadedMessage, type LoadingContext, loadMessages } from './message-loading.js'
+import type { MessageFailure, MessageHealth } from './message-health.js'
+import { type LoadedMessage, loadMessages } from './message-loading.js'
 import type { Search, Trial } from './search.js'
-import type { SlotHolder, SlotQueue, Slots } from './slots.js'
+import type { SlotQueue } from './slots.js'
 
 /** The context that the mailboxes of one partition share during one term. */
-export interface MailboxContext extends LoadingContext, Recipients, AnnouncingContext {
+export interface MailboxContext extends BatchContext, Recipients, AnnouncingContext {
   readonly search: Search
-  readonly slots: Slots
-  readonly receive: DurableSettings['receive']
-  brokerNow(): number
-  /** Called when `failure` has changed. `error` is set if an attempt has just failed in this process. */
-  failureChanged(mailbox: Mailbox, error?: unknown): void
-  /** Called before each attempt of a suspect. */
-  suspected(): void
+  readonly health: MessageHealth
   emptied(mailbox: Mailbox): void
-  discardEnded(message: MessageKey, outcome: DiscardOutcome): void
-}
-
-/** A failure keeps only the text of its error, because thousands of entities may fail. */
-export interface MailboxFailure {
-  readonly id: string
-  readonly attempts: Attempts
 }
 
 /** The mailbox goes on when it has got a slot from this queue, which it joins after the pause. */
@@ -48,77 +31,50 @@ interface Wait {
 const firstBatchSize = 16
 /** After a death, each message of the sole suspect's batch has to run alone. */
 const maxSuspectsInBatch = 16
-/** A `receive` that is pending for so long is not quick. */
-const quickMs = 10
-const maxStaleTimers = 32
 const pauses = { firstMs: 100, longestMs: 30_000 }
 /** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
 const longestTimerMs = 600_000
+const nextMicrotask = Promise.resolve()
 
-export class Mailbox implements SlotHolder {
+export class Mailbox implements BatchOwner {
   readonly entity: EntityName
-  /** Set from a failure until the next success. */
-  failure: MailboxFailure | undefined
   bytes = 0
+  isClosed = false
   readonly #context: MailboxContext
-  readonly #queue = new MessageQueue()
-  /** The messages that are being received. */
-  #batch: readonly PendingMessage[] = []
-  /** When the batch was taken, by the brokers' clock. */
-  #batchTakenAt = 0
-  /** The partition's count of erasures when the batch was taken. */
-  #batchErasures = 0
+  readonly #due: DueMessages
+  /** Set during an attempt: when it began, by the brokers' clock. */
+  #borrowedAt: number | undefined
   #batchSize = firstBatchSize
-  /** How many timers were left when the stale ones were last dropped. */
-  #timersKept = 0
-  /** The failure of the attempt that the next message has had in bulk. */
-  #thrown: Thrown | undefined
+  /** Set from a failure until the next success. */
+  #failure: MessageFailure | undefined
   /** Set while the next message is a suspect, which waits for its attempt or has it. */
   #suspect: { readonly id: string; readonly trial: Trial } | undefined
-  #discards: readonly MessageKey[] = []
   #wait: Timer | undefined
   #isRunning = false
-  #isStopped = false
 
   constructor(context: MailboxContext, entity: EntityName) {
-    this.#context = context
     this.entity = entity
+    this.#context = context
+    this.#due = context.inbox.dueOf(entity)
   }
 
-  /** Infinite if the mailbox has no message. */
-  get earliestDueAt(): number {
-    return Math.min(this.#batch[0]?.ref.dueAt ?? Number.POSITIVE_INFINITY, this.#queue.earliest.firstDueAt)
-  }
-
-  get hasSuspect(): boolean {
-    return this.#suspect !== undefined
+  get trial(): Trial | undefined {
+    return this.#suspect?.trial
   }
 
   /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */
   lagMsAt(now: number): number {
-    if (this.failure !== undefined) return 0
-    return (this.#batch.length > 0 ? this.#batchTakenAt : now) - this.earliestDueAt
+    return this.#failure === undefined ? (this.#borrowedAt ?? now) - this.#due.earliestDueAt : 0
   }
 
-  walk(visit: RefVisitor): void {
-    for (const { ref } of this.#batch) visit(ref)
-    this.#queue.walk(visit)
-  }
-
-  add(ref: MessageRef): void {
-    this.#queue.add(ref)
-    this.#dropStaleTimers()
-    if (this.#wait === undefined && !this.hasSuspect) this.resume()
-  }
-
-  /** Call it before the messages are added. */
-  noteThrown(thrown: Thrown | undefined): void {
-    this.#thrown = thrown
+  /** Call it when a further message is due. */
+  wake(): void {
+    if (this.#wait === undefined && this.#suspect === undefined) this.resume()
   }
 
   /** Carries out the request to discard the message as soon as no update receives it. */
   discard(message: MessageKey): void {
-    this.#discards = [...this.#discards, message]
+    this.#due.discards = [...this.#due.discards, message]
     this.resume()
   }
 
@@ -126,231 +82,161 @@ export class Mailbox implements SlotHolder {
     if (!this.#isRunning) void this.#run()
   }
 
-  /** Gives all that is left back to the partition's index. A running update ends with its handle. */
-  stop(): void {
-    this.#isStopped = true
+  close(): void {
+    this.isClosed = true
     this.#wait?.cancel()
     this.#endTrial()
-    this.#requeue(this.#batch)
-    this.#context.pending.giveBack(this.#queue.drain(), this.#discards)
-  }
-
-  /** While a named timer waits here, each write of the entity's timers brings a new reference to them. */
-  #dropStaleTimers(): void {
-    const { timers } = this.#queue
-    if (timers.size <= 2 * this.#timersKept + maxStaleTimers) return
-    timers.keepOnly((ref) => this.#context.pending.find(ref) !== undefined)
-    this.#timersKept = timers.size
   }
 
   async #run(): Promise<void> {
     const { slots, emptied } = this.#context
+    const due = this.#due
     this.#isRunning = true
     this.#wait?.cancel()
     this.#wait = undefined
     slots.take(this)
     // The messages that fall due in this tick then share a batch.
-    await Promise.resolve()
+    await nextMicrotask
     let wait: Wait | undefined
-    while (!this.#isStopped && wait === undefined && this.#queue.size + this.#discards.length > 0) {
-      if (this.#discards.length > 0) wait = await this.#deleteDiscarded()
+    while (!this.isClosed && wait === undefined && due.size + due.discards.length > 0) {
+      if (due.discards[0] !== undefined) wait = await this.#deleteDiscarded(due.discards[0])
       else {
         wait = await this.#receiveNext()
         // A request that has come meanwhile must not wait for a pause, which may take hours.
-        if (this.#discards.length > 0) wait = undefined
+        if (due.discards.length > 0) wait = undefined
+        if (wait === undefined && due.size > 0 && !this.isClosed && !slots.renew(this)) wait = { queue: 'turn' }
       }
     }
     this.#isRunning = false
-    if (this.#isStopped) return
+    if (this.isClosed) return
     if (wait === undefined || wait.pauseMs !== undefined) this.#endTrial()
+    if (wait === undefined) return emptied(this)
     slots.release(this)
-    if (wait === undefined) emptied(this)
-    else this.#beginWait(wait)
+    this.#beginWait(wait)
   }
 
   #beginWait({ queue, pauseMs }: Wait): void {
     const { runtime, slots } = this.#context
-    const state = this.#suspect?.trial.state
+    const state = this.trial?.state
     if (pauseMs !== undefined) this.#wait = runtime.setTimer(pauseMs, () => this.#beginWait({ queue }))
     else if (state === 'alone') this.resume()
     else if (state !== 'waiting') this.#wait = slots.enqueue(this, queue)
   }
 
-  /** The place of the next message in the search. Undefined if that message is no suspect. */
-  #trialOf({ id }: MessageKey, attempts: Attempts): Trial | undefined {
-    if (this.#suspect?.id !== id) this.#endTrial()
-    if (!isSuspect(attempts)) return undefined
-    const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait({ queue: 'turn' }))
-    this.#suspect ??= { id, trial: this.#context.search.join(attempts, admitted) }
-    return this.#suspect.trial
-  }
-
-  #endTrial(): void {
-    this.#suspect?.trial.end()
-    this.#suspect = undefined
-  }
-
-  get #mustStandBack(): boolean {
-    return this.#context.search.stopsOthers && this.#suspect?.trial.state !== 'alone'
-  }
-
-  async #deleteDiscarded(): Promise<Wait | undefined> {
-    const [message] = this.#discards
-    if (message === undefined) return undefined
-    const { attempts, discardEnded } = this.#context
+  async #deleteDiscarded(message: MessageKey): Promise<Wait | undefined> {
+    const { attempts, health } = this.#context
     try {
-      const outcome = await discardMessage(this.#context, message, () => this.#isStopped)
-      this.#discards = this.#discards.slice(1)
+      const outcome = await discardMessage(this.#context, message, this)
+      this.#due.discards = this.#due.discards.slice(1)
       if (outcome === 'pending') return undefined
-      if (outcome !== 'gone') discardEnded(message, outcome)
+      if (outcome !== 'gone') health.reportDiscard(message, outcome)
       attempts.forget(message.id)
-      if (message.id === this.failure?.id) this.#setFailure(undefined)
+      if (message.id === this.#failure?.id) this.#setFailure(undefined)
       return undefined
     } catch (error) {
-      const before = this.failure?.id === message.id ? this.failure.attempts : noAttempts
-      return this.#pauseAfter({ id: message.id, attempts: afterFailure(before, error, false) }, error)
+      const before = this.#failure?.id === message.id ? this.#failure.attempts : noAttempts
+      return this.#pauseAfter(message, afterFailure(before, error, false), error)
     }
   }
 
+  /** Makes one attempt. It awaits nothing but the commit if the messages and the state are in memory. */
   async #receiveNext(): Promise<Wait | undefined> {
-    const { slots } = this.#context
+    const { slots, inbox, attempts: log, membership } = this.#context
     if (this.#mustStandBack) return { queue: 'turn' }
-    slots.take(this)
-    const size = this.failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
-    const taken = this.#takeBatch(size)
-    this.#batch = taken
-    this.#batchTakenAt = this.#context.brokerNow()
-    this.#batchErasures = this.#context.pending.erasures
+    const size = this.#failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
+    const { erasures } = inbox
+    let left = this.#due.lend(size)
+    this.#borrowedAt = membership.brokerNow()
     try {
-      const loaded = await this.#load(taken, size)
-      return this.#isStopped ? undefined : await this.#receiveLoaded(loaded)
+      const loading = loadMessages(this.#context, this.entity, left)
+      const loaded = loading instanceof Promise ? await loading : loading
+      if (this.isClosed) return undefined
+      left = loaded
+      const next = loaded.length > size ? loaded.slice(0, size) : loaded
+      const reading = log.load(next)
+      if (reading !== undefined) await reading
+      if (next[0] === undefined || this.isClosed) return void this.#setFailure(undefined)
+      // All bodies stay in memory, also while the entity's `start` hangs.
+      this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+      const before = log.of(next[0])
+      const wait = this.#waitBefore(next[0], before)
+      if (wait !== undefined) return wait
+      const batch = this.#sharingAttempt(next, before)
+      const attempt = (): Promise<BatchResult> => this.#attempt(new Batch(this.#context, this, batch, before), erasures)
+      const { received, failure } = await attemptAnnounced(this.#context, batch, this.trial, attempt)
+      left = loaded.slice(received)
+      if (received > 0 && this.#failure !== undefined) slots.retrySucceeded()
+      if (received > 0) this.#setFailure(undefined)
+      if (failure !== undefined) return await this.#afterFailure(left[0], failure, batch.length)
+      this.#endTrial()
+      this.#batchSize = Math.max(1, 2 * received)
+      return undefined
     } catch (error) {
-      return await this.#afterFailure({ error, isOfFirst: false, isCaused: false })
+      return await this.#afterFailure(
+        left[0],
+        { error, isOfFirst: false, isCaused: false },
+        Math.min(size, left.length),
+      )
     } finally {
-      this.#requeue(this.#batch)
+      this.#borrowedAt = undefined
+      this.#due.takeBack(left.some(({ isNamed }) => isNamed))
     }
   }
 
-  #takeBatch(size: number): readonly PendingMessage[] {
-    const { pending } = this.#context
-    const batch: PendingMessage[] = []
-    while (batch.length < size) {
-      const ref = this.#queue.earliest.take()
-      if (ref === undefined) break
-      const message = pending.find(ref)
-      if (message !== undefined && ref.offset !== batch.at(-1)?.ref.offset) batch.push(message)
-    }
-    return batch
-  }
-
-  #requeue(messages: readonly PendingMessage[]): void {
-    this.#batch = []
-    for (const ref of new Set(messages.map((message) => message.ref))) this.#queue.add(ref)
-  }
-
-  /** Returns at most `size` messages that are still pending, with their values. It loads their attempts too. */
-  async #load(batch: readonly PendingMessage[], size: number): Promise<readonly LoadedMessage[]> {
-    const { attempts } = this.#context
-    const all = await loadMessages(this.#context, this.entity, batch, this.#queue.timers)
-    if (this.#isStopped) return []
-    const loaded = all.slice(0, size)
-    this.#requeue(all.slice(size).filter(({ ref }) => !loaded.some((one) => one.ref === ref)))
-    this.#batch = loaded
-    const loading = attempts.load(loaded)
-    if (loading !== undefined) await loading
-    return loaded
-  }
-
-  /** Leaves the messages that may still be pending in `#batch`. */
-  async #receiveLoaded(loaded: readonly LoadedMessage[]): Promise<Wait | undefined> {
-    const { attempts: log, slots, brokerNow } = this.#context
-    // All bodies of the batch stay in memory, also while the entity's `start` hangs.
-    this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
-    const [first] = loaded
-    const thrown = this.#thrown
-    this.#thrown = undefined
-    if (first === undefined) return void this.#setFailure(undefined)
-    if (thrown?.id === first.id) {
-      return await this.#afterFailure({ error: thrown.error, isOfFirst: true, isCaused: !isOfOutage(thrown.error) })
-    }
-    const attempts = log.of(first)
-    if (attempts.failures > 0 && this.failure?.id !== first.id) this.#setFailure({ id: first.id, attempts })
-    const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - brokerNow()
+  /** Undefined if the attempt of the next message may begin now. */
+  #waitBefore({ id, entity }: MessageKey, attempts: Attempts): Wait | undefined {
+    const { membership, search, health } = this.#context
+    if (attempts.failures > 0 && this.#failure?.id !== id) this.#setFailure({ entity, id, attempts })
+    const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - membership.brokerNow()
     if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
-    const trial = this.#trialOf(first, attempts)
-    if (trial?.state === 'waiting' || this.#mustStandBack) return { queue: 'turn' }
-    if (trial !== undefined) this.#context.suspected()
-    const most = trial === undefined ? loaded.length : maxSuspectsInBatch
-    const firstApart = loaded.findIndex((one, at) => at >= most || !mayShareAttempt(attempts, log.of(one)))
-    const batch = firstApart < 0 ? loaded : loaded.slice(0, Math.max(1, firstApart))
-    const { received, failure } = await attemptAnnounced(this.#context, batch, trial, () =>
-      this.#receive(batch, attempts),
-    )
-    if (this.#isStopped) return undefined
-    this.#batch = loaded.slice(received)
-    if (received > 0 && this.failure !== undefined) slots.retrySucceeded()
-    if (received > 0) this.#setFailure(undefined)
-    if (failure !== undefined) return await this.#afterFailure(failure, batch.length)
-    this.#endTrial()
-    this.#batchSize = Math.max(1, 2 * received)
+    if (this.#suspect?.id !== id || !isSuspect(attempts)) this.#endTrial()
+    if (isSuspect(attempts) && this.#suspect === undefined) {
+      const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait({ queue: 'turn' }))
+      this.#suspect = { id, trial: search.join(attempts, admitted) }
+      health.suspects += 1
+    }
+    if (this.trial?.state === 'waiting' || this.#mustStandBack) return { queue: 'turn' }
+    if (this.trial !== undefined) health.reportSearch()
     return undefined
   }
 
-  async #receive(batch: readonly LoadedMessage[], { failures, caused }: Attempts): Promise<BatchResult> {
-    const { runtime, store, partition, pending, open, attempts, slots } = this.#context
-    if (this.#isStopped) return { received: 0 }
-    const handle = await open(this.entity)
-    // `open` waits for an erasure of the entity, which may have deleted these messages. They would bring the entity back.
-    if (pending.erasures !== this.#batchErasures) {
-      await handle.close()
-      return { received: 0 }
-    }
-    handle.deliver({ attempt: caused + 1, commitsAlone: failures > 0 })
-    const deliveries = batch.map((message) => {
-      // The term may end before the index has the tombstone.
-      pending.noteDeleted(message.ref.offset, message.ref.dueAt)
-      const tombstones = message.isNamed ? [] : [{ key: message.key, value: null }]
-      if (attempts.mayHaveRecord(message)) tombstones.push({ key: utf8(encodeAttemptsKey(message)), value: null })
-      const deletion = tombstones.length > 0 ? mailboxRecords(store.topic, partition, tombstones) : undefined
-      return { value: message.value ?? message.id, deletion }
-    })
-    try {
-      // The handle may belong to a later term of the partition, which has a mailbox of its own.
-      if (this.#isStopped) return { received: 0 }
-      const result = await receiveBatch(handle, deliveries, {
-        runtime,
-        receive: this.#watchedReceive(),
-        stateTopic: store.topic,
-        isStopped: () => this.#isStopped,
-        began: (bytes) => {
-          this.bytes = Math.max(this.bytes, bytes)
-          slots.noteBytes(bytes)
-        },
-      })
-      for (const { id } of batch.slice(0, result.received)) attempts.forget(id)
-      return result
-    } finally {
-      await handle.close()
-    }
+  get #mustStandBack(): boolean {
+    return this.#context.search.stopsOthers && this.trial?.state !== 'alone'
   }
 
-  /** Tells the search if a suspect's `receive` is not quick. */
-  #watchedReceive(): DurableSettings['receive'] {
-    const { runtime, receive } = this.#context
-    const trial = this.#suspect?.trial
-    if (trial === undefined) return receive
-    return (state, body, turn) => {
-      const result = receive?.(state, body, turn)
-      if (!isThenable(result)) return result
-      const timer = runtime.setTimer(quickMs, trial.noteSlow)
-      return Promise.resolve(result).finally(() => timer.cancel())
-    }
+  #endTrial(): void {
+    if (this.#suspect === undefined) return
+    this.#suspect.trial.end()
+    this.#suspect = undefined
+    this.#context.health.suspects -= 1
   }
 
-  async #afterFailure(failure: BatchFailure, size = this.#batch.length): Promise<Wait | undefined> {
+  #sharingAttempt(messages: readonly LoadedMessage[], first: Attempts): readonly LoadedMessage[] {
+    const most = this.trial === undefined ? messages.length : maxSuspectsInBatch
+    const apart = messages.findIndex((one, at) => at >= most || !mayShareAttempt(first, this.#context.attempts.of(one)))
+    return apart < 0 ? messages : messages.slice(0, Math.max(1, apart))
+  }
+
+  /** `erasures` is the inbox's count from before the messages were loaded. */
+  #attempt(batch: Batch, erasures: number): Promise<BatchResult> {
+    const { inbox, open } = this.#context
+    if (this.isClosed) return Promise.resolve({ received: 0 })
+    const run = (handle: Handle<unknown>): Promise<BatchResult> => {
+      // `open` may have waited for an erasure that has deleted these messages, or for a later term of the partition.
+      const isVoid = inbox.erasures !== erasures || this.isClosed
+      return isVoid ? handle.close().then(() => ({ received: 0 })) : batch.run(handle)
+    }
+    const opening = open(this.entity)
+    return opening instanceof Promise ? opening.then(run) : run(opening)
+  }
+
+  async #afterFailure(
+    message: PendingMessage | undefined,
+    failure: BatchFailure,
+    size: number,
+  ): Promise<Wait | undefined> {
     const { attempts: log } = this.#context
-    const [message] = this.#batch
-    if (message === undefined || this.#isStopped) return undefined
+    if (message === undefined || this.isClosed) return undefined
     if (!failure.isOfFirst && size > 1) {
       // Any message of a failed write may be at fault. Those before it must not wait for it.
       this.#batchSize = 1
@@ -359,24 +245,23 @@ export class Mailbox implements SlotHolder {
     const { error, isCaused } = failure
     // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
     const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
-    const before = !isLoaded && this.failure?.id === message.id ? this.failure.attempts : log.of(message)
+    const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
     const attempts = afterFailure(before, error, isCaused)
-    const wait = this.#pauseAfter({ id: message.id, attempts }, error)
+    const wait = this.#pauseAfter(message, attempts, error)
     if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
     else if (isLoaded) log.note(message, attempts)
     return wait
   }
 
-  #pauseAfter(failure: MailboxFailure, error: unknown): Wait {
-    const { attempts } = failure
-    this.#setFailure(failure, error)
+  #pauseAfter({ entity, id }: MessageKey, attempts: Attempts, error: unknown): Wait {
+    this.#setFailure({ entity, id, attempts }, error)
     const pauseMs = backoffMs(this.#context.runtime, attempts.failures - 1, pauses)
     return { queue: isStuck(attempts) ? 'stuck' : 'retry', pauseMs }
   }
 
-  #setFailure(failure: MailboxFailure | undefined, error?: unknown): void {
-    if (failure === this.failure || this.#isStopped) return
-    this.failure = failure
-    this.#context.failureChanged(this, error)
+  #setFailure(failure: MessageFailure | undefined, error?: unknown): void {
+    if (failure === this.#failure || this.isClosed) return
+    this.#failure = failure
+    this.#context.health.noteFailure(this, failure, error)
   }
 }

@@ -3,15 +3,16 @@ import { utf8 } from '../../format/bytes.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { keyOfTimer, type StoredTimer, timersKey, timersOrUnknown } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import type { MessageHeap } from '../durable/message-queue.js'
-import type { PendingMessage, PendingMessages } from '../durable/pending-messages.js'
+import type { FoundRecord } from '../../topics/read/record-lookup.js'
+import type { PendingMessage } from '../durable/due-messages.js'
+import type { Inbox } from '../durable/inbox.js'
 import type { StateStore } from '../durable/state-store.js'
 import type { AttemptLog } from './attempt-log.js'
 
 export interface LoadingContext {
   readonly store: StateStore
   readonly partition: number
-  readonly pending: PendingMessages
+  readonly inbox: Inbox
   readonly attempts: AttemptLog
 }
 
@@ -21,54 +22,60 @@ export interface LoadedMessage extends PendingMessage {
   readonly value: Uint8Array | undefined
 }
 
-/**
- * Returns those of `batch` that are still pending, in their order. Named timers may make them more. `waiting` has the
- * mailbox's other timers.
- */
-export async function loadMessages(
+/** Returns those of `batch` that are still pending, in their order. Named timers may make them more. */
+export function loadMessages(
   context: LoadingContext,
   entity: EntityName,
   batch: readonly PendingMessage[],
-  waiting: MessageHeap,
+): readonly LoadedMessage[] | Promise<readonly LoadedMessage[]> {
+  const lastTimer = batch.findLast(({ ref }) => ref.isTimer)
+  return lastTimer === undefined ? withValues(context, batch) : withNamedTimers(context, entity, batch, lastTimer)
+}
+
+async function withNamedTimers(
+  context: LoadingContext,
+  entity: EntityName,
+  batch: readonly PendingMessage[],
+  lastTimer: PendingMessage,
 ): Promise<readonly LoadedMessage[]> {
-  const { store, partition, pending } = context
-  const deadline = store.loadDeadline()
+  const { store, partition, inbox } = context
   const messages = batch.filter(({ isNamed }) => !isNamed)
-  const loaded = await withValues(context, messages, deadline)
-  const lastTimer = store.mayHaveTimers(partition) ? batch.findLast(({ ref }) => ref.isTimer) : undefined
-  if (lastTimer === undefined) return loaded
+  const loaded = await withValues(context, messages)
+  if (!store.mayHaveTimers(partition)) return loaded
   // Each write of the named timers makes their reference stale, so one that comes first may be missing from the batch.
-  const { key, offset, timers } = await namedTimersOf(context, entity, deadline)
+  const { key, offset, timers } = await namedTimersOf(context, entity, store.loadDeadline())
   const due = timers.filter(({ dueAt }) => dueAt <= lastTimer.ref.dueAt)
   const [first, last] = [due[0], due.at(-1)]
   if (first === undefined || last === undefined) return loaded
   if (!batch.some(({ ref }) => ref.offset === offset)) {
     // The index may have got this record after the batch was taken, and with it messages that are due before its timers.
-    const earlier = pending.timersBefore(entity, last.dueAt, waiting)
+    const earlier = inbox.timersBefore(entity, last.dueAt)
     const missing = earlier.filter(({ id }) => !messages.some((message) => message.id === id))
-    for (const message of await withValues(context, missing, deadline)) insert(loaded, message, message.ref.dueAt)
+    for (const message of await withValues(context, missing)) insert(loaded, message, message.ref.dueAt)
   }
-  const ref = { isTimer: true, dueAt: first.dueAt, offset, hash: pending.hashOf(key) }
+  const ref = { isTimer: true, dueAt: first.dueAt, offset, hash: inbox.hashOf(key) }
   for (const { id, dueAt } of due) insert(loaded, { ...keyOfTimer(entity, id), ref, key, value: undefined }, dueAt)
   return loaded
 }
 
-/** Leaves out the messages that are no longer pending. */
-async function withValues(
-  { store, partition, pending, attempts }: LoadingContext,
+/** Leaves out the messages that are no longer pending. Returns a promise only if a record has to be read. */
+function withValues(
+  { store, partition, inbox, attempts }: LoadingContext,
   messages: readonly PendingMessage[],
-  deadline: Deadline,
-): Promise<LoadedMessage[]> {
-  // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
-  const records = await Promise.all(messages.map(({ key }) => store.newest(partition, key, deadline)))
-  const loaded: LoadedMessage[] = []
-  for (const [index, { afterMs, id, entity, ref, key }] of messages.entries()) {
-    const value = records[index]?.value
-    // The read of `newest` may also have brought the last mark of an earlier owner.
-    if (value && !pending.stops(ref)) loaded.push({ afterMs, id, entity, ref, key, value })
-    else attempts.forget(id)
+): LoadedMessage[] | Promise<LoadedMessage[]> {
+  const pendingOf = (records: readonly (FoundRecord | null | undefined)[]): LoadedMessage[] => {
+    const all = messages.map(({ afterMs, id, entity, ref, key }, index) => {
+      const value = records[index]?.value
+      // The read of `newest` may also have brought the last mark of an earlier owner.
+      return value && !inbox.stops(ref) ? { afterMs, id, entity, ref, key, value } : void attempts.forget(id)
+    })
+    return all.every((one) => one !== undefined) ? all : all.filter((one) => one !== undefined)
   }
-  return loaded
+  const cached = messages.map(({ key }) => store.inMemory(partition, key))
+  if (!cached.includes(undefined)) return pendingOf(cached)
+  // `newest` reads to the end first if an earlier owner, or a write of this member, may have deleted the message.
+  const deadline = store.loadDeadline()
+  return Promise.all(messages.map(({ key }) => store.newest(partition, key, deadline))).then(pendingOf)
 }
 
 function insert(loaded: LoadedMessage[], timer: LoadedMessage, dueAt: number): void {

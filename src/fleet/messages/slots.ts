@@ -3,19 +3,21 @@
  *
  * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
  */
+import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import type { LoopBudget } from '../durable/loop-budget.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { Search, Workload } from './search.js'
 
 export interface SlotHolder {
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
-  readonly bytes: number
+  bytes: number
   /** Called when it has got the slot for which it has queued. */
   resume(): void
 }
 
 /**
- * - `turn`: the mailbox has stood back for the search for a deadly message.
+ * - `turn`: the mailbox has found no room for its next batch, or has stood back for the search for a deadly message.
  * - `retry`, `stuck`: its message has failed a few times, or many times.
  */
 export type SlotQueue = 'turn' | 'retry' | 'stuck'
@@ -23,31 +25,28 @@ export type SlotQueue = 'turn' | 'retry' | 'stuck'
 export interface SlotsOptions {
   readonly runtime: Runtime
   readonly search: Search
-  /** Whether functions use up the event loop. Further mailboxes would then only wait for it. */
-  isBusy(): boolean
+  /** While functions use up the event loop, further mailboxes would only wait for it. */
+  readonly budget: Pick<LoopBudget, 'isBusy'>
   /** Called when `hasRoom` may have become true. */
   freed(): void
 }
 
-/** The batches of all slots have about as many messages in all, which limits the wait of an `update`. */
-const maxSlots = 512
-/** An entity in bulk costs about a quarter of a mailbox, so an `update` waits as long for these. */
-const maxInBulk = 2_048
+/** Limits the load on what `receive` calls. All batches have about as many messages, which limits the wait of an `update`. */
+const maxCalling = 512
+/** The others only wait for their commit, and the more of them share a transaction, the less each costs. */
+const maxSlots = 2_048
 const maxBytesInSlots = 32 * 1024 * 1024
-export const slowAfterMs = 1_000
+const slowAfterMs = 1_000
 const maxSlow = 10_000
 const maxSlowBytes = 64 * 1024 * 1024
 /** A retry that succeeds does not count, so that a member recovers at full speed once the cause is gone. */
 const retriesPerSecond = 100
 
 export class Slots implements Workload {
-  /** The entities that are being received in bulk. */
-  inBulk = 0
-  /** Those of them whose write has been in flight for `slowAfterMs`. */
-  slowInBulk = 0
   readonly #options: SlotsOptions
-  readonly #holders = new Set<SlotHolder>()
-  readonly #ages: IdleList<SlotHolder>
+  readonly #holders: IdleList<SlotHolder>
+  /** The holders whose calls of `receive` have not all returned. */
+  readonly #calling = new Set<SlotHolder>()
   readonly #slow = new Map<SlotHolder, number>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
     turn: new Set(),
@@ -63,30 +62,21 @@ export class Slots implements Workload {
 
   constructor(options: SlotsOptions) {
     this.#options = options
-    this.#ages = new IdleList(options.runtime, slowAfterMs, (holder) => this.#expire(holder))
+    this.#holders = new IdleList(options.runtime, slowAfterMs, (holder) => this.#expire(holder))
   }
 
   get hasRoom(): boolean {
-    return !this.#options.search.stopsOthers && this.#holders.size < this.#limit
-  }
-
-  get hasRoomInBulk(): boolean {
-    return this.inBulk < Math.min(maxInBulk, maxBytesInSlots / this.#meanBytes)
-  }
-
-  /** Whether due messages wait for room in bulk. If slow writes take half of it, they go to mailboxes instead. */
-  get waitsForBulk(): boolean {
-    return !this.hasRoomInBulk && 2 * this.slowInBulk < this.inBulk
+    return !this.#options.search.stopsOthers && !this.#isFull
   }
 
   /** How many messages one batch may have now. */
   get batchLimit(): number {
-    return Math.ceil(this.#limit / Math.max(1, this.#holders.size))
+    return Math.ceil(Math.min(maxCalling, this.#limit) / Math.max(1, this.#holders.size))
   }
 
   /** Set while so many mailboxes are slow that further ones keep their slots. */
   get problem(): string | undefined {
-    if (this.#hasRoomForSlow || this.#holders.size < this.#limit) return undefined
+    if (this.#hasRoomForSlow || !this.#isFull) return undefined
     return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been receiving for over a second, so other messages wait; give what \`receive\` awaits a timeout, or lower durable.timeoutMs`
   }
 
@@ -98,18 +88,31 @@ export class Slots implements Workload {
     return this.#slow.size > 0
   }
 
-  /** Gives the holder a slot, also if there is no room, or lets its slot begin anew. */
+  /** Gives the holder a slot, also if there is no room. */
   take(holder: SlotHolder): void {
     this.#dropSlow(holder)
     this.#holders.add(holder)
-    this.#ages.add(holder)
+    this.#calling.add(holder)
+  }
+
+  /** Lets the slot begin anew for a further batch. False if the holder has to queue for that. */
+  renew(holder: SlotHolder): boolean {
+    const isWriting = this.#holders.has(holder) && !this.#calling.has(holder)
+    if (isWriting && this.#calling.size >= maxCalling) return false
+    this.take(holder)
+    return true
+  }
+
+  /** Call it when the holder only waits for its commit. */
+  noteWriting(holder: SlotHolder): void {
+    if (this.#calling.delete(holder) && this.#calling.size === maxCalling - 1) inNoCallersContext(() => this.grant())
   }
 
   /** Frees the holder's slot, and takes it out of its queue. */
   release(holder: SlotHolder): void {
     this.#dropSlow(holder)
     this.#holders.delete(holder)
-    this.#ages.delete(holder)
+    this.#calling.delete(holder)
     this.grant()
   }
 
@@ -121,7 +124,8 @@ export class Slots implements Workload {
     return { cancel: () => void this.#queues[queue].delete(holder) }
   }
 
-  noteBytes(bytes: number): void {
+  noteBytes(holder: SlotHolder, bytes: number): void {
+    holder.bytes = Math.max(holder.bytes, bytes)
     this.#meanBytes += (bytes - this.#meanBytes) / 8
   }
 
@@ -131,7 +135,7 @@ export class Slots implements Workload {
 
   /** Cancels the timers. Call it when no mailbox is left. */
   rest(): void {
-    this.#ages.clear()
+    this.#holders.clear()
     this.#timer?.cancel()
     this.#timer = undefined
   }
@@ -140,19 +144,23 @@ export class Slots implements Workload {
     return Math.min(maxSlots, Math.ceil(maxBytesInSlots / this.#meanBytes))
   }
 
+  get #isFull(): boolean {
+    return this.#calling.size >= maxCalling || this.#holders.size >= this.#limit
+  }
+
   get #hasRoomForSlow(): boolean {
     return this.#slow.size < maxSlow && this.#slowBytes < maxSlowBytes
   }
 
   #expire(holder: SlotHolder): void {
-    if (!this.#hasRoomForSlow || this.#options.isBusy()) {
-      this.#ages.add(holder)
+    if (!this.#hasRoomForSlow || this.#options.budget.isBusy) {
+      this.#holders.add(holder)
       return
     }
-    this.#holders.delete(holder)
+    this.#calling.delete(holder)
     this.#slow.set(holder, holder.bytes)
     this.#slowBytes += holder.bytes
-    this.noteBytes(holder.bytes)
+    this.noteBytes(holder, holder.bytes)
     this.grant()
   }
 

@@ -6,7 +6,6 @@ import { type EntityName, isShard, parseEntityName, partitionShard } from '../..
 import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import { isTraced } from '../../telemetry/tracing.js'
 import type { Durables } from '../durable/durables.js'
 import type { TimerRemoval } from '../durable/member-storage.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
@@ -14,7 +13,7 @@ import type { Handle } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
 import { partitionOf } from '../log/partitions.js'
-import { Receiver } from '../messages/receiver.js'
+import { Scheduler } from '../messages/scheduler.js'
 import { searchOf } from '../messages/search.js'
 import { joinedIn } from '../placement/placement.js'
 import { Partitions } from './partitions.js'
@@ -33,7 +32,7 @@ export class PartitionedEntities<State> extends Entities<State> {
   readonly partitions: Partitions<State>
   /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
   readonly #strays: ServedEntities<void>
-  readonly #receiver: Receiver
+  readonly #scheduler: Scheduler
   readonly #unlisten: readonly (() => void)[]
   #isLeaving = false
 
@@ -41,21 +40,20 @@ export class PartitionedEntities<State> extends Entities<State> {
     super({ ...options, hooks: withoutNotes(options) }, { includes: () => false })
     const { membership, runtime, durables, isBare, warn, diagnostics, firstReads } = options
     const { store, settings } = durables
-    const receiver = new Receiver({
+    const scheduler = new Scheduler({
       ...{ membership, runtime, store, diagnostics, receive: settings.receive },
-      durables: durables.context,
+      budget: durables.budget,
       search: searchOf(durables.processRuntime),
-      isIdle: (entity) => isBare && this.served.get(entity) === undefined && !isTraced(diagnostics, 'entity'),
-      open: (entity) => this.openForMailbox(entity) as Promise<Handle<State>>,
+      open: (entity) => this.openForMailbox(entity) as Handle<State> | Promise<Handle<State>>,
       commit: (entity, records) => this.#inTerm(entity, (served) => durables.commit(served, records)),
       removeTimer: (entity, removal) => this.#removeTimer(durables, entity, removal),
     })
     const alert = (message: string): void => diagnostics.alert({ fleet: membership.fleet }, message)
     const terms = this.served
-    const partitions = new Partitions({ membership, runtime, store, firstReads, terms, receiver, isBare, warn, alert })
+    const partitions = new Partitions({ membership, runtime, store, firstReads, terms, scheduler, isBare, warn, alert })
     const hooks = { start: () => undefined, finish: () => undefined }
     this.partitions = partitions
-    this.#receiver = receiver
+    this.#scheduler = scheduler
     this.#strays = new ServedEntities<void>({
       membership,
       runtime,
@@ -79,15 +77,15 @@ export class PartitionedEntities<State> extends Entities<State> {
 
   override get problem(): string | undefined {
     const ended = this.options.durables?.store.ended?.message
-    return ended ?? this.partitions.problem ?? this.#receiver.problem ?? super.problem
+    return ended ?? this.partitions.problem ?? this.#scheduler.problem ?? super.problem
   }
 
   override get stats(): Entities<State>['stats'] {
-    return { ...super.stats, messages: this.#receiver.stats }
+    return { ...super.stats, messages: this.#scheduler.health.stats }
   }
 
-  get messageReport(): Receiver['report'] {
-    return this.#receiver.report
+  get messageReport(): Scheduler['health']['report'] {
+    return this.#scheduler.health.report
   }
 
   protected get isLeaving(): boolean {
@@ -115,7 +113,7 @@ export class PartitionedEntities<State> extends Entities<State> {
   }
 
   override close(): void {
-    this.#receiver.close()
+    this.#scheduler.close()
     super.close()
     this.#strays.close()
     for (const unlisten of this.#unlisten) unlisten()
@@ -133,7 +131,7 @@ export class PartitionedEntities<State> extends Entities<State> {
   ): Promise<boolean> {
     if (this.served.get(entity) === undefined) this.#add(entity)
     const isErased = await super.forgetAsAsked(entity, request, signal)
-    if (isErased) this.#receiver.resume(this.#partitionOf(entity), entity)
+    if (isErased) this.partitions.open(this.#partitionOf(entity))?.mailboxes?.resume(entity)
     return isErased
   }
 

@@ -5,44 +5,22 @@
  * serves on until then, so that callers wait only for the handoff.
  */
 import { Notifier } from '../../base/notifier.js'
-import type { Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityName, partitionSet, partitionShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { StateStore } from '../durable/state-store.js'
 import type { Ownership } from '../entities/handle.js'
-import type { ServedEntities } from '../entities/served-entities.js'
-import type { Membership } from '../member/membership.js'
-import type { Receiver } from '../messages/receiver.js'
 import type { MoveRules, SetDefinition, ShardStart } from '../shards/shard-set.js'
-import { ServedPartition } from './served-partition.js'
-import { StateSilence } from './state-silence.js'
+import { type PartitionContext, ServedPartition } from './served-partition.js'
 
-export interface PartitionsOptions<State> {
-  readonly membership: Membership
-  readonly runtime: Runtime
-  readonly store: StateStore
+export interface PartitionsOptions<State> extends Omit<PartitionContext<State>, 'lastFinish' | 'changes'> {
   readonly firstReads: Services['firstReads']
-  readonly terms: ServedEntities<State>
-  readonly receiver: Pick<Receiver, 'start' | 'stop'>
-  readonly isBare: boolean
-  warn(entity: EntityName, error: unknown, message: string): void
   alert(message: string): void
 }
 
-/** How long the source of a move waits for a target that shows no progress. The deadline of a `leave` can end the wait sooner. */
-const longestWaitMs = 30_000
 /** How often the target of a move shows progress. A shorter read costs no write. */
 const progressEveryMs = 10_000
 /** A handoff that began while this member's row showed the partition as ready arrives within this time. */
 const longestHandoffMs = 10_000
-
-/** Since when (monotonic ms) a move has this target, and the target shows this progress. */
-interface TargetWait {
-  readonly at: number
-  readonly target: MemberId | undefined
-  readonly progress: number | undefined
-}
 
 export class Partitions<State> implements SetDefinition, MoveRules {
   readonly name: string = partitionSet
@@ -53,21 +31,18 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   readonly #options: PartitionsOptions<State>
   /** A partition stays here until it has settled. */
   readonly #served = new Map<number, ServedPartition<State>>()
-  /** The served partitions that the plan gives to another member. */
-  readonly #unwantedSince = new Map<number, TargetWait>()
   /** The partitions that this member has shown as ready, and has not got yet: when it last showed each, in monotonic ms. */
   readonly #expected = new Map<number, number>()
-  readonly #silence: StateSilence
   readonly #lastFinish = { at: Number.NEGATIVE_INFINITY }
+  #hasReportedProblem = false
   #wanted: ReadonlySet<number> = new Set()
   #ready: readonly number[] = []
   #shownProgress = { count: 0, bytes: 0, at: Number.NEGATIVE_INFINITY }
 
   constructor(options: PartitionsOptions<State>) {
-    const { store, runtime, membership } = options
+    const { store } = options
     this.shards = Array.from({ length: store.partitionCount }, (_, partition) => partitionShard(partition))
     this.#options = options
-    this.#silence = new StateSilence(runtime, store, membership.leaseMs)
     store.onIndexed = () => this.#publishReady()
   }
 
@@ -76,7 +51,8 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   }
 
   get problem(): string | undefined {
-    return this.#silence.problem
+    for (const { problem } of this.#served.values()) if (problem !== undefined) return problem
+    return undefined
   }
 
   /** The partition if its entities can be opened here. */
@@ -94,34 +70,19 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     return this.#expected.has(partition)
   }
 
-  start(ownership: Ownership, { number, isAfterCrash, replan }: ShardStart): ServedPartition<State> {
-    const { runtime, terms, isBare, warn, store, receiver } = this.#options
-    const closed = (): void => {
-      receiver.stop(number)
-      this.#silence.unwatch(number)
-      this.changes.notify()
-    }
-    this.#silence.watch(number)
-    const shared = { runtime, terms, isBare, warn, lastFinish: this.#lastFinish }
-    let finish: ReturnType<Receiver['start']>
-    const lastWrite = (): Promise<void> | undefined => finish?.()
-    const served = new ServedPartition({ ...shared, ownership, closed, lastWrite, idleFinished: replan })
-    store.own(number)
-    this.#served.set(number, served)
-    if (served.isOpen) finish = receiver.start(number, { name: served.name, term: served.term }, isAfterCrash)
-    this.#unwantedSince.delete(number)
-    this.#expected.delete(number)
-    void served.settled.then(() => {
-      this.#served.delete(number)
-      store.disown(number)
-    })
+  start(ownership: Ownership, start: ShardStart): ServedPartition<State> {
+    const context = { ...this.#options, lastFinish: this.#lastFinish, changes: this.changes }
+    const served = new ServedPartition(context, ownership, start)
+    this.#served.set(start.number, served)
+    this.#expected.delete(start.number)
+    void served.settled.then(() => this.#served.delete(start.number))
     this.changes.notify()
     return served
   }
 
   planned(wanted: ReadonlySet<number>, forecast: readonly number[]): void {
     this.#wanted = wanted
-    for (const partition of wanted) if (this.#unwantedSince.delete(partition)) this.#served.get(partition)?.stay()
+    for (const partition of wanted) this.#served.get(partition)?.stay()
     const now = this.#options.runtime.monotonicNow()
     for (const [partition, at] of this.#expected) if (now - at >= longestHandoffMs) this.#expected.delete(partition)
     this.#options.store.indexOnly(new Set([...this.#served.keys(), ...wanted, ...this.#expected.keys(), ...forecast]))
@@ -129,24 +90,13 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     this.#publishProgress()
     this.changes.notify()
     // A plan is made every second, so the check needs no timer of its own.
-    const silence = this.#options.store.ended === undefined ? this.#silence.takeNews() : undefined
-    if (silence !== undefined) this.#options.alert(silence)
+    const problem = this.#options.store.ended === undefined ? this.problem : undefined
+    if (problem !== undefined && !this.#hasReportedProblem) this.#options.alert(problem)
+    this.#hasReportedProblem = problem !== undefined
   }
 
   mayGo(partition: number, target: MemberId | undefined): boolean {
-    const { membership, runtime, store } = this.#options
-    const served = this.open(partition)
-    if (served === undefined) return true
-    const now = runtime.monotonicNow()
-    const row = target === undefined ? undefined : membership.log.view.members.newest.get(target)?.row
-    const known = this.#unwantedSince.get(partition)
-    const keepsWait = known !== undefined && known.target === target && known.progress === row?.readProgress
-    const since = keepsWait ? known : { at: now, target, progress: row?.readProgress }
-    this.#unwantedSince.set(partition, since)
-    const isTargetReady = target === undefined || row?.readyPartitions?.includes(partition)
-    // Without its own index this member answers nobody, so waiting would gain nothing.
-    const hasWaited = isTargetReady === true || !store.isIndexed(partition) || now - since.at >= longestWaitMs
-    return hasWaited && served.finishIdle()
+    return this.open(partition)?.mayGoTo(target) ?? true
   }
 
   /** One count serves for all partitions, because a broker may fill its responses from one partition until that is read. */

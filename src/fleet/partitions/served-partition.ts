@@ -1,35 +1,50 @@
 /**
- * One partition of the state topic while this member serves it, with the terms of its entities.
+ * One partition of the state topic while this member serves it, with its entities, its mailboxes and the wait for its move.
  *
  * A former owner that lives still has a valid token. So the partition's row is written only after `settled`, when no
  * entity can be opened any more, and all their writes and erasures have ended.
  */
 import { deferred } from '../../base/deferred.js'
 import { whenAborted } from '../../base/linked-signal.js'
+import type { Notifier } from '../../base/notifier.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import { longPollMs } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { StateStore } from '../durable/state-store.js'
 import type { Ownership } from '../entities/handle.js'
 import type { ServedEntities } from '../entities/served-entities.js'
 import type { EntityPartition, ServedEntity } from '../entities/served-entity.js'
-import type { ShardWorker } from '../shards/shard-set.js'
+import type { Membership } from '../member/membership.js'
+import type { Mailboxes } from '../messages/mailboxes.js'
+import type { Scheduler } from '../messages/scheduler.js'
+import type { ShardStart, ShardWorker } from '../shards/shard-set.js'
 
-export interface PartitionOptions<State> {
+/** The context that the partitions of one member share. */
+export interface PartitionContext<State> {
+  readonly membership: Membership
   readonly runtime: Runtime
   readonly terms: ServedEntities<State>
-  readonly ownership: Ownership
+  readonly store: StateStore
+  readonly scheduler: Scheduler
   /** The fleet has neither `start` nor `finish`. */
   readonly isBare: boolean
   /** When an idle entity of any partition last ended in time, in monotonic ms. They all share the turns for `finish`. */
   readonly lastFinish: { at: number }
-  /** Called when the partition takes no further entity. */
-  closed(): void
-  /** Called once, when all its entities have ended. It must not reject. */
-  lastWrite(): Promise<void> | undefined
-  /** Called when `finishIdle` has ended all its entities. */
-  idleFinished(): void
+  /** Notified when a partition takes no further entity. */
+  readonly changes: Notifier
   warn(entity: EntityName, error: unknown, message: string): void
 }
 
+/** Since when (monotonic ms) a move has this target, and the target shows this progress. */
+interface TargetWait {
+  readonly at: number
+  readonly target: MemberId | undefined
+  readonly progress: number | undefined
+}
+
+/** How long the source of a move waits for a target that shows no progress. The deadline of a `leave` can end the wait sooner. */
+const longestWaitMs = 30_000
 // Callers of all entities wait while a partition ends, and an `open` gives up after 2 s.
 const handlesGraceMs = 1_000
 const haltAfterMs = 1_500
@@ -41,30 +56,58 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   readonly term: bigint
   readonly isBare: boolean
   readonly settled: Promise<void>
-  readonly #options: PartitionOptions<State>
+  /** Undefined if the state topic can no longer be used. */
+  readonly mailboxes: Mailboxes | undefined
+  readonly #options: PartitionContext<State>
+  readonly #number: number
+  readonly #replan: () => void
+  /** In monotonic ms. */
+  readonly #servedSince: number
   readonly #entities = new Set<ServedEntity<State>>()
   readonly #end: () => void
   #isOpen = true
   #isEmptied = false
   #haltTimer: Timer | undefined
+  /** Set while the plan gives the partition to another member. */
+  #targetWait: TargetWait | undefined
   /** The entities that were idle when `finishIdle` was first called, and have not ended. */
   #idle: { readonly left: Set<ServedEntity<State>>; progressAt: number } | undefined
 
-  constructor(options: PartitionOptions<State>) {
-    const { name, term, signal } = options.ownership
+  constructor(options: PartitionContext<State>, { name, term, signal }: Ownership, start: ShardStart) {
+    const { membership, runtime, store, scheduler } = options
+    const { number: partition, isAfterCrash, replan } = start
     const { promise, resolve } = deferred<void>()
     this.name = name as EntityName
     this.term = term
     this.isBare = options.isBare
     this.settled = promise
     this.#options = options
-    this.#end = resolve
+    this.#number = partition
+    this.#replan = replan
+    this.#servedSince = runtime.monotonicNow()
+    this.#end = () => {
+      store.disown(partition)
+      resolve()
+    }
+    const inbox = store.own(partition, () => scheduler.wake())
+    const uncleanAt = isAfterCrash ? membership.brokerNow() : undefined
+    this.mailboxes = inbox && scheduler.add({ partition, term: { name: this.name, term }, inbox, uncleanAt })
     whenAborted(signal, () => this.stop())
   }
 
   /** Whether entities may be added. */
   get isOpen(): boolean {
     return this.#isOpen
+  }
+
+  /** Set if Kafka does not respond to the partition's Fetches. The lease is still renewed, so nothing else shows that. */
+  get problem(): string | undefined {
+    const { membership, runtime, store } = this.#options
+    const since = this.#servedSince
+    const silentMs = runtime.monotonicNow() - Math.max(since, store.lastAnswerAt(this.#number) ?? since)
+    // An idle partition responds only once in a long poll, and a poll begins anew when a partition is added to it.
+    if (!this.#isOpen || silentMs <= Math.max((2 * membership.leaseMs) / 3, 2 * longPollMs)) return undefined
+    return `No Fetch of ${store.topic}-${this.#number} has succeeded for ${Math.round(silentMs)} ms, so this member sees no new messages there, and loads of state may fail; check the partition's leader and the network to it, or drain this member`
   }
 
   add(entity: EntityName): ServedEntity<State> {
@@ -80,11 +123,27 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     this.#settleIfDone()
   }
 
+  /** Whether the move may begin. The partition is served on while the target reads it ahead. */
+  mayGoTo(target: MemberId | undefined): boolean {
+    const { membership, runtime, store } = this.#options
+    const partition = this.#number
+    const now = runtime.monotonicNow()
+    const row = target === undefined ? undefined : membership.log.view.members.newest.get(target)?.row
+    const known = this.#targetWait
+    const keepsWait = known !== undefined && known.target === target && known.progress === row?.readProgress
+    const since = keepsWait ? known : { at: now, target, progress: row?.readProgress }
+    this.#targetWait = since
+    const isTargetReady = target === undefined || row?.readyPartitions?.includes(partition)
+    // Without its own index this member answers nobody, so waiting would gain nothing.
+    const hasWaited = isTargetReady === true || !store.isIndexed(partition) || now - since.at >= longestWaitMs
+    return hasWaited && this.#finishIdle()
+  }
+
   /**
    * Calls `finish` for the idle entities while the partition is still served, so that few are left when callers have to
    * wait. Returns whether that is done, or was given up.
    */
-  finishIdle(): boolean {
+  #finishIdle(): boolean {
     if (this.isBare) return true
     const now = this.#options.runtime.monotonicNow()
     if (this.#idle === undefined) {
@@ -108,15 +167,16 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     return left.size === 0
   }
 
-  /** Call it when the move for which `finishIdle` was called is off. */
+  /** Call it when the plan leaves the partition here. */
   stay(): void {
-    this.#idle = undefined
+    this.#targetWait = this.#idle = undefined
   }
 
   stop(): void {
     if (!this.#isOpen) return
     this.#isOpen = false
-    this.#options.closed()
+    if (this.mailboxes !== undefined) this.#options.scheduler.remove(this.mailboxes)
+    this.#options.changes.notify()
     this.#haltTimer = this.#options.runtime.setTimer(haltAfterMs, () => this.#force([...this.#entities]))
     for (const served of this.#entities) if (served.isSpare) served.end({ why: 'its partition moves' })
     this.#handOff(this.#entities, () => true)
@@ -147,14 +207,14 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   #noteProgress(served: ServedEntity<State>): void {
     if (this.#idle?.left.delete(served) !== true) return
     this.#idle.progressAt = this.#options.runtime.monotonicNow()
-    if (this.#idle.left.size === 0) this.#options.idleFinished()
+    if (this.#idle.left.size === 0) this.#replan()
   }
 
   #settleIfDone(): void {
     if (this.#isOpen || this.#entities.size > 0 || this.#isEmptied) return
     this.#isEmptied = true
     this.#haltTimer?.cancel()
-    const writing = this.#options.lastWrite()
+    const writing = this.mailboxes?.writeLast()
     if (writing === undefined) this.#end()
     else void writing.then(this.#end)
   }

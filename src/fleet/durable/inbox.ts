@@ -1,7 +1,8 @@
 /**
- * The pending messages of one partition of a state topic, and the requests to discard some. It is a part of the
+ * The only holder of the pending messages of one partition, so the mark needs nothing else. It is a part of the
  * partition's index, which has their keys. Their bodies stay in Kafka.
  *
+ * A message is *waiting*, *held* behind an open transaction, *due* for its entity's mailbox, or *stopped* by the mark.
  * The named timers of an entity wait as one message, which is due with the earliest of them.
  */
 import { utf8 } from '../../format/bytes.js'
@@ -20,10 +21,11 @@ import {
 import { keyPartition } from '../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../topics/read/markers.js'
 import { AttemptedMessages } from './attempted-messages.js'
+import { DueMessages, type PendingMessage } from './due-messages.js'
 import type { KeyOffsets } from './key-offsets.js'
-import { type MessageHeap, MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
+import { MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
 
-export interface PendingOptions {
+export interface InboxOptions {
   readonly fleet: FleetName
   readonly partition: number
   readonly partitionCount: number
@@ -36,11 +38,8 @@ export interface PendingOptions {
   settled(record: SettledRecord): Promise<void>
   /** Called for a message that lies in another partition than its entity. */
   misplaced(offset: bigint): void
-}
-
-export interface PendingMessage extends MessageKey {
-  readonly ref: MessageRef
-  readonly key: Uint8Array
+  /** Called when there may be new work for the owner of the partition. */
+  changed(): void
 }
 
 export interface StoredMark {
@@ -66,7 +65,7 @@ interface Hold {
 /** References to deleted messages stay in the queue until they outnumber the pending ones by so many. */
 const maxSpareRefs = 1_024
 
-export class PendingMessages {
+export class Inbox {
   /** Stopped messages do not count. */
   count = 0
   /** The newest record of a mark that the index has read. Its `mark` is undefined if it does not count. */
@@ -75,8 +74,6 @@ export class PendingMessages {
   readonly deleted = { offset: -1, dueAt: -1 }
   /** Counts the erasures of messages by this member. A message that was loaded before one may be gone. */
   erasures = 0
-  /** Set while this member receives the partition's messages. It is called when one may have become due. */
-  onChange: (() => void) | undefined
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
   readonly #attempted = new AttemptedMessages((message) => this.#offsetOf(message) !== undefined)
@@ -84,25 +81,33 @@ export class PendingMessages {
   readonly #timerCounts = new Map<number, number>()
   /** By offset, the messages that have come back below the mark. */
   readonly #stopped = new Map<number, MessageRef>()
-  readonly #options: PendingOptions
-  #queue = new MessageQueue()
+  readonly #options: InboxOptions
+  #waiting = new MessageQueue()
   /** The messages that are held back, by `laneOf`. */
   readonly #held = new Map<string, Hold>()
+  readonly #due = new Map<EntityName, DueMessages>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
   #isTurnOfTimers = false
 
-  constructor(options: PendingOptions) {
+  constructor(options: InboxOptions) {
     this.#options = options
   }
 
   /** When the next timer is due. Infinite if there is none. */
   get nextTimerAt(): number {
-    return this.#queue.timers.firstDueAt
+    return this.#waiting.timers.firstDueAt
   }
 
-  /** When the earliest message is due that `due` has not yielded. Infinite if there is none. */
+  /** Infinite if there is no message. */
   get earliestDueAt(): number {
-    const queue = this.#queue
+    let earliest = this.earliestWaitingAt
+    for (const due of this.#due.values()) earliest = Math.min(earliest, due.earliestDueAt)
+    return earliest
+  }
+
+  /** The same, for the messages that no mailbox has yet. */
+  get earliestWaitingAt(): number {
+    const queue = this.#waiting
     while (queue.earliest.first !== undefined && !this.#isPending(queue.earliest.first)) queue.earliest.take()
     return [...this.#held.values()].reduce(
       (at, held) => Math.min(at, held.queue.earliest.firstDueAt),
@@ -129,7 +134,7 @@ export class PendingMessages {
     this.count = 0
     this.marked = unmarked
     this.#stopped.clear()
-    this.#queue = new MessageQueue()
+    this.#waiting = new MessageQueue()
     this.#held.clear()
     this.#discards.clear()
     this.#attempted.clear()
@@ -147,10 +152,10 @@ export class PendingMessages {
       if (isDeleted) this.noteDeleted(Number(record.offset), Number(record.appendTime ?? -1))
       if (isDeleted) this.#attempted.noteDeleted(message)
       if (isDeleted) this.#dropSpareRefs()
-      else this.#queue.add({ ...timingOf(message, record), hash: this.hashOf(key) })
+      else this.#waiting.add({ ...timingOf(message, record), hash: this.hashOf(key) })
     } else if (isDeleted) this.#discards.delete(message.id)
     else this.#discards.set(message.id, message)
-    if (!isDeleted) this.onChange?.()
+    if (!isDeleted) this.#options.changed()
   }
 
   /** Call it when the index has taken a record of attempts. */
@@ -158,7 +163,7 @@ export class PendingMessages {
     const message = parseAttemptsKey(this.#options.fleet, key)
     if (message === undefined || !this.#belongsHere(message)) return
     if (value === null) this.#attempted.delete(message)
-    else if (this.#attempted.add(message)) this.onChange?.()
+    else if (this.#attempted.add(message)) this.#options.changed()
   }
 
   /** As `take`, for a key of named timers. */
@@ -173,10 +178,10 @@ export class PendingMessages {
     if (replaced !== undefined) this.#timerCounts.delete(replaced)
     if (value === null) this.noteDeleted(offset, appendedAt)
     else if (count !== 1) this.#timerCounts.set(offset, count)
-    if (dueAt !== undefined) this.#queue.add({ isTimer: true, dueAt, offset, hash: this.hashOf(key) })
+    if (dueAt !== undefined) this.#waiting.add({ isTimer: true, dueAt, offset, hash: this.hashOf(key) })
     this.#attempted.noteTimers(entity, value)
     this.#dropSpareRefs()
-    this.onChange?.()
+    this.#options.changed()
   }
 
   hashOf(key: Uint8Array): number {
@@ -216,7 +221,7 @@ export class PendingMessages {
     if (keyKind(key) === 'timers') return false
     this.#stopped.set(ref.offset, ref)
     this.count -= 1
-    this.onChange?.()
+    this.#options.changed()
     return true
   }
 
@@ -225,12 +230,12 @@ export class PendingMessages {
     const { mark } = this.marked
     if (mark === undefined) return
     const before = this.#stopped.size
-    this.#queue.walk((ref) => {
+    this.#waiting.walk((ref) => {
       this.stops(ref)
       return rankOf(ref) < (ref.isTimer ? mark.dueAt : mark.offset)
     })
     if (this.#stopped.size === before) return
-    const { timers, undelayed } = this.#queue
+    const { timers, undelayed } = this.#waiting
     for (const heap of [timers, undelayed]) heap.keepOnly(({ offset }) => !this.#stopped.has(offset))
   }
 
@@ -244,39 +249,63 @@ export class PendingMessages {
     return key !== undefined && !this.#options.isReplaced(key, offset)
   }
 
-  /** Walks over the messages that `due` has not yielded, and some deleted ones. */
+  /** Walks over all pending messages, and some deleted ones. */
   walk(visit: RefVisitor): void {
-    this.#queue.walk(visit)
+    this.#waiting.walk(visit)
     for (const { queue } of this.#held.values()) queue.walk(visit)
+    for (const due of this.#due.values()) due.walk(visit)
   }
 
   /**
-   * Takes out the messages that are due at `now`, one for each step. A step may yield nothing, so that the caller can
-   * limit its work. Timers and undelayed messages take turns, so a flood of one kind does not stop the other.
-   * The caller must not await anything between two steps.
+   * Moves the messages that are due at `now` to `dueOf` their entities, and yields the entity of each. A step may yield
+   * nothing, so that the caller can limit its work. Timers and undelayed messages take turns, so a flood of one kind does
+   * not stop the other. The caller must not await anything between two steps.
    */
-  *due(now: number): Generator<PendingMessage | undefined> {
-    if (this.#queue.undelayed.size + this.#held.size === 0 && this.nextTimerAt > now) return
+  *admitDue(now: number): Generator<EntityName | undefined> {
+    if (this.#waiting.undelayed.size + this.#held.size === 0 && this.nextTimerAt > now) return
     const open = this.#openMessages()
     for (const [lane, { behind, queue }] of this.#held) {
       if (open.get(lane)?.record === behind) continue
       this.#held.delete(lane)
-      this.giveBack(queue.drain(), [])
+      for (const ref of queue.drain()) this.#waiting.add(ref)
     }
     for (let ref = this.#takeDue(now); ref !== undefined; ref = this.#takeDue(now)) {
       const message = this.find(ref)
-      yield message === undefined || this.#holdBack(message, open) ? undefined : message
+      const isAdmitted = message !== undefined && !this.#holdBack(message, open)
+      if (isAdmitted) this.dueOf(message.entity).add(message)
+      yield isAdmitted ? message.entity : undefined
     }
   }
 
-  /** The entity's delayed messages that are due before `dueAt`, here or in `handedOut`. They stay where they are. */
-  timersBefore(entity: EntityName, dueAt: number, handedOut: MessageHeap): readonly PendingMessage[] {
+  /** Call `release` when the entity's mailbox ends. */
+  dueOf(entity: EntityName): DueMessages {
+    const known = this.#due.get(entity)
+    if (known !== undefined) return known
+    const due = new DueMessages(this)
+    this.#due.set(entity, due)
+    return due
+  }
+
+  /** All that is left for the entity waits again, because this member may own the partition again. */
+  release(entity: EntityName): void {
+    const due = this.#due.get(entity)
+    this.#due.delete(entity)
+    for (const discard of due?.discards ?? []) this.#discards.set(discard.id, discard)
+    due?.walk((ref) => {
+      this.#waiting.add(ref)
+      return true
+    })
+  }
+
+  /** The entity's delayed messages that are due before `dueAt`. They stay where they are. */
+  timersBefore(entity: EntityName, dueAt: number): readonly PendingMessage[] {
     const found = new Map<number, PendingMessage>()
-    for (const heap of [this.#queue.timers, handedOut]) {
-      heap.walk((ref) => {
-        const message = ref.dueAt < dueAt ? this.find(ref) : undefined
+    for (const messages of [this.#waiting, this.#due.get(entity)]) {
+      messages?.walk((ref) => {
+        if (!ref.isTimer || ref.dueAt >= dueAt) return false
+        const message = this.find(ref)
         if (message?.entity === entity && !message.isNamed) found.set(ref.offset, message)
-        return ref.dueAt < dueAt
+        return true
       })
     }
     return [...found.values()].sort((one, next) => one.ref.offset - next.ref.offset)
@@ -288,14 +317,8 @@ export class PendingMessages {
     return discards
   }
 
-  /** Takes back what was not carried out, because this member may own the partition again. */
-  giveBack(refs: Iterable<MessageRef>, discards: Iterable<MessageKey>): void {
-    for (const ref of refs) this.#queue.add(ref)
-    for (const discard of discards) this.#discards.set(discard.id, discard)
-  }
-
   #takeDue(now: number): MessageRef | undefined {
-    const { timers, undelayed } = this.#queue
+    const { timers, undelayed } = this.#waiting
     this.#isTurnOfTimers = !this.#isTurnOfTimers
     return timers.firstDueAt <= now && (this.#isTurnOfTimers || undelayed.size === 0) ? timers.take() : undelayed.take()
   }
@@ -312,8 +335,8 @@ export class PendingMessages {
       this.#held.set(lane, held)
       void this.#options.settled(earlier.record).then(() => {
         if (this.#held.get(lane) === held) this.#held.delete(lane)
-        this.giveBack(held.queue.drain(), [])
-        this.onChange?.()
+        for (const ref of held.queue.drain()) this.#waiting.add(ref)
+        this.#options.changed()
       })
     }
     this.#held.get(lane)?.queue.add(message.ref)
@@ -370,7 +393,7 @@ export class PendingMessages {
   }
 
   #dropSpareRefs(): void {
-    const { size, timers, undelayed } = this.#queue
+    const { size, timers, undelayed } = this.#waiting
     if (size <= 2 * this.count + maxSpareRefs) return
     for (const heap of [timers, undelayed]) heap.keepOnly((ref) => this.#isPending(ref))
   }

@@ -16,7 +16,7 @@ const firstWindow = 16
 const periodMs = 100
 const busyMs = 1_000
 
-export class Pace {
+export class LoopBudget {
   readonly #runtime: Runtime
   readonly #sliceMs: number
   /** Callers' updates and messages take turns, so that a backlog of one kind does not stop the other. */
@@ -38,28 +38,20 @@ export class Pace {
     return this.#runtime.monotonicNow() < this.#busyUntil
   }
 
-  /** Whether functions wait for their turn. One that does not queue would overtake them. */
-  get hasQueue(): boolean {
-    return this.#isAdmitting
-  }
-
-  /** Whether a synchronous function may still begin in this turn of the event loop. */
-  get hasTime(): boolean {
-    return !this.#isSliceUsed()
-  }
-
   /** Resolves when the calls that are ready have run. Entities share it, so that their writes share a transaction. */
   nextTurn(): Promise<void> {
     return (this.#slice ?? this.#beginSlice()).over
   }
 
-  /** Undefined if a function may begin now. Otherwise it must begin right when the promise resolves. */
-  admit(isMessage: boolean, hasPlace: boolean): Promise<void> | undefined {
-    if (hasPlace && !this.#isSliceUsed()) return undefined
-    if (!this.#isAdmitting && !this.#isSliceUsed() && !this.#isWindowFull()) return undefined
-    const admitted = new Promise<void>((resolve) => this.#queues[isMessage ? 1 : 0].add(resolve))
+  /** Whether a function may begin now. `hasPlace` is true if it needs no place in the window. */
+  admits(hasPlace: boolean): boolean {
+    return hasPlace ? !this.#isSliceUsed() : !this.#isAdmitting && !this.#isSliceUsed() && !this.#isWindowFull()
+  }
+
+  /** Calls `begin` later, when its function may begin. */
+  enqueue(isMessage: boolean, begin: () => void): void {
+    this.#queues[isMessage ? 1 : 0].add(begin)
     if (!this.#isAdmitting) void this.#admitQueued()
-    return admitted
   }
 
   /** Call it when a function has returned a promise. Call the result once, when that has settled or is given up. */
@@ -79,6 +71,7 @@ export class Pace {
   async #admitQueued(): Promise<void> {
     const [updates, messages] = this.#queues
     this.#isAdmitting = true
+    await Promise.resolve()
     for (let queue = updates; updates.size + messages.size > 0; queue = queue === updates ? messages : updates) {
       for (;;) {
         if (this.#isSliceUsed()) await this.nextTurn()
@@ -93,8 +86,6 @@ export class Pace {
       if (begin === undefined) continue
       queue.delete(begin)
       begin()
-      // The function begins in this microtask, so the next check sees what it has taken.
-      await Promise.resolve()
     }
     this.#isAdmitting = false
   }

@@ -3,17 +3,14 @@ import { shortestRetentionMs } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { encodeMark, type Mark, markKey, markKeyBytes } from '../../format/fleet/mark.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { RefVisitor } from '../durable/message-queue.js'
-import { type PendingMessages, unmarked } from '../durable/pending-messages.js'
+import { type Inbox, unmarked } from '../durable/inbox.js'
 import { isBeyond, type MarkBounds, nextMark } from './mark-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 
-export interface MarkerOptions extends PartitionTerm {
+export interface MarkWriterOptions extends PartitionTerm {
   readonly runtime: Runtime
   readonly diagnostics: Pick<Diagnostics, 'warn'>
-  readonly pending: PendingMessages
-  /** Walks over the messages that `pending` has handed out. */
-  walkHandedOut(visit: RefVisitor): void
+  readonly inbox: Inbox
 }
 
 export const markEveryMs = 10_000
@@ -21,8 +18,8 @@ export const markEveryMs = 10_000
 const longestPauseMs = 300_000
 const longestUncoveredMs = shortestRetentionMs / 4
 
-export class Marker {
-  readonly #options: MarkerOptions
+export class MarkWriter {
+  readonly #options: MarkWriterOptions
   /** The index may lack this mark yet. */
   #written = unmarked
   #writing: Promise<void> | undefined
@@ -30,7 +27,7 @@ export class Marker {
   /** Deletions that the mark has not reached, and since when, in monotonic ms. */
   #uncovered: (MarkBounds & { readonly since: number; isReported?: true }) | undefined
 
-  constructor(options: MarkerOptions) {
+  constructor(options: MarkWriterOptions) {
     this.#options = options
   }
 
@@ -50,7 +47,7 @@ export class Marker {
   }
 
   get #stored(): Mark | undefined {
-    const { marked } = this.#options.pending
+    const { marked } = this.#options.inbox
     return (marked.offset < this.#written.offset ? this.#written : marked).mark
   }
 
@@ -73,7 +70,7 @@ export class Marker {
   }
 
   #next(): Mark | undefined {
-    const { membership, store, partition, pending, walkHandedOut } = this.#options
+    const { membership, store, partition, inbox } = this.#options
     const index = store.reachableIndexOf(partition)
     if (store.topicId === undefined || index === undefined) return undefined
     // The index may be incomplete, or lack a newer mark, which the next one must not fall behind.
@@ -83,19 +80,16 @@ export class Marker {
       stored: this.#stored,
       settledBelow: index.settledBelow,
       brokerNow: membership.brokerNow(),
-      deleted: pending.deleted,
-      walk: (visit) => {
-        pending.walk(visit)
-        walkHandedOut(visit)
-      },
-      isPending: (ref) => pending.isUndeleted(ref),
+      deleted: inbox.deleted,
+      walk: (visit) => inbox.walk(visit),
+      isPending: (ref) => inbox.isUndeleted(ref),
     })
   }
 
   #watchDelay(now: number): void {
-    const { membership, store, diagnostics, partition, pending } = this.#options
+    const { membership, store, diagnostics, partition, inbox } = this.#options
     if (this.#uncovered === undefined || isBeyond(this.#stored, this.#uncovered)) {
-      this.#uncovered = isBeyond(this.#stored, pending.deleted) ? undefined : { ...pending.deleted, since: now }
+      this.#uncovered = isBeyond(this.#stored, inbox.deleted) ? undefined : { ...inbox.deleted, since: now }
     }
     const uncovered = this.#uncovered
     if (uncovered === undefined || uncovered.isReported || now - uncovered.since < longestUncoveredMs) return

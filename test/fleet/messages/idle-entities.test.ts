@@ -1,4 +1,4 @@
-/** Messages to idle entities, which a synchronous `receive` gets in bulk. */
+/** Messages to idle entities, and what has to wait for their writes. */
 import { describe, expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
@@ -11,24 +11,21 @@ useCluster(withOrders)
 
 const [name = '', ...others] = namesIn(1, 200)
 
-/** A member whose first receipt has shown that `receive` is synchronous. `paths` has the bodies that came in bulk. */
 async function member(receive: Receive = note, options: PodOptions = {}) {
-  const inBulk: unknown[] = []
+  const bodies: unknown[] = []
   const pod = await receiving('a', {
     ...options,
     receive(state, body, turn) {
-      if (body === 'first') return undefined
-      if (new Error().stack?.includes('BulkEntity')) inBulk.push(body)
+      bodies.push(body)
       return receive(state, body, turn)
     },
   })
   const leader = await sender()
   const send = (...records: ReturnType<Pod['fleet']['message']>[]) => clock.settle(leader.send(records))
-  await send(pod.fleet.message('warm', 'first'))
   await clock.advance(200)
   return {
     ...pod,
-    inBulk,
+    bodies,
     send,
     to: (entity: string, body: unknown, afterMs = 0) => pod.fleet.message(entity, body, { afterMs }),
   }
@@ -38,24 +35,24 @@ const hasOrders = ({ request }: ArrivedRequest): boolean =>
   request.api === 'Produce' && request.topics.some(({ topic }) => topic === 'orders')
 
 test.each([0, 500])(
-  'messages with a delay of %d ms are received in bulk, each with the stamp of its entity',
+  'messages with a delay of %d ms are received, each with the stamp of its entity',
   async (afterMs) => {
     const a = await member()
     await a.send(...others.map((entity) => a.to(entity, entity, afterMs)))
     expect(await notesAfter(1_000)).toEqual(others.map((entity) => `${entity}:${entity}`))
-    expect([a.inBulk, await pendingKeys()]).toEqual([others, []])
+    expect([a.bodies, await pendingKeys()]).toEqual([others, []])
     const roles = cluster.committed('orders').map(({ headers }) => String(headers['mandate-role']))
     expect(roles).toEqual(others.map((entity) => `wallets/${entity}`))
   },
 )
 
-test('a named timer is received in bulk, and may set the next one', async () => {
+test('a named timer may set the next one', async () => {
   const a = await member((state, body, turn) => {
     note(state, body, turn)
     if (Number(body) < 3) turn.setTimer('tick', Number(body) + 1, { afterMs: 500 })
   })
   await a.send(a.to(name, 1))
-  expect([await notesAfter(3_000), a.inBulk]).toEqual([[1, 2, 3].map((body) => `${name}:${body}`), [1, 2, 3]])
+  expect([await notesAfter(3_000), a.bodies]).toEqual([[1, 2, 3].map((body) => `${name}:${body}`), [1, 2, 3]])
 })
 
 test('a chain of messages to one entity sees each state, although the index lags', async () => {
@@ -65,7 +62,7 @@ test('a chain of messages to one entity sees each state, although the index lags
   })
   await a.send(a.to(name, 20), a.to(name, 20))
   await clock.advance(5_000)
-  expect([(await stored()).get(name), a.inBulk.length]).toEqual(['{"balance":142}', 42])
+  expect([(await stored()).get(name), a.bodies.length]).toEqual(['{"balance":142}', 42])
 })
 
 test('a throw counts as the first attempt, and the later messages wait in their order', async () => {
@@ -76,9 +73,9 @@ test('a throw counts as the first attempt, and the later messages wait in their 
   })
   await a.send(...['before', 'bad', 'after'].map((body) => a.to(name, body)))
   expect(await notesAfter(3_000)).toEqual(['before', 'bad', 'after'].map((body) => `${name}:${body}`))
-  expect([attempts, a.inBulk]).toEqual([
+  expect([attempts, a.bodies]).toEqual([
     [1, 2, 3],
-    ['before', 'bad'],
+    ['before', 'bad', 'bad', 'bad', 'after'],
   ])
 })
 
@@ -93,12 +90,12 @@ test('a refused write blocks only its own entity', async () => {
   expect([values().length, statsOf(a)]).toMatchObject([others.length + 1, { pending: 2, stuck: 1 }])
 })
 
-describe('while the write of a bulk receipt is in flight', () => {
+describe('while the write of a receipt is in flight', () => {
   async function inFlight() {
     const a = await member()
     cluster.rule({ when: hasOrders }, { do: 'delay', ms: 700 })
     await a.send(a.to(name, 'slow'))
-    await until(() => a.inBulk.length === 1)
+    await until(() => a.bodies.length === 1)
     return a
   }
 
@@ -120,11 +117,11 @@ describe('while the write of a bulk receipt is in flight', () => {
   })
 })
 
-test('a partition does not move while a bulk write waits for its topic, which the row of the move could overtake', async () => {
+test('a partition does not move while the write of a receipt waits for its topic, which the row of the move could overtake', async () => {
   const toLate: Receive = (_, body, turn) => turn.send({ topic: 'late', messages: [{ value: String(body) }] })
   const a = await member(toLate)
   await a.send(a.to(name, 'once'))
-  await until(() => a.inBulk.length === 1)
+  await until(() => a.bodies.length === 1)
   const leaving = a.fleet.leave()
   await clock.advance(200)
   expect((await clock.settle(a.fleet.describe('/@state/1'))).owner).toBe('a')
@@ -135,20 +132,20 @@ test('a partition does not move while a bulk write waits for its topic, which th
   expect(values('late')).toEqual(['once'])
 })
 
-test('writes that fill the room in bulk while they wait for their topic do not hold up other messages', async () => {
+test('writes that fill all slots while they wait for their topic do not hold up other messages', async () => {
   const a = await member((state, body, turn) => {
     if (body === 'waits') turn.send({ topic: 'missing', messages: [{ value: 'never' }] })
     else note(state, body, turn)
   })
   await a.send(...Array.from({ length: 2_100 }, (_, index) => a.to(`waits-${index}`, 'waits')))
   await clock.advance(200)
-  expect(a.inBulk).toHaveLength(2_048)
+  expect(a.bodies).toHaveLength(2_048)
   await a.send(a.to(name, 'good'))
   expect(await notesAfter(1_500)).toEqual([`${name}:good`])
 })
 
-describe('a receive that returns its first promise in bulk', () => {
-  test('is called once, and later messages go to mailboxes', async () => {
+describe('a receive that returns a promise only sometimes', () => {
+  test('is called once, and holds up only its entity's later messages', async () => {
     const gate = deferred<void>()
     const a = await member((state, body, turn) =>
       body === 'slow' ? gate.promise.then(() => note(state, body, turn)) : note(state, body, turn),
@@ -157,7 +154,7 @@ describe('a receive that returns its first promise in bulk', () => {
     expect(await notesAfter(1_000)).toEqual(['other:beside'])
     gate.resolve()
     expect(await notesAfter(1_000)).toEqual(['other:beside', `${name}:slow`, `${name}:later`])
-    expect(a.inBulk.filter((body) => body !== 'beside')).toEqual(['slow'])
+    expect(a.bodies.filter((body) => body !== 'beside')).toEqual(['slow', 'later'])
   })
 
   test.each(['its time is up', 'its member leaves'])('is given up when %s', async (event) => {
@@ -170,6 +167,6 @@ describe('a receive that returns its first promise in bulk', () => {
     if (event === 'its member leaves')
       await clock.settle(a.fleet.leave()).then(() => receiving('b', { receive: hangsOnce }))
     expect(await notesAfter(4_000)).toEqual([`${name}:hangs ${event === 'its time is up' ? 2 : 1}`])
-    expect([signals[0]?.aborted, a.inBulk]).toEqual([true, ['hangs']])
+    expect([signals[0]?.aborted, a.bodies]).toEqual([true, ['hangs', 'hangs']])
   })
 })

@@ -1,0 +1,157 @@
+/** Tells operators about the messages of a member: its health, its figures and its warnings. */
+import { staleReplicaRunbook } from '../../base/retention.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { MessageStats } from '../../client/internals.js'
+import { type Attempts, isStuck } from '../../format/fleet/attempts.js'
+import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
+import { type MessageReport, stoppedText } from '../../format/fleet/message-report.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import type { Inbox } from '../durable/inbox.js'
+import type { DurableSettings } from '../durable/options.js'
+import type { PartitionTerm } from './partition-write.js'
+
+export interface MessageHealthOptions extends Pick<PartitionTerm, 'membership' | 'store'> {
+  readonly runtime: Runtime
+  readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
+  readonly receive: DurableSettings['receive']
+}
+
+interface IndexedPartition {
+  readonly partition: number
+  readonly inbox: Inbox
+  lagMsAt(now: number): number
+}
+
+/** A failure keeps only the text of its error, because thousands of entities may fail. */
+export interface MessageFailure {
+  readonly entity: EntityName
+  readonly id: string
+  readonly attempts: Attempts
+}
+
+/** Kafka ends the transaction of a crashed sender sooner, unless its lease is as long. */
+const longestHoldMs = 60_000
+const maxNamed = 10
+const searchWarningEveryMs = 30_000
+
+export class MessageHealth {
+  /** How many entities have a suspect as their next message. */
+  suspects = 0
+  readonly #options: MessageHealthOptions
+  readonly #indexed: () => readonly IndexedPartition[]
+  /** By mailbox, in the order of their first failures. */
+  readonly #failures = new Map<object, MessageFailure>()
+  #nextSearchWarningAt = Number.NEGATIVE_INFINITY
+  #hasReportedStopped = false
+
+  constructor(options: MessageHealthOptions, indexed: () => readonly IndexedPartition[]) {
+    this.#options = options
+    this.#indexed = indexed
+  }
+
+  get problem(): string | undefined {
+    const [stuck] = this.#stuck
+    if (stuck !== undefined) return this.#explain(stuck)
+    const pending = this.#options.receive === undefined ? this.#sum('count') : 0
+    return pending === 0
+      ? (this.#longHold ?? this.#stoppedProblem)
+      : `Nobody receives the pending messages of this member's partitions (${pending}); set durable.receive`
+  }
+
+  get stats(): MessageStats {
+    const now = this.#options.membership.brokerNow()
+    const stuck = this.#stuck
+    return {
+      pending: this.#sum('count'),
+      overdueMs: this.#indexed().reduce((ms, { inbox }) => Math.max(ms, now - inbox.earliestDueAt), 0),
+      stopped: this.#sum('stoppedCount'),
+      suspects: this.suspects,
+      stuck: stuck.length,
+      stuckEntities: stuck.slice(0, maxNamed).map(({ entity }) => entity),
+    }
+  }
+
+  /** The figures of pending and stuck messages that this member publishes for other processes. */
+  get report(): MessageReport {
+    const { pending, overdueMs, stuck, stopped } = this.stats
+    const [now, indexed] = [this.#options.membership.brokerNow(), this.#indexed()]
+    const lagMs = indexed.reduce((ms, partition) => Math.max(ms, partition.lagMsAt(now)), 0)
+    const stuckMessages = this.#stuck
+      .slice(0, maxNamed)
+      .map(({ entity, id, attempts }) => ({ entity, id, attempts: attempts.failures, error: attempts.error ?? '' }))
+    return { pending, overdueMs, lagMs, stuck, stuckMessages, stopped, partitions: indexed.length }
+  }
+
+  /** `error` is set if an attempt has just failed in this process. */
+  noteFailure(mailbox: object, failure: MessageFailure | undefined, error?: unknown): void {
+    if (failure === undefined) return void this.#failures.delete(mailbox)
+    this.#failures.set(mailbox, failure)
+    const { failures, deaths } = failure.attempts
+    const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failures.size <= maxNamed)
+    if (!isNews) return
+    const { diagnostics, membership } = this.#options
+    const fields = { fleet: membership.fleet, entity: failure.entity, err: error }
+    diagnostics[failures === 1 && deaths === 0 ? 'warn' : 'alert'](fields, this.#explain(failure))
+  }
+
+  reportStopped(): void {
+    const { diagnostics, membership } = this.#options
+    const problem = this.#stoppedProblem
+    if (problem !== undefined && !this.#hasReportedStopped) diagnostics.alert({ fleet: membership.fleet }, problem)
+    this.#hasReportedStopped = problem !== undefined
+  }
+
+  reportSearch(): void {
+    const { diagnostics, membership, runtime } = this.#options
+    const now = runtime.monotonicNow()
+    if (now < this.#nextSearchWarningAt) return
+    this.#nextSearchWarningAt = now + searchWarningEveryMs
+    const message =
+      'Searching for a message that ends its process: owners have died repeatedly while some messages were due, so these suspects run in groups and take longer; see docs/reference/messages.md#a-message-that-ends-its-process'
+    diagnostics.warn({ fleet: membership.fleet }, message)
+  }
+
+  reportDiscard({ entity, id }: MessageKey, outcome: DiscardOutcome): void {
+    const { diagnostics, membership } = this.#options
+    const what = {
+      discarded: 'is discarded, as an operator has asked',
+      'too-late':
+        "was not discarded, because the operator's request came too late: it had been received or discarded already",
+      stopped: 'was stopped, and is deleted now, as an operator has asked. It had been received or discarded before',
+    }[outcome]
+    diagnostics.warn({ fleet: membership.fleet, entity }, `The message ${id} to '${entity}' ${what}`)
+  }
+
+  #sum(figure: 'count' | 'stoppedCount'): number {
+    return this.#indexed().reduce((sum, { inbox }) => sum + inbox[figure], 0)
+  }
+
+  get #stuck(): readonly MessageFailure[] {
+    return [...this.#failures.values()].filter(({ attempts }) => isStuck(attempts))
+  }
+
+  get #stoppedProblem(): string | undefined {
+    const owned = this.#indexed().find(({ inbox }) => inbox.stoppedCount > 0)
+    const first = owned?.inbox.firstStopped
+    if (owned === undefined || first === undefined) return undefined
+    return `${stoppedText(this.#sum('stoppedCount'))}. One is ${first.id} to '${first.entity}' in ${this.#options.store.topic}-${owned.partition}; see ${staleReplicaRunbook}`
+  }
+
+  get #longHold(): string | undefined {
+    const { membership, store } = this.#options
+    for (const { partition, inbox } of this.#indexed()) {
+      const hold = inbox.heldSince(membership.brokerNow() - longestHoldMs)
+      if (hold === undefined) continue
+      return `Messages to '${hold.entity}' wait for the transaction at offset ${hold.behind.offset} of ${store.topic}-${partition}, which has been open for over a minute; if it stays, use \`kafka-transactions.sh abort\``
+    }
+    return undefined
+  }
+
+  #explain({ entity, id, attempts: { failures, retryAt, error } }: MessageFailure): string {
+    const times = failures === 1 ? 'once' : `${failures} times`
+    const restMs = retryAt === undefined ? 0 : retryAt - this.#options.membership.brokerNow()
+    const when = restMs > 0 ? ` in ${Math.ceil(restMs / 1_000)} s` : ''
+    return `The message ${id} to '${entity}' has failed ${times}: ${error}. It is tried again${when}, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
+  }
+}

@@ -1,0 +1,123 @@
+/** Gives the partitions of a member their turns to begin due messages, and to write their marks. */
+import { inNoCallersContext } from '../../base/reentrancy.js'
+import { nextTurnOf, type Timer } from '../../base/runtime.js'
+import type { LoopBudget } from '../durable/loop-budget.js'
+import type { AttemptLogOptions } from './attempt-log.js'
+import type { Recipients } from './discarding.js'
+import { Mailboxes, type MailboxesOptions } from './mailboxes.js'
+import { markEveryMs } from './mark-writer.js'
+import { MessageHealth, type MessageHealthOptions } from './message-health.js'
+import type { Search } from './search.js'
+import { Slots } from './slots.js'
+
+export interface SchedulerOptions extends Recipients, MessageHealthOptions {
+  readonly search: Search
+  readonly budget: LoopBudget
+}
+
+/** Messages that lie together in a partition share their Fetch and their transaction marker. */
+const stepsPerPartition = 128
+const stepsPerTurn = 4_096
+/** The member looks at its timers at least this often, because the broker's clock may be set meanwhile. */
+const longestSleepMs = 10_000
+
+export class Scheduler {
+  readonly health: MessageHealth
+  readonly #options: SchedulerOptions
+  /** The partition that has waited longest for its turn comes first. */
+  readonly #queue = new Set<Mailboxes>()
+  readonly #slots: Slots
+  readonly #process: AttemptLogOptions['process']
+  #timer: Timer | undefined
+  #markTimer: Timer | undefined
+  #isRoundQueued = false
+
+  constructor(options: SchedulerOptions) {
+    const { runtime, budget, search } = options
+    this.health = new MessageHealth(options, () => this.#indexed)
+    this.#options = options
+    this.#slots = new Slots({ runtime, search, budget, freed: () => this.wake() })
+    const newName = (): string => Buffer.from(runtime.randomBytes(8)).toString('hex')
+    const named = { name: newName(), rename: () => void Object.assign(named, { name: newName() }) }
+    this.#process = named
+  }
+
+  get problem(): string | undefined {
+    return this.#slots.problem ?? this.health.problem
+  }
+
+  /** Call it when the entities of the partition can be opened. */
+  add(owned: Pick<MailboxesOptions, 'partition' | 'term' | 'inbox' | 'uncleanAt'>): Mailboxes {
+    const shared = { slots: this.#slots, health: this.health, process: this.#process }
+    const mailboxes = new Mailboxes({ ...this.#options, ...shared, ...owned })
+    this.#queue.add(mailboxes)
+    this.#options.search.workloads.add(this.#slots)
+    this.wake()
+    if (mailboxes.marks !== undefined) this.#markTimer ??= this.#markLater()
+    return mailboxes
+  }
+
+  remove(mailboxes: Mailboxes): void {
+    if (!this.#queue.delete(mailboxes)) return
+    mailboxes.close()
+    if (this.#queue.size > 0) return
+    this.#timer?.cancel()
+    this.#markTimer?.cancel()
+    this.#markTimer = undefined
+    this.#slots.rest()
+    this.#options.search.workloads.delete(this.#slots)
+  }
+
+  close(): void {
+    for (const mailboxes of this.#queue) this.remove(mailboxes)
+  }
+
+  /** Looks for due messages in the next turn of the event loop. */
+  wake(): void {
+    if (this.#isRoundQueued || this.#queue.size === 0) return
+    this.#isRoundQueued = true
+    void nextTurnOf(this.#options.runtime).then(() => {
+      this.#isRoundQueued = false
+      // The reader of the log has the context of whoever has joined, which may be a request.
+      inNoCallersContext(() => this.#round())
+    })
+  }
+
+  /** While a partition is read from its start, a message's tombstone may be yet to come. */
+  get #indexed(): readonly Mailboxes[] {
+    return [...this.#queue].filter(({ partition }) => this.#options.store.isIndexed(partition))
+  }
+
+  #markLater(): Timer {
+    return this.#options.runtime.setTimer(markEveryMs, () => {
+      this.#markTimer = this.#markLater()
+      inNoCallersContext(() => {
+        for (const { marks } of this.#queue) marks?.tick()
+      })
+    })
+  }
+
+  /** It runs no code of the user: mailboxes begin after it. */
+  #round(): void {
+    const { membership, runtime, receive } = this.#options
+    this.#timer?.cancel()
+    this.health.reportStopped()
+    const indexed = this.#indexed
+    for (const mailboxes of indexed) mailboxes.discardAsAsked()
+    if (receive === undefined) return
+    const now = membership.brokerNow()
+    let steps = 0
+    for (const mailboxes of indexed) {
+      // The next slot that is freed begins another round.
+      if (!this.#slots.hasRoom) return
+      const taken = mailboxes.wakeDue(now, stepsPerPartition)
+      if (taken > 0 && this.#queue.delete(mailboxes)) this.#queue.add(mailboxes)
+      steps += taken
+      if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
+      if (steps >= stepsPerTurn) return
+    }
+    const nextAt = indexed.reduce((at, { inbox }) => Math.min(at, inbox.nextTimerAt), Number.POSITIVE_INFINITY)
+    if (nextAt === Number.POSITIVE_INFINITY || nextAt <= now) return
+    this.#timer = runtime.setTimer(Math.min(nextAt - now, longestSleepMs), () => this.#round())
+  }
+}
