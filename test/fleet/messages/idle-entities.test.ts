@@ -145,7 +145,7 @@ test('writes that fill all slots while they wait for their topic do not hold up 
 })
 
 describe('a receive that returns a promise only sometimes', () => {
-  test('is called once, and holds up only its entity's later messages', async () => {
+  test('is called once, and holds up only the later messages of its entity', async () => {
     const gate = deferred<void>()
     const a = await member((state, body, turn) =>
       body === 'slow' ? gate.promise.then(() => note(state, body, turn)) : note(state, body, turn),

@@ -191,7 +191,7 @@ describe('a named timer', () => {
       turn.setTimer('small', 'small', { afterMs: 100 })
     })
     expect(await notesAfter(500)).toEqual([`${name}:small`])
-    expect(noted.mock.lastCall?.[0]).toBeGreaterThan(1_980_000)
+    expect(noted.mock.lastCall?.[1]).toBeGreaterThan(1_980_000)
   })
 
   test('whose record cannot be read for a while does not count the failures of other entities', async () => {

@@ -99,8 +99,8 @@ export interface FleetSetting {
   readonly isSynchronous?: boolean
 }
 
-/** Idle entities receive in bulk, and those that a caller holds or whose message has failed in their mailboxes. */
-const inBulk: Partial<FleetSetting> = { isSynchronous: true, hasHooks: false, cacheBytes: undefined, idleMs: 0 }
+/** Nothing is awaited between a due message and its write, and the term of an entity ends after each receipt. */
+const synchronous: Partial<FleetSetting> = { isSynchronous: true, hasHooks: false, cacheBytes: undefined, idleMs: 0 }
 
 /** Each odd seed has one. In the world of messages, the flood takes the place of the third. */
 const sieges: readonly Vice[] = ['hangs', 'obeys', 'hangs', 'throws', 'computes', 'kills', 'overruns', 'kills']
@@ -145,7 +145,7 @@ function withMessages(seed: number): Partial<FleetSetting> {
     wallAheadMs: pick(0, 0, 5_000),
     hasOldMembers: pick(false, false, true),
     hasFlood,
-    ...(seed % 6 === 4 && inBulk),
+    ...(seed % 6 === 4 && synchronous),
   }
 }
 
@@ -170,7 +170,7 @@ function withLifecycles(seed: number): Partial<FleetSetting> {
     shapes: pick([0], [1, 1, 1, 1, 1, 2], [0, 0, 1, 2], [0, 1], [1, 0, 2], [1, 1, 2, 0]),
     // Only a member that is born later meets a state that it has to migrate.
     ...(seed % 5 === 0 && { shapes: [0, 0, 1, 1], isNewestBroken: true }),
-    ...(isByPartition && seed % 6 === 4 && inBulk),
+    ...(isByPartition && seed % 6 === 4 && synchronous),
   }
 }
 

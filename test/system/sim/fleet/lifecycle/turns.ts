@@ -2,7 +2,6 @@
 import { sleep } from '../../../../../src/base/runtime.js'
 import type { EntityTurn, Migration, Updatable } from '../../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../../src/index.js'
-import { countPath } from '../bulk.js'
 import type { Applied } from '../codecs.js'
 import type { FleetLife } from '../life.js'
 import type { Letter } from '../messages/history.js'
@@ -59,7 +58,6 @@ export class Turns {
     if (this.#life.process.isDead) return new Promise(() => undefined)
     const throws = letter.kind === 'bad' || this.#world.clock.wallNow() < letter.failsUntil
     const plan = letter.kind === 'quiet' ? { isQuiet: true } : this.#drawWrite(0.25)
-    countPath(this.#world)
     const pauseMs = this.#world.setting.isSynchronous === true ? 0 : letter.pauseMs
     return this.#take({ ...plan, throws, pauseMs }, state, turn, letter.number).done
   }

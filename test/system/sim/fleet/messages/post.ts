@@ -3,7 +3,6 @@ import { sleep } from '../../../../../src/base/runtime.js'
 import type { NamedTurn, Ownership, ReceiveTurn } from '../../../../../src/fleet/index.js'
 import { type GuardedRecord, isCoordinationError } from '../../../../../src/index.js'
 import { aborted } from '../../../../support/aborted.js'
-import { countPath } from '../bulk.js'
 import type { Applied } from '../codecs.js'
 import type { FleetLife } from '../life.js'
 import { effectsTopic, feedName } from '../names.js'
@@ -41,7 +40,6 @@ export class Post {
     const { process, vices, name } = this.#life
     // The promises that were ready in a process that has just been killed still run.
     if (process.isDead) return new Promise(() => undefined)
-    countPath(world)
     const { attempt } = turn
     const now = (): number => clock.wallNow() + process.busyMs
     const vice = this.#viceOf(letter)

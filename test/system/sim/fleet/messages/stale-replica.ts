@@ -20,7 +20,7 @@ export async function replacesOld(world: FleetWorld): Promise<boolean> {
 
 /**
  * Until the next mark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
- * it. The seeds include all that receive in bulk.
+ * it. The seeds include all with a synchronous `receive`.
  */
 export async function waitsAcrossMark(world: FleetWorld): Promise<boolean> {
   const { setting, clock, cluster, history, counts, logs } = world
