@@ -105,7 +105,7 @@ export class Slots implements Workload {
 
   /** Call it when the holder only waits for its commit. */
   noteWriting(holder: SlotHolder): void {
-    if (this.#calling.delete(holder) && this.#calling.size === maxCalling - 1) inNoCallersContext(() => this.grant())
+    if (this.#calling.delete(holder)) inNoCallersContext(() => this.grant())
   }
 
   /** Frees the holder's slot, and takes it out of its queue. */

@@ -167,6 +167,6 @@ describe('a receive that returns a promise only sometimes', () => {
     if (event === 'its member leaves')
       await clock.settle(a.fleet.leave()).then(() => receiving('b', { receive: hangsOnce }))
     expect(await notesAfter(4_000)).toEqual([`${name}:hangs ${event === 'its time is up' ? 2 : 1}`])
-    expect([signals[0]?.aborted, a.bodies]).toEqual([true, ['hangs', 'hangs']])
+    expect([signals[0]?.aborted, signals.length]).toEqual([true, 2])
   })
 })

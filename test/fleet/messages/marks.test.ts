@@ -281,8 +281,8 @@ describe('a message that is pending when a mark is written is still received', (
   const toLateAsync: Receive = async (state, body, turn) => toLate(state, body, turn)
 
   describe.each([
-    ['in bulk', toLate],
-    ['in a mailbox', toLateAsync],
+    ['after a synchronous receive', toLate],
+    ['after an async one', toLateAsync],
   ])('if its write waits for a topic %s, and then fails', (_, receive) => {
     async function notesAfterFailure(): Promise<readonly string[]> {
       await passMark()

@@ -47,10 +47,7 @@ export function violationsOfMessages(world: FleetWorld, ledger: Ledger): readonl
   ]
 }
 
-/**
- * A slow `receive` keeps its slot for a second, and gets none before its message is committed. One further call needs no
- * slot: the first that returns a promise, which may run in bulk.
- */
+/** A slow `receive` keeps its slot for a second, and gets none before its message is committed. */
 function unbounded(
   messages: readonly LoggedMessage[],
   calls: ReadonlyMap<number, readonly Receive[]>,
@@ -61,7 +58,7 @@ function unbounded(
       letter.pauseMs > slotMs && calls.get(letter.number)?.some(({ at }) => at < record.markedAt + slotMs) === true,
   )
   return [...groupsOf(early, ({ partition, record }) => `${partition} ${record.marker}`).values()]
-    .filter(({ length }) => length > mostReceiving + 1)
+    .filter(({ length }) => length > mostReceiving)
     .map(({ length }) => `${length} slow receives began within a second in one process`)
 }
 
