@@ -1,8 +1,8 @@
 /**
  * Keeps the newest records of the indexed partitions in memory, up to a budget of bytes, so that a load needs no Fetch.
  *
- * Records are found by their offsets, which the index knows already. They lie in pages outside the heap, in the order of
- * their offsets. So a record costs its own bytes and 24 more, and the garbage collector does not visit it.
+ * Records are found by their offsets, which the index knows already. They lie in pages outside the heap, each for a range
+ * of offsets. So a record costs its own bytes and 24 more, and the garbage collector does not visit it.
  */
 import { maxInt32 } from '../../format/bytes.js'
 import { stateHeader } from '../../format/fleet/state.js'
@@ -17,12 +17,12 @@ const maxRecordBytes = pageBytes / 4
 const pageOverhead = 400
 /** A record begins with its timestamp (f64), the time to its marker (i32), and the lengths of value and header (u16 each). */
 const headBytes = 16
-/** The slots lie at the end of a page. Each has a record's offset minus the page's (u32), and its place (u32). */
+/** The slots lie at the end of a page, sorted. Each has a record's offset minus the page's (u32), and its place (u32). */
 const slotBytes = 8
 const released = 0xffffffff
 const maxSparePages = 16
-/** A page is compacted here, because a copy between two buffers makes a view for each record. */
-const scratch = new Uint8Array(pageBytes)
+/** A page is compacted from one half to the other, because a copy between two buffers makes a view for each record. */
+const scratch = new Uint8Array(2 * pageBytes)
 
 interface Page {
   readonly owner: PartitionValues
@@ -39,6 +39,8 @@ interface Page {
   /** Whether `get` has returned a view of `bytes`. */
   isViewed: boolean
 }
+
+type Content = Omit<Page, 'owner' | 'firstOffset'>
 
 /** The budget that the partitions of one member share. */
 export class ValueBudget {
@@ -67,7 +69,8 @@ export class PartitionValues {
   readonly #budget: ValueBudget
   /** By rising offsets. */
   readonly #pages: Page[] = []
-  #highest = -1
+  /** The page that was begun last. Only it and the page with the highest offsets may stay half empty. */
+  #filling: Page | undefined
   /** The records of a batch share their times, and converting a bigint is slow. */
   #times = { appendTime: 0n, markerTime: 0n, appendedAt: 0, openMs: 0 }
 
@@ -75,9 +78,9 @@ export class PartitionValues {
     this.#budget = budget
   }
 
-  /** Caches the record, unless it is a tombstone, too large, or out of order. */
+  /** Caches the record, unless it is a tombstone or too large. Records come in the order of their commits, not of their offsets. */
   add(offset: number, { value, headers, appendTime, markerTime }: SettledRecord): void {
-    if (value === null || appendTime === undefined || markerTime === undefined || offset <= this.#highest) return
+    if (value === null || appendTime === undefined || markerTime === undefined) return
     const header = headerValue(headers, stateHeader)
     const size = headBytes + value.length + (header?.length ?? 0)
     if (appendTime !== this.#times.appendTime || markerTime !== this.#times.markerTime) {
@@ -95,7 +98,6 @@ export class PartitionValues {
     bytes.set(value, end + headBytes)
     if (header) bytes.set(header, end + headBytes + value.length)
     addSlot(page, offset - page.firstOffset, size)
-    this.#highest = offset
   }
 
   get(offset: number, key: Uint8Array): FoundRecord | undefined {
@@ -126,12 +128,11 @@ export class PartitionValues {
     if (place === released) return
     page.liveBytes -= sizeAt(page, place) + slotBytes
     page.view.setUint32(slotAt(page, slot) + 4, released)
-    if (2 * page.liveBytes < page.bytes.length && page !== this.#pages.at(-1)) this.compact(page)
+    if (isSparse(page) && page !== this.#filling && page !== this.#pages.at(-1)) this.compact(page)
   }
 
   clear(): void {
     for (const page of this.#pages.splice(0)) this.#uncount(page)
-    this.#highest = -1
   }
 
   remove(page: Page): void {
@@ -145,31 +146,39 @@ export class PartitionValues {
       this.remove(page)
       return
     }
-    const old = { ...page }
     this.#uncount(page)
-    Object.assign(page, emptyPage(Buffer.allocUnsafeSlow(old.liveBytes)))
-    scratch.set(old.bytes)
-    for (let slot = 0; slot < old.slots; slot++) {
-      const place = placeIn(old, slot)
-      if (place === released) continue
-      const size = sizeAt(old, place)
-      scratch.copyWithin(page.end, place, place + size)
-      addSlot(page, old.view.getUint32(slotAt(old, slot)), size)
-    }
-    page.bytes.set(scratch.subarray(0, page.end))
-    this.#count(page)
+    this.#count(Object.assign(page, copyOf(page, 0, page.firstOffset)))
   }
 
   #pageFor(offset: number, size: number): Page | undefined {
-    const last = this.#pages.at(-1)
-    const hasRoom = last !== undefined && last.end + size <= slotAt(last, last.slots)
-    if (hasRoom && offset - last.firstOffset < released) return last
+    const found = this.#pages[this.#pageIndexOf(offset)]
+    const hasRoom = found !== undefined && found.end + size <= slotAt(found, found.slots)
+    if (hasRoom && offset - found.firstOffset < released) return found
     if (pageBytes + pageOverhead > this.#budget.limit) return undefined
-    if (last !== undefined && 2 * last.liveBytes < last.bytes.length) this.compact(last)
+    if (found !== undefined) this.#endBelow(found, offset)
+    const filled = this.#filling
+    if (filled !== undefined && isSparse(filled) && filled !== this.#pages.at(-1)) this.compact(filled)
     this.#budget.makeRoom(pageBytes + pageOverhead)
-    const bytes = this.#budget.spare.pop() ?? Buffer.allocUnsafeSlow(pageBytes)
-    const page = { owner: this, firstOffset: offset, ...emptyPage(bytes) }
-    this.#pages.push(page)
+    this.#filling = this.#insert(offset, emptyPage(this.#budget.spare.pop() ?? Buffer.allocUnsafeSlow(pageBytes)))
+    return this.#filling
+  }
+
+  /** Moves the records above the offset to a page of their own, because the ranges of pages must not overlap. */
+  #endBelow(page: Page, offset: number): void {
+    const slot = slotsBelow(page, offset - page.firstOffset)
+    if (slot < page.slots) {
+      const firstOffset = page.firstOffset + deltaIn(page, slot)
+      const above = copyOf(page, slot, firstOffset)
+      if (above.liveBytes > 0) this.#insert(firstOffset, above)
+      page.liveBytes -= above.liveBytes
+      page.slots = slot
+    }
+    if (isSparse(page)) this.compact(page)
+  }
+
+  #insert(firstOffset: number, content: Content): Page {
+    const page = { owner: this, firstOffset, ...content }
+    this.#pages.splice(this.#pageIndexOf(firstOffset) + 1, 0, page)
     this.#count(page)
     return page
   }
@@ -191,6 +200,7 @@ export class PartitionValues {
   }
 
   #uncount(page: Page): void {
+    if (page === this.#filling) this.#filling = undefined
     this.#budget.pages.delete(page)
     this.#budget.bytes -= page.bytes.length + pageOverhead
     const { spare } = this.#budget
@@ -198,14 +208,37 @@ export class PartitionValues {
   }
 }
 
-function emptyPage(bytes: Buffer): Omit<Page, 'owner' | 'firstOffset'> {
+function isSparse({ liveBytes, bytes }: Page): boolean {
+  return 2 * liveBytes < bytes.length
+}
+
+function emptyPage(bytes: Buffer): Content {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   return { bytes, view, slots: 0, end: 0, liveBytes: 0, isViewed: false }
 }
 
+/** The live records from slot `from` on, in a buffer of their size, for a page that begins at `firstOffset`. */
+function copyOf(page: Page, from: number, firstOffset: number): Content {
+  const live: number[] = []
+  for (let slot = from; slot < page.slots; slot++) if (placeIn(page, slot) !== released) live.push(slot)
+  const bytes = live.reduce((sum, slot) => sum + sizeAt(page, placeIn(page, slot)) + slotBytes, 0)
+  const copy = emptyPage(Buffer.allocUnsafeSlow(bytes))
+  scratch.set(page.bytes, pageBytes)
+  for (const slot of live) {
+    const place = placeIn(page, slot)
+    const size = sizeAt(page, place)
+    scratch.copyWithin(copy.end, pageBytes + place, pageBytes + place + size)
+    addSlot(copy, page.firstOffset + deltaIn(page, slot) - firstOffset, size)
+  }
+  copy.bytes.set(scratch.subarray(0, copy.end))
+  return copy
+}
+
 /** Notes a record of `size` bytes that was written at the page's `end`. */
-function addSlot(page: Page, delta: number, size: number): void {
-  const at = slotAt(page, page.slots)
+function addSlot(page: Content, delta: number, size: number): void {
+  const at = slotAt(page, slotsBelow(page, delta))
+  const free = slotAt(page, page.slots)
+  if (at > free) page.bytes.copyWithin(free, free + slotBytes, at + slotBytes)
   page.view.setUint32(at, delta)
   page.view.setUint32(at + 4, page.end)
   page.slots += 1
@@ -213,21 +246,29 @@ function addSlot(page: Page, delta: number, size: number): void {
   page.liveBytes += size + slotBytes
 }
 
-function slotAt({ bytes }: Page, slot: number): number {
+function slotAt({ bytes }: Content, slot: number): number {
   return bytes.length - slotBytes * (slot + 1)
 }
 
 /** The slot of the offset, or -1. */
 function slotOf(page: Page, offset: number): number {
   const delta = offset - page.firstOffset
-  for (let low = 0, high = page.slots - 1; low <= high; ) {
+  const slot = slotsBelow(page, delta)
+  return slot < page.slots && deltaIn(page, slot) === delta ? slot : -1
+}
+
+function slotsBelow(page: Content, delta: number): number {
+  let low = 0
+  for (let high = page.slots; low < high; ) {
     const middle = (low + high) >> 1
-    const found = page.view.getUint32(slotAt(page, middle))
-    if (found === delta) return middle
-    if (found < delta) low = middle + 1
-    else high = middle - 1
+    if (deltaIn(page, middle) < delta) low = middle + 1
+    else high = middle
   }
-  return -1
+  return low
+}
+
+function deltaIn(page: Content, slot: number): number {
+  return page.view.getUint32(slotAt(page, slot))
 }
 
 function placeIn(page: Page, slot: number): number {

@@ -12,13 +12,23 @@ function recordAt(offset: number, bytes: number): SettledRecord {
   return { value: Buffer.alloc(bytes, `${offset} `), headers, ...times } as unknown as SettledRecord
 }
 
+/** The offsets of 30,000 records in the order of their commits, if so many transactions are open at a time. */
+function* committedOffsets(random: () => number, writers: number): Generator<number> {
+  const open = Array.from({ length: writers }, (): number[] => [])
+  for (let offset = 0; offset < 30_000; ) {
+    const offsets = open[Math.floor(random() * writers)] ?? []
+    for (let left = random() ** 4 * 1_000; left > 0; left--) offsets.push(offset++)
+    if (random() < 0.5) yield* offsets.splice(0)
+  }
+}
+
 /** Replaces the records of random keys in three partitions. Returns the part of the newest records that is cached. */
-function churn(seed: number, budget: ValueBudget, keys: number, size: (draw: number) => number): number {
+function churn(seed: number, budget: ValueBudget, keys: number, size: (draw: number) => number, writers = 1): number {
   const random = seededRandom(seed)
   const partitions = [0, 1, 2].map(() => new PartitionValues(budget))
   const newest = new Map<number, { offset: number; record: SettledRecord; values: PartitionValues }>()
   let mostBytes = 0
-  for (let offset = 0; offset < 30_000; offset++) {
+  for (const offset of committedOffsets(random, writers)) {
     const number = Math.floor(random() * keys)
     const values = partitions[number % 3] as PartitionValues
     const replaced = newest.get(number)?.offset
@@ -47,13 +57,17 @@ function churn(seed: number, budget: ValueBudget, keys: number, size: (draw: num
   return hits.length / newest.size
 }
 
-test.each([1, 2, 3])('gives each record as it was added, or not at all, within its budget (seed %i)', (seed) => {
-  const cached = churn(seed, new ValueBudget(1_000_000), 2_000, (draw) => Math.floor(draw ** 20 * 20_000))
+test.each([1, 2, 10])('gives each record as it was added, or not at all, within its budget (%i writers)', (writers) => {
+  const cached = churn(writers, new ValueBudget(1_000_000), 2_000, (draw) => Math.floor(draw ** 20 * 20_000), writers)
   expect(cached).toBeGreaterThan(0.2)
 })
 
 test('keeps all values if they take half of the budget, however often they are replaced', () => {
   expect(churn(1, new ValueBudget(1_500_000), 3_000, () => 200)).toBe(1)
+})
+
+test.each([1, 2, 3])('keeps a record whose transaction commits after a later one (seed %i)', (seed) => {
+  expect(churn(seed, new ValueBudget(1_500_000), 3_000, () => 200, 10)).toBe(1)
 })
 
 test('keeps nothing if the budget is below a page', () => {
