@@ -21,10 +21,14 @@ export const stampNames: ReadonlySet<string> = new Set([roleHeader, termHeader, 
 
 /** The three headers of a stamp: `mandate-role`, `mandate-term`, `mandate-token`. */
 export function stampHeaders(stamp: Stamp): readonly (readonly [key: string, value: Uint8Array])[] {
+  return [[roleHeader, roleBytes(stamp.role)], ...termHeaders(stamp)]
+}
+
+/** The headers after the role, which the entities of one partition share. */
+export function termHeaders({ term, token }: Omit<Stamp, 'role'>): ReturnType<typeof stampHeaders> {
   return [
-    [roleHeader, roleBytes(stamp.role)],
-    [termHeader, encodeTerm(stamp.term)],
-    [tokenHeader, utf8(stamp.token.toString())],
+    [termHeader, encodeTerm(term)],
+    [tokenHeader, utf8(token.toString())],
   ]
 }
 

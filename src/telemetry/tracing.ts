@@ -99,8 +99,12 @@ const channels = {
 
 export const traceNames = Object.keys(channels) as readonly TraceName[]
 
+export function hasSubscribers(name: TraceName): boolean {
+  return channels[name].hasSubscribers
+}
+
 export function isTraced({ observers }: Observed, name: TraceName): boolean {
-  return observers.size > 0 || channels[name].hasSubscribers
+  return observers.size > 0 || hasSubscribers(name)
 }
 
 /** Calls `operation` in this tick, so that calls keep their order. */

@@ -112,8 +112,7 @@ export function encoderOfChange(
   state: object,
   before: ShapedState,
 ): () => ShapedState {
-  // JSON that this process wrote encodes to the same text again.
-  const isStable = settings.codec === undefined && !before.isLoaded
+  const isStable = settings.codec === undefined && (!before.isLoaded || isOwnJson(settings, state, before))
   const snapshot = isStable ? undefined : snapshotOf(state)
   const isMigrated = before.shape !== settings.migrations.length
   let unchanged = isMigrated ? undefined : before.encoded
@@ -126,6 +125,15 @@ export function encoderOfChange(
     if (snapshot !== undefined && matches(snapshot, state)) return before
     const after = encodeState(settings, names, state)
     return unchanged !== undefined && isSame(after, unchanged) ? before : inOwnShape(settings, after)
+  }
+}
+
+/** Whether this process would have written the same text. Comparing texts then shows a change, and is cheaper than snapshots. */
+function isOwnJson({ migrations }: DurableSettings, state: object, { encoded, shape }: ShapedState): boolean {
+  try {
+    return shape === migrations.length && 3 * encoded.length <= maxBytes && JSON.stringify(state) === encoded
+  } catch {
+    return false
   }
 }
 
@@ -229,8 +237,9 @@ function faultInObject(object: object, depth: number): JsonFault | undefined {
     const name = Object.hasOwn(prototype, 'constructor') ? prototype.constructor?.name : undefined
     return { path: '', found: name ? `an instance of ${name}` : 'an object with a prototype' }
   }
-  for (const name of Object.keys(object)) {
-    const value: unknown = Reflect.get(object, name)
+  for (const name in object) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 makes this form free within `for in`
+    const value = Object.prototype.hasOwnProperty.call(object, name) ? object[name as keyof object] : undefined
     const fault = value === undefined ? undefined : jsonFaultIn(value, depth)
     if (fault !== undefined) return { ...fault, path: stepTo(name) + fault.path }
   }

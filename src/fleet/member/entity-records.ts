@@ -18,7 +18,8 @@ import {
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { stateTopicPrefix } from '../../format/fleet/state.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
-import { stampHeaders } from '../../format/stamp.js'
+import { roleHeader } from '../../format/headers.js'
+import { stampHeaders, termHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
 import type { GuardedRecord, Sendable, SendOptions } from '../../index.js'
 import type { EntityTerm } from './membership.js'
@@ -34,6 +35,8 @@ export class EntityRecords {
   readonly #fleet: FleetName
   readonly #checkedTopics = new Set<string>()
   readonly #stamps = new Map<EntityTerm, { readonly stamp: Stamp; isUsed: boolean }>()
+  /** The encoded `termHeaders` of each partition, by its shard. */
+  readonly #shared = new Map<string, { readonly term: bigint; readonly token: FencingToken; readonly rest: Stamp }>()
   #stampedToken: FencingToken | undefined
   #sweep: Timer | undefined
 
@@ -87,8 +90,15 @@ export class EntityRecords {
     this.#stamps.clear()
   }
 
-  #encode({ name, term, isBrief }: EntityTerm, token: FencingToken): Stamp {
-    return encodeStamp(stampHeaders({ role: entityRole(this.#fleet, name), term, token }), isBrief)
+  #encode({ name, term, shard, isBrief }: EntityTerm, token: FencingToken): Stamp {
+    const role = entityRole(this.#fleet, name)
+    if (shard === undefined) return encodeStamp(stampHeaders({ role, term, token }), isBrief)
+    let shared = this.#shared.get(shard)
+    if (shared?.term !== term || shared.token !== token) {
+      shared = { term, token, rest: encodeStamp(termHeaders({ term, token })) }
+      this.#shared.set(shard, shared)
+    }
+    return encodeStamp([[roleHeader, role]], isBrief, shared.rest)
   }
 
   #sweepLater(): void {

@@ -143,7 +143,7 @@ export class Sends {
   #add(call: EntityCall): Promise<Positions> {
     const { terms, traffic } = this.#options
     const roleTerm = terms.current
-    traffic.count(call.term.name, call.messageCount, call.bytes)
+    traffic.count(call.term.shard ?? call.term.name, call.messageCount, call.bytes)
     call.order = this.#calls++
     call.term.countSends?.(1)
     const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)

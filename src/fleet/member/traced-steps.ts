@@ -2,7 +2,7 @@
 
 import { tracedSend } from '../../client/internals.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
-import { isTraced, type TraceFields, type TraceSubject, traced } from '../../telemetry/tracing.js'
+import { hasSubscribers, isTraced, type TraceFields, type TraceSubject, traced } from '../../telemetry/tracing.js'
 import type { EntityTerm, Membership } from './membership.js'
 
 export type EntityStep = TraceFields['entity']['step']
@@ -14,7 +14,7 @@ export function tracedStep<T>(
   operation: () => Promise<T>,
 ): Promise<T> {
   if (!isTraced(membership.diagnostics, 'entity')) return operation()
-  return traced(membership.diagnostics, 'entity', { ...subjectOf(membership, term), ...fields }, operation)
+  return traced(membership.diagnostics, 'entity', Object.assign(subjectOf(membership, term), fields), operation)
 }
 
 /** Sends an entity's records. One span covers the whole send, including retries after the member's re-election. */
@@ -29,10 +29,10 @@ export function sendOfEntity(
   return tracedSend(diagnostics, subjectOf(membership, term), records, (given) => membership.send(given, options, term))
 }
 
-/** Adds the subscribers' headers to the records of an update. Their span ends at once, as within `transact`. */
+/** Adds the subscribers' headers to the records of an update. Their span ends at once, as within `transact`, and no metric counts it. */
 export function withTraceHeaders(membership: Membership, term: EntityTerm, records: Sendable): Sendable {
   const { diagnostics } = membership
-  if (!isTraced(diagnostics, 'write')) return records
+  if (!hasSubscribers('write')) return records
   let withHeaders = records
   void tracedSend(diagnostics, { ...subjectOf(membership, term), isInTransact: true }, records, async (given) => {
     withHeaders = given

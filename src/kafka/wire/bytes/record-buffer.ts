@@ -1,6 +1,6 @@
 /** The records of one batch in Kafka's wire format, behind room for the batch's header. Each is encoded when it is appended. */
 import { giveBack, takeBuffer } from '../../../base/buffer-pool.js'
-import type { EncodedRecords, ProducedRecord, RecordHeader } from '../../requests/record-types.js'
+import type { EncodedRecords, ProducedRecord } from '../../requests/record-types.js'
 import { Reader } from './reader.js'
 import { readRecordContent, readRecordEnd } from './record-reading.js'
 import { putVarint, putVarlong, varintLength } from './varint.js'
@@ -28,13 +28,18 @@ const maxPrefixBytes = 21
 /** A buffer grows fourfold, because each step copies it, but not beyond the usual limit of a batch. */
 const maxGrownBytes = 1024 * 1024
 
-export const noStamp: EncodedStamp = encodeStamp([])
+export const noStamp: EncodedStamp = { count: 0, bytes: Buffer.alloc(0) }
 
-export function encodeStamp(headers: readonly RecordHeader[], isBrief = false): EncodedStamp {
+/** `rest` follows the headers. */
+export function encodeStamp(
+  headers: readonly FieldHeader[],
+  isBrief = false,
+  rest: EncodedStamp = noStamp,
+): EncodedStamp {
   // Node's pool is much cheaper, but a small buffer keeps all of it alive.
-  const bytes = (isBrief ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow)(headersLength(headers))
-  putHeaders(bytes, 0, headers)
-  return { count: headers.length, bytes }
+  const bytes = (isBrief ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow)(headersLength(headers) + rest.bytes.length)
+  bytes.set(rest.bytes, putHeaders(bytes, 0, headers))
+  return { count: headers.length + rest.count, bytes }
 }
 
 /** The bytes of a record from its key to its last header. */
