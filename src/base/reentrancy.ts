@@ -18,6 +18,8 @@ const callbacks = new AsyncLocalStorage<CallbackFrame>()
 export interface TrackedCallback<A extends unknown[], R> {
   readonly run: (...given: A) => R
   readonly end: () => void
+  /** The async context of the caller, for other work on its behalf. */
+  readonly caller: AsyncResource
 }
 
 export function trackCallback<A extends unknown[], R>(
@@ -25,8 +27,10 @@ export function trackCallback<A extends unknown[], R>(
   callback: (...given: A) => R,
 ): TrackedCallback<A, R> {
   const tracked = { owner, isOpen: true, outer: innermostOpen() }
+  const caller = new AsyncResource('mandate')
   return {
-    run: inCallersContext((...given: A) => callbacks.run(tracked, callback, ...given)),
+    caller,
+    run: (...given) => caller.runInAsyncScope(() => callbacks.run(tracked, callback, ...given)),
     end: () => {
       tracked.isOpen = false
     },
@@ -34,7 +38,7 @@ export function trackCallback<A extends unknown[], R>(
 }
 
 /** As `AsyncResource.bind`, which takes several microseconds on Node 20. */
-export function inCallersContext<A extends unknown[], R>(callback: (...given: A) => R): (...given: A) => R {
+function inCallersContext<A extends unknown[], R>(callback: (...given: A) => R): (...given: A) => R {
   const resource = new AsyncResource('mandate')
   return (...given) => resource.runInAsyncScope(callback, undefined, ...given)
 }

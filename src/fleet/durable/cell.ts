@@ -310,7 +310,9 @@ export class Cell implements WritesOwner {
       // one call at a time, because it may have made hundreds.
       const lender = call.outer?.update.hasLentPlace === false ? call.outer.update : undefined
       if (!mayBegin && !budget.admits(lender !== undefined)) {
-        return void budget.enqueue(call.update.caller.delivery !== undefined, () => this.#advance(true))
+        // The queue has the async context of whoever has joined it first.
+        const begin = (): void => call.tracked.caller.runInAsyncScope(this.#advance, this, true)
+        return void budget.enqueue(call.update.caller.delivery !== undefined, begin)
       }
       if (lender !== undefined) lender.hasLentPlace = true
       this.#lender = lender
@@ -429,11 +431,11 @@ export class Cell implements WritesOwner {
       given = { before, decoded, encode: encoderOfChange(settings, names, decoded, before) }
       update.beginTurn()
       answer = tracked.run(decoded, new UpdateTurn(update, this.storage, runtime, this.#writes.timers))
+      if (isThenable(answer)) return void this.#await(Promise.resolve(answer), returned, threw)
     } catch (error) {
       return void threw(error)
     }
-    if (isThenable(answer)) this.#await(Promise.resolve(answer), returned, threw)
-    else returned(answer)
+    returned(answer)
   }
 
   #end(update: Update, outcome: UpdateOutcome): void {
@@ -458,7 +460,8 @@ export class Cell implements WritesOwner {
       name: `${fleet}/${entity}`,
       deadline: this.#pending?.deadline ?? runtime.monotonicNow() + settings.timeoutMs,
       leave: this.#pending?.leave ?? budget.occupy(),
-      giveUp: () => this.#giveUp(pending),
+      // Calls of other entities share the timer.
+      giveUp: () => this.#current?.tracked.caller.runInAsyncScope(this.#giveUp, this, pending),
     }
     const after =
       <Value>(handle: (value: Value) => void) =>

@@ -66,12 +66,12 @@ export class DueMessages {
   }
 
   /**
-   * Ends the loan. A message leaves only if its tombstone is committed. A record of named timers also leaves if it has no
-   * due timer, because nothing would replace it.
+   * Ends the loan. A message leaves only if its tombstone is committed. A record of named timers leaves if it has no due
+   * timer. Otherwise it keeps their place, also when it is replaced, because the index may lack the new record.
    */
   takeBack(hasDueTimers: boolean): void {
     for (const { ref, isNamed } of this.#front) {
-      if ((hasDueTimers || !isNamed) && this.#index.isUndeleted(ref)) this.#enqueue(ref)
+      if (isNamed ? hasDueTimers : this.#index.isUndeleted(ref)) this.#enqueue(ref)
     }
     this.#front = none
   }

@@ -55,6 +55,23 @@ test('a named timer may set the next one', async () => {
   expect([await notesAfter(3_000), a.bodies]).toEqual([[1, 2, 3].map((body) => `${name}:${body}`), [1, 2, 3]])
 })
 
+test('a later message does not overtake the named timers that a batch has left, although the index lags', async () => {
+  const gate = deferred<void>()
+  const timers = Array.from({ length: 8 }, (_, at) => `timer-${at}`)
+  const a = await member(async (_, body, turn) => {
+    if (body === 'set') for (const one of timers) turn.setTimer(one, one, { afterMs: 1_000 })
+    if (body === 'hold') await gate.promise
+  })
+  for (const body of ['set', 'hold', 'later']) {
+    await a.send(a.to(name, body))
+    await clock.advance(700)
+  }
+  cluster.rule({ when: ({ request }) => request.api === 'Fetch' }, { do: 'delay', ms: 50 })
+  gate.resolve()
+  await until(() => a.bodies.length === 11)
+  expect(a.bodies).toEqual(['set', 'hold', ...timers, 'later'])
+})
+
 test('a chain of messages to one entity sees each state, although the index lags', async () => {
   const a = await member((state, body, turn) => {
     state.balance += 1
