@@ -6,6 +6,7 @@
  * process as `warning`, closes its clients and ends by itself. With `leak` it keeps something for each round, as a control.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import { internalsOf } from '../../../../src/client/internals.js'
 import { CoordinationClient } from '../../../../src/index.js'
 import { kafkaAt } from '../../../support/kafkajs.js'
 
@@ -72,6 +73,12 @@ const outcomes = await settled
 await other.close()
 const rejected = outcomes.filter((outcome) => outcome.status === 'rejected' && outcome.reason === reason).length
 say('waited', { rejected })
+
+// The first acquire that takes a second opens the channel `probe`, which stays. On a busy machine any round could be that one.
+const { cluster } = internalsOf(client).services
+const metadata = { api: 'Metadata', topics: [] } as const
+const listed = await cluster.connection.request('seed', 'work', metadata, cluster.deadline(1))
+for (const node of listed.brokers) await cluster.connection.request(node, 'probe', metadata, cluster.deadline(1))
 
 const kept: unknown[] = []
 const signal = new AbortController().signal
