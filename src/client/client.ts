@@ -418,7 +418,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     checkOptionsOf.watch(options, this.#services.diagnostics)
     const watched = roles === undefined ? undefined : new Set(listOfRoles(roles).map(parseRole))
-    return new Watch(this.#services, watched, [options.signal, this.#closing.signal], options.notes)
+    return new Watch(this.#services, watched, [options.signal, this.#closing.signal], { withNotes: options.notes })
   }
 
   /**

@@ -60,7 +60,7 @@ interface RoleListener {
   readonly topicChanged: (error: CoordinationError) => void
 }
 
-export interface LogListener {
+export interface LogListener extends Pick<RoleListener, 'isPatient'> {
   /** Records of the role were folded, or its state became unknown or known. */
   changed(role: Role): void
   /** The role has long been vacant, and its state was dropped. */
@@ -77,7 +77,7 @@ export class CoordinationLog {
   readonly #folds = new Map<number, PartitionFold>()
   readonly #listeners = new Map<Role, Set<RoleListener>>()
   readonly #listenersToAll = new Set<LogListener>()
-  /** How many listeners to single roles must hear of each record at once. */
+  /** How many listeners must hear of each record at once. */
   #impatient = 0
   #topicChange: CoordinationError | undefined
 
@@ -258,8 +258,9 @@ export class CoordinationLog {
   /** Calls `listener` as `listen` does, for every role of the followed partitions. */
   listenToAll(listener: LogListener): () => void {
     this.#listenersToAll.add(listener)
+    if (listener.isPatient !== true) this.#impatient += 1
     return () => {
-      this.#listenersToAll.delete(listener)
+      if (this.#listenersToAll.delete(listener) && listener.isPatient !== true) this.#impatient -= 1
     }
   }
 
@@ -327,7 +328,7 @@ export class CoordinationLog {
         this.#notifyAll(partition, known?.keys())
       },
       topicChanged: (error) => this.#endForTopic(error),
-      isPatient: () => this.#impatient === 0 && this.#listenersToAll.size === 0,
+      isPatient: () => this.#impatient === 0,
       undecodable: (offset, reason) =>
         this.#diagnostics.emit('unreadable-record', { partition, offset: offset.toString(), reason }),
     }

@@ -19,6 +19,7 @@ import { Survey } from '../../kafka/requests/survey.js'
 import { isFencedFailure } from '../../kafka/requests/transaction.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
+import { hashOf } from '../placement/rendezvous.js'
 import { confirmNewTokens } from './dead-roles.js'
 import { evictionOrder, graceAfterOutageMs, lastOutage } from './eviction-order.js'
 import { takeDown } from './take-down.js'
@@ -28,7 +29,7 @@ export interface EvictionsOptions {
   readonly log: FleetLog
   readonly member: MemberId
   /** Returns this member's leadership of its own role, if any. Only a member that renews its lease may evict others. */
-  readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
+  readonly roleTerm: () => Pick<Term, 'health' | 'renew' | 'setRenewalPhase'> | undefined
   /** Called at each check, when the leases of all members have been read. */
   readonly leasesRead?: (coordination: CoordinationLog) => void
 }
@@ -42,6 +43,8 @@ interface Absence {
 
 const longestPauseMs = 1_000
 const staleCoordinatorMs = 100
+/** With so many peers, the members renew together, so that a few Fetches bring all their leases. */
+const manyPeers = 4
 
 export class Evictions {
   readonly #options: EvictionsOptions
@@ -135,6 +138,8 @@ export class Evictions {
     const peers = [...log.view.members.newest.keys()].filter(
       (peer) => peer !== member && sessionOf(log.view, peer) !== undefined,
     )
+    const phaseMs = hashOf(log.view.fleet) % renewIntervalMs
+    this.#options.roleTerm()?.setRenewalPhase(peers.length >= manyPeers ? phaseMs : undefined)
     const deadline = services.cluster.deadline(1, this.#stopping.signal)
     const coordination = await services.log(deadline)
     this.#coordination = coordination

@@ -118,7 +118,8 @@ export class Peers {
     const { services, closing } = this.#client
     const { fleet } = this.#log.view
     try {
-      const statuses = new Watch(services, new Set([memberRole(fleet, member)]), [peer.over.signal, closing])
+      const roles = new Set([memberRole(fleet, member)])
+      const statuses = new Watch(services, roles, [peer.over.signal, closing], { isPatient: true })
       for await (const { state } of statuses) this.#note(member, peer, state)
     } catch (error) {
       if (peer.over.signal.aborted || closing.aborted) return

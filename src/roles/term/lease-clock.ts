@@ -16,7 +16,12 @@ export interface LeaseClockEvents {
   expired(): void
 }
 
+/** The wall clock counts whole ms, so a renewal that is on time can seem a little early. */
+const roundingMs = 2
+
 export class LeaseClock {
+  /** If set, renewals move to the times of the wall clock that lie this far behind a multiple of the interval. */
+  phaseMs: number | undefined
   readonly #runtime: Runtime
   readonly #policy: LeasePolicy
   readonly #events: LeaseClockEvents
@@ -100,7 +105,7 @@ export class LeaseClock {
    */
   confirm(sentAt: Instant, startedAt: number): void {
     const { renewIntervalMs } = this.#policy
-    const lateMs = Math.max(0, startedAt - this.#renewAt) % renewIntervalMs
+    const lateMs = this.#lateMs(startedAt, sentAt.wall - (sentAt.monotonic - startedAt))
     this.#sentAt = sentAt
     this.#confirmedAt = this.#runtime.monotonicNow()
     this.#renewAt = startedAt + renewIntervalMs - lateMs
@@ -111,6 +116,16 @@ export class LeaseClock {
   renewIn(delayMs: number): void {
     this.#renewAt = this.#runtime.monotonicNow() + delayMs
     this.#arm()
+  }
+
+  /** Never negative, so the wall clock cannot delay a renewal. */
+  #lateMs(startedAt: number, wallStartedAt: number): number {
+    const { renewIntervalMs } = this.#policy
+    // This lease went with a write. A holder that writes gains nothing from a phase.
+    if (startedAt < this.#renewAt) return 0
+    if (this.phaseMs === undefined) return (startedAt - this.#renewAt) % renewIntervalMs
+    const behindMs = ((wallStartedAt - this.phaseMs + roundingMs) % renewIntervalMs) - roundingMs
+    return Math.min(Math.max(0, behindMs), renewIntervalMs / 4)
   }
 
   #arm(): void {

@@ -124,6 +124,11 @@ export class Term {
     return remainingMs
   }
 
+  /** Terms with the same phase and interval renew together, also in different processes. */
+  setRenewalPhase(phaseMs: number | undefined): void {
+    this.#clock.phaseMs = phaseMs
+  }
+
   renew(): Promise<void> {
     return this.#traced('renew', async () => {
       this.producer.throwIfClosed('renew')
