@@ -19,13 +19,13 @@ import type { Sendable } from './codec.js'
 import { GroupCommit } from './group-commit.js'
 import { GuardedTransaction, type TransactionScope } from './guarded-transaction.js'
 import { type Job, Lane } from './lane.js'
-import { Pacing } from './pacing.js'
 import { ParkedCalls } from './parked-calls.js'
 import type { ProducerParts } from './parts.js'
 import { SendQueue } from './send-queue.js'
 import type { TermView } from './term-view.js'
 import { TopicWaits } from './topic-waits.js'
 import { tracedSend } from './traced-send.js'
+import { TransactionPacing } from './transaction-pacing.js'
 import { TransactionSize } from './transaction-size.js'
 import { type Fill, Transactions } from './transactions.js'
 
@@ -61,7 +61,7 @@ export class Producer {
       size: new TransactionSize(services.runtime, won.policy.renewIntervalMs),
       transactions: this.transactions,
     }
-    const pacing = new Pacing(services.runtime, () => this.#lane.wake())
+    const pacing = new TransactionPacing(services.runtime, () => this.#lane.wake())
     this.#lane = new Lane(dueRenewal, (job) => job instanceof GroupCommit && pacing.holdsBack())
     this.#failures = services.health.writesOf(won.role, won.policy.leaseMs)
     this.#queue = new SendQueue(this.#parts, this.#lane, pacing, this.#failures)

@@ -9,13 +9,13 @@ import { Notifier } from '../base/notifier.js'
 import type { Call } from './call.js'
 import { GroupCommit } from './group-commit.js'
 import type { Lane } from './lane.js'
-import type { Pacing } from './pacing.js'
 import type { ProducerParts } from './parts.js'
+import type { TransactionPacing } from './transaction-pacing.js'
 
 export class SendQueue {
   readonly #parts: ProducerParts
   readonly #lane: Lane
-  readonly #pacing: Pacing
+  readonly #pacing: TransactionPacing
   readonly #failures: FailingCalls
   readonly #emptied = new Notifier()
   #first: Call | undefined
@@ -25,7 +25,7 @@ export class SendQueue {
   #bytes = 0
   #bytesInLane = 0
 
-  constructor(parts: ProducerParts, lane: Lane, pacing: Pacing, failures: FailingCalls) {
+  constructor(parts: ProducerParts, lane: Lane, pacing: TransactionPacing, failures: FailingCalls) {
     this.#parts = parts
     this.#lane = lane
     this.#pacing = pacing

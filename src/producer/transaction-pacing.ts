@@ -45,7 +45,7 @@ interface Pace {
   missingCalls: number
 }
 
-export class Pacing {
+export class TransactionPacing {
   readonly #runtime: Runtime
   readonly #wake: () => void
   #period: Period

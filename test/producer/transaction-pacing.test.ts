@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Runtime } from '../../src/base/runtime.js'
 import { type Job, Lane } from '../../src/producer/lane.js'
-import { Pacing, paceMs } from '../../src/producer/pacing.js'
+import { paceMs, TransactionPacing } from '../../src/producer/transaction-pacing.js'
 import { clock, cluster, durationOf, freshCluster, newClient, pause, record, values } from '../support/memory.js'
 
 const commitMs = 4
@@ -22,7 +22,7 @@ function busyRuntime(busyShare: number): Runtime {
 
 /** A paced lane without a cluster, which would need seconds for these loads. */
 function sceneOf(busyShare: number): Scene {
-  const pacing = new Pacing(busyRuntime(busyShare), () => lane.wake())
+  const pacing = new TransactionPacing(busyRuntime(busyShare), () => lane.wake())
   const lane: Lane = new Lane(
     () => undefined,
     () => pacing.holdsBack(),
