@@ -16,6 +16,10 @@ export class AttemptedMessages {
     this.#isIndexed = isIndexed
   }
 
+  get isEmpty(): boolean {
+    return this.#ids.size === 0
+  }
+
   has(id: string): boolean {
     return this.#ids.size > 0 && this.#ids.has(id)
   }

@@ -448,7 +448,7 @@ export class Cell implements WritesOwner {
     if (!update.isSettled) this.#writes.add(update, outcome)
     update.isApplied = !update.isSettled && outcome.kind === 'wrote'
     if (update.isApplied) this.#isWritingAlone = delivery?.commitsAlone === true
-    delivery?.returned()
+    if (!update.isSettled) delivery?.returned()
   }
 
   /** The cell goes on when the promise has settled, or at the deadline, which a codec and its function share. */

@@ -9,7 +9,7 @@ import { utf8 } from '../../format/bytes.js'
 import { parseAttemptsKey } from '../../format/fleet/attempts.js'
 import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
 import { covers, type Mark } from '../../format/fleet/mark.js'
-import { encodeMessageKey, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import { encodeMessageKey, entityBytesOf, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
   entityBytesOfTimers,
@@ -81,6 +81,8 @@ export class Inbox {
   readonly #timerCounts = new Map<number, number>()
   /** By offset, the messages that have come back below the mark. */
   readonly #stopped = new Map<number, MessageRef>()
+  /** The offsets of messages whose keys are malformed, or belong to another partition. */
+  readonly #ignored = new Set<number>()
   readonly #options: InboxOptions
   #waiting = new MessageQueue()
   /** The messages that are held back, by `laneOf`. */
@@ -134,6 +136,7 @@ export class Inbox {
     this.count = 0
     this.marked = unmarked
     this.#stopped.clear()
+    this.#ignored.clear()
     this.#waiting = new MessageQueue()
     this.#held.clear()
     this.#discards.clear()
@@ -143,25 +146,21 @@ export class Inbox {
 
   /** Call it when the index has taken a record of a message or a discard, with the offset that the key had before. */
   take(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
+    if (keyKind(key) === 'discard') return void this.#takeDiscard(key, record)
+    if (replaced !== undefined && !this.#stopped.delete(replaced) && !this.#ignored.delete(replaced)) this.count -= 1
+    if (record.value === null) return void this.#takeTombstone(key, record)
     const message = this.#parse(key, record)
-    if (message === undefined) return
-    const isDeleted = record.value === null
-    if (!message.isDiscard) {
-      const wasCounted = replaced !== undefined && !this.#stopped.delete(replaced)
-      this.count += Number(!isDeleted) - Number(wasCounted)
-      if (isDeleted) this.noteDeleted(Number(record.offset), Number(record.appendTime ?? -1))
-      if (isDeleted) this.#attempted.noteDeleted(message)
-      if (isDeleted) this.#dropSpareRefs()
-      else this.#waiting.add({ ...timingOf(message, record), hash: this.hashOf(key) })
-    } else if (isDeleted) this.#discards.delete(message.id)
-    else this.#discards.set(message.id, message)
-    if (!isDeleted) this.#options.changed()
+    if (message === undefined) return void this.#ignored.add(Number(record.offset))
+    const { isTimer, dueAt, offset } = timingOf(message, record)
+    this.count += 1
+    this.#waiting.add({ isTimer, dueAt, offset, hash: this.hashOf(key) })
+    this.#options.changed()
   }
 
   /** Call it when the index has taken a record of attempts. */
   takeAttempts(key: Uint8Array, { value }: SettledRecord): void {
     const message = parseAttemptsKey(this.#options.fleet, key)
-    if (message === undefined || !this.#belongsHere(message)) return
+    if (message === undefined || !this.#belongsHere(key)) return
     if (value === null) this.#attempted.delete(message)
     else if (this.#attempted.add(message)) this.#options.changed()
   }
@@ -317,6 +316,21 @@ export class Inbox {
     return discards
   }
 
+  #takeTombstone(key: Uint8Array, record: SettledRecord): void {
+    this.noteDeleted(Number(record.offset), Number(record.appendTime ?? -1))
+    const message = this.#attempted.isEmpty ? undefined : parseMessageKey(this.#options.fleet, key)
+    if (message !== undefined) this.#attempted.noteDeleted(message)
+    this.#dropSpareRefs()
+  }
+
+  #takeDiscard(key: Uint8Array, record: SettledRecord): void {
+    const message = this.#parse(key, record)
+    if (message === undefined) return
+    if (record.value === null) return void this.#discards.delete(message.id)
+    this.#discards.set(message.id, message)
+    this.#options.changed()
+  }
+
   #takeDue(now: number): MessageRef | undefined {
     const { timers, undelayed } = this.#waiting
     this.#isTurnOfTimers = !this.#isTurnOfTimers
@@ -366,13 +380,13 @@ export class Inbox {
   #parse(key: Uint8Array, { offset, value }: SettledRecord): ReturnType<typeof parseMessageKey> {
     const { fleet, misplaced } = this.#options
     const message = parseMessageKey(fleet, key)
-    if (message === undefined || this.#belongsHere(message)) return message
+    if (message === undefined || this.#belongsHere(key)) return message
     if (value !== null && !message.isDiscard) misplaced(offset)
     return undefined
   }
 
-  #belongsHere({ entity }: MessageKey): boolean {
-    return keyPartition(Buffer.from(entity), this.#options.partitionCount) === this.#options.partition
+  #belongsHere(key: Uint8Array): boolean {
+    return keyPartition(entityBytesOf(key), this.#options.partitionCount) === this.#options.partition
   }
 
   #messageAt(ref: MessageRef): PendingMessage | undefined {

@@ -94,6 +94,7 @@ export class MemberStorage implements EntityStorage {
     const timersAt = state.findIndex(({ number }) => number === 'timers')
     if (timersAt >= 0) store.expectTimers(this.#place.partition)
     const sent = uncharged(() => membership.sendPrepared(all, this.#term))
+    this.#term.stamped = undefined
     const isOfMailbox = sends.some(({ isFromMailbox }) => isFromMailbox)
     const writer = state.length > 0 || isOfMailbox ? store.soleWriterOf(this.#place.partition) : undefined
     if (writer === undefined) return sent

@@ -61,7 +61,8 @@ export function storedId({ id, answer, digest, at }: RememberedId, now: number):
 export class RememberedIds {
   characters = 0
   readonly #idMs: number
-  readonly #byId = new Map<string, RememberedId>()
+  /** An entity that only receives messages has no ids. */
+  #byId: Map<string, RememberedId> | undefined
   readonly #records: (readonly RememberedId[])[]
   #first: number
   #next: number
@@ -78,7 +79,7 @@ export class RememberedIds {
 
   /** It may include expired ids that share a record with one that is not. */
   get count(): number {
-    return this.#byId.size
+    return this.#byId?.size ?? 0
   }
 
   get hasRecords(): boolean {
@@ -96,7 +97,7 @@ export class RememberedIds {
   }
 
   find(id: string, calledAt: number): RememberedId | undefined {
-    const found = this.#byId.get(id)
+    const found = this.#byId?.get(id)
     return found === undefined || this.#isExpired(found, calledAt) ? undefined : found
   }
 
@@ -118,7 +119,7 @@ export class RememberedIds {
   /** Plans the write that adds `added` to a state of this shape. Nothing is remembered until it is committed. */
   write(added: Iterable<NewId>, { now, oldestCall, clocks }: WriteTimes, shape = 0): IdsWrite {
     this.expire(oldestCall)
-    const dated = Array.from(added, ({ id, answer, digest }) => ({ id, answer, digest, at: now }))
+    const dated = [...added].map(({ id, answer, digest }) => ({ id, answer, digest, at: now }))
     const all = this.#newest.concat(dated)
     const fits = all.reduce((sum, one) => sum + charactersOf(one), 0) <= maxHeaderCharacters
     const [newest, groups] = fits ? [all, []] : [[], groupsOf(all)]
@@ -151,6 +152,7 @@ export class RememberedIds {
   }
 
   #remember(one: RememberedId): void {
+    this.#byId ??= new Map()
     const expired = this.#byId.get(one.id)
     if (expired !== undefined) this.#forget(expired)
     this.#byId.set(one.id, one)
@@ -158,7 +160,7 @@ export class RememberedIds {
   }
 
   #forget(one: RememberedId): void {
-    if (this.#byId.get(one.id) !== one) return
+    if (this.#byId?.get(one.id) !== one) return
     this.#byId.delete(one.id)
     this.characters -= charactersOf(one)
   }

@@ -358,7 +358,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     if (kind === 'hold') this.#holds += 1
     if (kind === 'mailbox') this.#mailboxes += 1
     this.#keeper.membership.traffic.handles += this.handles - before
-    this.#keeper.membership.traffic.count(this.name, 0, 0)
+    this.#keeper.membership.traffic.count(this.shard ?? this.name, 0, 0)
     this.#keeper.used(this)
     if (this.#ending !== undefined) handle.askToStop(this.#ending.why)
     if (kind === 'exclusive') {

@@ -19,14 +19,14 @@ export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
 /** The entity and term that a `send` belongs to. Pass the same object each time: headers are cached by its identity. */
 export interface EntityTerm {
-  /** Set if this object serves a single write. */
-  readonly isBrief?: true
+  /** Set if `stamped` is dropped after each write. */
+  readonly isBrief?: boolean
   readonly name: EntityName
   readonly term: bigint
   /** The shard of the entity's partition, if that has the row and the term. */
   readonly shard?: EntityName | undefined
   /** With `shard`, the cached headers of its records. */
-  stamped?: { readonly token: FencingToken; readonly stamp: EncodedStamp }
+  stamped?: { readonly token: FencingToken; readonly stamp: EncodedStamp } | undefined
   /** Called with 1 when a send begins and -1 when it settles, so that the entity can await its sends before it ends. */
   countSends?(difference: 1 | -1): void
   /** If false, its next send is taken even if the backlog is full. */
