@@ -73,7 +73,7 @@ export abstract class Entities<State> {
         ...options,
         durables,
         mayForget: (entity) => this.mayForget(entity),
-        forget: (entity, request, signal) => this.forgetAsAsked(entity, request, signal),
+        forget: (entity, request, signal) => this.erase(entity, signal, request),
       })
   }
 
@@ -141,11 +141,12 @@ export abstract class Entities<State> {
     this.options.durables?.close()
   }
 
-  /** Ends the entity's term without waiting for a `start` or `finish` that hangs. Returns whether it was erased. */
-  protected async forgetAsAsked(entity: EntityName, request: ForgetRequest, signal: AbortSignal): Promise<boolean> {
+  /** Makes one attempt, and returns whether the entity was erased. An operator's request waits for no `start` or `finish`. */
+  protected async erase(entity: EntityName, signal: AbortSignal, request?: ForgetRequest): Promise<boolean> {
     const served = this.served.forget(entity, true, request)
+    // Another member may have served the entity since an earlier erasure was committed.
     const isTooLate = served.hasBegunErasure
-    served.force()
+    if (request !== undefined) served.force()
     await served.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
     return served.isErased && !isTooLate
   }

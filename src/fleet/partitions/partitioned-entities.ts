@@ -98,11 +98,8 @@ export class PartitionedEntities<State> extends Entities<State> {
       signal.throwIfAborted()
       this.throwIfEnded()
       const term = this.served.get(entity) ?? this.#add(entity)
-      if (term instanceof ServedEntity) this.served.forget(entity, true)
-      // Another member may have served the entity since an earlier erasure was committed.
-      const isTooLate = term instanceof ServedEntity && term.hasBegunErasure
-      await term.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
-      if (term instanceof ServedEntity && term.isErased && !isTooLate) return
+      if (!(term instanceof ServedEntity)) await term.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
+      else if (await super.erase(entity, signal)) return
     }
   }
 
@@ -124,13 +121,9 @@ export class PartitionedEntities<State> extends Entities<State> {
     return this.partitions.open(this.#partitionOf(entity)) !== undefined
   }
 
-  protected override async forgetAsAsked(
-    entity: EntityName,
-    request: ForgetRequest,
-    signal: AbortSignal,
-  ): Promise<boolean> {
+  protected override async erase(entity: EntityName, signal: AbortSignal, request?: ForgetRequest): Promise<boolean> {
     if (this.served.get(entity) === undefined) this.#add(entity)
-    const isErased = await super.forgetAsAsked(entity, request, signal)
+    const isErased = await super.erase(entity, signal, request)
     if (isErased) this.partitions.open(this.#partitionOf(entity))?.mailboxes?.resume(entity)
     return isErased
   }
