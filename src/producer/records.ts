@@ -177,7 +177,8 @@ export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime:
   // Each call draws its own ids, so a record that is sent twice makes two messages.
   const withId = (one: PreparedMessage): PreparedMessage => {
     if (!isUnsentMessageKey(one.key) || one.value === null || one.partition !== undefined) throw changedMessageError()
-    return { ...one, key: withMessageId(one.key, runtime.randomBytes(messageIdBytes)) }
+    const key = withMessageId(one.key, runtime.randomBytes(messageIdBytes))
+    return { partition: undefined, key, value: one.value, headers: one.headers, timestamp: one.timestamp }
   }
   return { topic, messages: prepared.map(withId), partitionsNamed, isUnplaced: true }
 }

@@ -79,6 +79,8 @@ export class CoordinationLog {
   readonly #listenersToAll = new Set<LogListener>()
   /** How many listeners must hear of each record at once. */
   #impatient = 0
+  /** A member reads the brokers' time from its own lease, for each message. */
+  #lastPlaced: { readonly role: Role; readonly partition: number } | undefined
   #topicChange: CoordinationError | undefined
 
   constructor(follower: Follower, runtime: Runtime, diagnostics: Diagnostics, forgetting?: Forgetting) {
@@ -118,7 +120,8 @@ export class CoordinationLog {
   }
 
   partitionOf(role: Role): number {
-    return rolePartition(role, this.partitions)
+    if (this.#lastPlaced?.role !== role) this.#lastPlaced = { role, partition: rolePartition(role, this.partitions) }
+    return this.#lastPlaced.partition
   }
 
   /** Monotonic instant since which this process sees the role's records as they are written; undefined before that. */

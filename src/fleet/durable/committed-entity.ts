@@ -61,6 +61,7 @@ export function planWrite(before: CommittedEntity, changes: EntityChanges, times
   const idsWrite = state && before.ids.write(changes.ids?.values() ?? [], times(), state.shape)
   const records: StateRecord[] = idsWrite?.records.map(([number, value]) => ({ number, value })) ?? []
   if (state !== undefined) records.push({ value: state.encoded, stateHeader: idsWrite?.header })
+  const idsCommitted = idsWrite?.committed
   const hasState = before.hasState || state !== undefined
   // A new state must not make void timers count again.
   const timers = changes.timers ?? (state !== undefined && before.timersRecord === 'void' ? noTimers : undefined)
@@ -71,7 +72,7 @@ export function planWrite(before: CommittedEntity, changes: EntityChanges, times
   return {
     records,
     committed: (at) => {
-      idsWrite?.committed(at)
+      idsCommitted?.(at)
       const timersRecord = timers === undefined ? before.timersRecord : hasRecord ? 'valid' : 'none'
       return { state: state ?? before.state, hasState, ids: before.ids, timers: timers ?? before.timers, timersRecord }
     },

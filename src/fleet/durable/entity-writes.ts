@@ -184,9 +184,9 @@ export class EntityWrites {
       const write = this.#takeNext()
       if (write === undefined) break
       try {
-        const plan = this.#plan(write)
-        await this.#owner.storage.commit(plan.records, sendsOf(write.parts))
-        this.committed = plan.committed(this.#context.runtime.monotonicNow())
+        const { records, committed } = this.#plan(write)
+        await this.#owner.storage.commit(records, sendsOf(write.parts))
+        this.committed = committed(this.#context.runtime.monotonicNow())
         this.#inFlight = undefined
         if (this.#singleWrites > 0) this.#singleWrites -= 1
         for (const { update, kind, result } of write.parts) {

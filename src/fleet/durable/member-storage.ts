@@ -27,7 +27,6 @@ import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
 import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
 import { idTombstones, isInForce, messageTombstones, receiptOf } from './requested-erasure.js'
-import type { SoleWriter } from './sole-writer.js'
 import { erasureOf, keyOf, mailboxRecords, type StatePlace, statePlace, stateSend } from './state-records.js'
 import type { StateStore } from './state-store.js'
 import type { EntityStorage, LoadedEntity, LoadedState, StateRecord } from './storage.js'
@@ -88,21 +87,27 @@ export class MemberStorage implements EntityStorage {
   }
 
   commit(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<unknown> {
-    const { membership, store, runtime } = this.#context
+    const { store } = this.#context
     if (store.ended !== undefined) return Promise.reject(store.ended)
-    const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime)), ...sends]
     const timersAt = state.findIndex(({ number }) => number === 'timers')
     if (timersAt >= 0) store.expectTimers(this.#place.partition)
-    const sent = uncharged(() => membership.sendPrepared(all, this.#term))
-    this.#term.stamped = undefined
-    const isOfMailbox = sends.some(({ isFromMailbox }) => isFromMailbox)
-    const writer = state.length > 0 || isOfMailbox ? store.soleWriterOf(this.#place.partition) : undefined
+    const sent = this.#send(state, sends)
+    const count = state.length
+    const isIndexed = count > 0 || sends.some(({ isFromMailbox }) => isFromMailbox)
+    const writer = isIndexed ? store.soleWriterOf(this.#place.partition) : undefined
     if (writer === undefined) return sent
     return sent.then(
       (positions) => {
-        if (state.length > 0) writer.committed(keyText(this.#place.key), Number(positions[state.length - 1]?.offset))
+        if (count > 0) writer.committed(keyText(this.#place.key), Number(positions[count - 1]?.offset))
         if (timersAt >= 0) writer.committed(keyText(keyOf(this.#place, 'timers')), Number(positions[timersAt]?.offset))
-        if (isOfMailbox) this.#markMailboxKeys(writer, sends, positions.slice(state.length))
+        let at = count
+        for (const { messages, isFromMailbox } of sends) {
+          for (const { key } of messages) {
+            // A deleted message must not be received again while the index lacks its tombstone.
+            if (isFromMailbox && key !== null) writer.committed(keyText(key), Number(positions[at]?.offset))
+            at += 1
+          }
+        }
       },
       (error: unknown) => {
         writer.doubt()
@@ -169,15 +174,13 @@ export class MemberStorage implements EntityStorage {
     await this.commit(state, others.length === 0 ? [] : this.prepare(mailboxRecords(topic, partition, others)))
   }
 
-  /** A deleted message must not be received again while the index lacks its tombstone. */
-  #markMailboxKeys(writer: SoleWriter, sends: readonly PreparedSend[], positions: readonly RecordPosition[]): void {
-    let first = 0
-    for (const send of sends) {
-      for (const [index, { key }] of send.isFromMailbox === true ? send.messages.entries() : []) {
-        if (key !== null) writer.committed(keyText(key), Number(positions[first + index]?.offset))
-      }
-      first += send.messages.length
-    }
+  /** Apart from `commit`, whose callbacks would keep the records in memory until the commit. */
+  #send(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<readonly RecordPosition[]> {
+    const { membership, runtime } = this.#context
+    const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime))].concat(sends)
+    const sent = uncharged(() => membership.sendPrepared(all, this.#term))
+    this.#term.stamped = undefined
+    return sent
   }
 
   /** Spares most loads their timer and their span. Undefined if a record has to be read. */

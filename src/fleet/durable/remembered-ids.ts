@@ -72,9 +72,10 @@ export class RememberedIds {
     this.#idMs = idMs
     this.#first = first
     this.#next = next
-    this.#records = [...records]
+    this.#records = records.slice()
     this.#newest = newest
-    for (const ids of [...records, newest]) for (const one of ids) this.#remember(one)
+    for (const ids of records) for (const one of ids) this.#remember(one)
+    for (const one of newest) this.#remember(one)
   }
 
   /** It may include expired ids that share a record with one that is not. */
@@ -122,7 +123,8 @@ export class RememberedIds {
     const dated = [...added].map(({ id, answer, digest }) => ({ id, answer, digest, at: now }))
     const all = this.#newest.concat(dated)
     const fits = all.reduce((sum, one) => sum + charactersOf(one), 0) <= maxHeaderCharacters
-    const [newest, groups] = fits ? [all, []] : [[], groupsOf(all)]
+    const newest = fits ? all : []
+    const groups = fits ? [] : groupsOf(all)
     const first = Math.min(this.#next - this.#records.length, this.#first + maxTombstonesAtOnce)
     const next = this.#next + groups.length
     const stored = (one: RememberedId): StoredId => storedId(one, now)

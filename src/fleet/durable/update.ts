@@ -128,9 +128,9 @@ export class Update {
   }
 }
 
-/** A push onto an empty list reserves room for 17 items, and thousands of lists of one item wait for each commit. */
+/** A push onto a short list reserves room for 17 items, and thousands of such lists wait for each commit. */
 export function appended<T>(list: T[], item: T): T[] {
-  if (list.length === 0) return [item]
+  if (list.length < 2) return list[0] === undefined ? [item] : [list[0], item]
   list.push(item)
   return list
 }

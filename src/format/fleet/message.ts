@@ -24,6 +24,7 @@ export const longestAfterMs: number = 36_525 * 86_400_000
 export const messageIdBytes = 16
 
 const slash = 0x2f
+const messageKeyPattern = /^\/[a-z]\/(t|0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s
 const idCharacters = utf8('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz')
 
 export function encodeMessageKey({ afterMs, id, entity }: MessageKey): string {
@@ -72,8 +73,9 @@ export function parseMessageKey(
 
 /** The message to which a key of any kind belongs: the message's own, or that of a record about it. */
 export function messageNamedBy(fleet: FleetName, key: Uint8Array): MessageKey | undefined {
-  const [, after, id = '', name] =
-    /^\/[a-z]\/(t|0|[1-9]\d{0,12})\/([\w-]{1,64})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
+  const parts = messageKeyPattern.exec(utf8Text(key) ?? '')
+  if (parts === null) return undefined
+  const { 1: after, 2: id = '', 3: name } = parts
   const afterMs = Number(after)
   const entity = entityNamed(fleet, name)
   if (entity === undefined || afterMs > longestAfterMs) return undefined
@@ -103,15 +105,15 @@ function idCharacterOf(byte: number): number {
 export function withMessageId(key: Uint8Array, random: Uint8Array): Uint8Array {
   const at = entityAt(key) - 1
   const whole = new Uint8Array(key.length + random.length)
-  whole.set(key.subarray(0, at))
-  for (const [index, byte] of random.entries()) whole[at + index] = idCharacterOf(byte)
-  whole.set(key.subarray(at), at + random.length)
+  for (let index = 0; index < key.length; index++) whole[index < at ? index : index + random.length] = key[index] ?? 0
+  for (let index = 0; index < random.length; index++) whole[at + index] = idCharacterOf(random[index] ?? 0)
   return whole
 }
 
 /** The entity's name in a key, by which the record is placed. */
 export function entityBytesOf(key: Uint8Array): Uint8Array {
-  return key.subarray(entityAt(key))
+  // A view would move a small array's bytes out of the heap, which costs more than this copy.
+  return key.slice(entityAt(key))
 }
 
 function entityAt(key: Uint8Array): number {
