@@ -1,8 +1,8 @@
 /** Messages and requests to discard them, against their golden vectors. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { KeyOffsets } from '../../src/fleet/durable/key-offsets.js'
 import { Inbox } from '../../src/fleet/durable/inbox.js'
+import { KeyOffsets } from '../../src/fleet/durable/key-offsets.js'
 import {
   type Attempts,
   attemptsIn,
@@ -111,7 +111,14 @@ test.each(vectors.stops)('what a mark stops: $name', ({ text, markOffset, topicI
 test.each(vectors.times)('the time of a timer: $name', ({ key: text, appendTime, dueAt }) => {
   const [key, offsets] = [Buffer.from(text), new KeyOffsets(1)]
   const sources = { offsets: () => offsets, openBatches: () => [], settled: async () => {}, misplaced: () => {} }
-  const pending = new Inbox({ fleet, partition: 0, partitionCount: 1, isReplaced: () => false, changed() {}, ...sources })
+  const pending = new Inbox({
+    fleet,
+    partition: 0,
+    partitionCount: 1,
+    isReplaced: () => false,
+    changed() {},
+    ...sources,
+  })
   const batch = { transactional: true, producerId: 1n, producerEpoch: 0, leaderEpoch: 0, receivedAt: 0 }
   offsets.set(key, 7)
   pending.take(key, { ...batch, appendTime: BigInt(appendTime), offset: 7n, key, value: key, headers: [] }, undefined)

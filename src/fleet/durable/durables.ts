@@ -53,7 +53,10 @@ export class Durables {
 
   /** The result is valid for that term only, because another owner may change the state before the next. */
   cellOf({ name, term, shard }: EntityTerm): Cell {
-    return new Cell(this.#context, new MemberStorage(this.#context, { name, term, shard, isBrief: shard !== undefined }))
+    return new Cell(
+      this.#context,
+      new MemberStorage(this.#context, { name, term, shard, isBrief: shard !== undefined }),
+    )
   }
 
   /** Commits records beside the updates of the term. It loads nothing. */

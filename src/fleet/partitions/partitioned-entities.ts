@@ -98,7 +98,8 @@ export class PartitionedEntities<State> extends Entities<State> {
       signal.throwIfAborted()
       this.throwIfEnded()
       const term = this.served.get(entity) ?? this.#add(entity)
-      if (!(term instanceof ServedEntity)) await term.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
+      if (!(term instanceof ServedEntity))
+        await term.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
       else if (await super.erase(entity, signal)) return
     }
   }
