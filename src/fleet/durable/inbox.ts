@@ -64,6 +64,7 @@ interface Hold {
 
 /** References to deleted messages stay in the queue until they outnumber the pending ones by so many. */
 const maxSpareRefs = 1_024
+const noneDue = { dueAt: Number.POSITIVE_INFINITY }
 
 export class Inbox {
   /** Stopped messages do not count. */
@@ -89,6 +90,8 @@ export class Inbox {
   readonly #held = new Map<string, Hold>()
   readonly #due = new Map<EntityName, DueMessages>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
+  /** Spares each reading of the metrics a walk over thousands of failing entities. */
+  #oldest: { readonly due?: DueMessages; readonly dueAt: number } = noneDue
   #isTurnOfTimers = false
 
   constructor(options: InboxOptions) {
@@ -102,9 +105,13 @@ export class Inbox {
 
   /** Infinite if there is no message. */
   get earliestDueAt(): number {
-    let earliest = this.earliestWaitingAt
-    for (const due of this.#due.values()) earliest = Math.min(earliest, due.earliestDueAt)
-    return earliest
+    if (this.#oldest.due?.earliestDueAt !== this.#oldest.dueAt) {
+      this.#oldest = noneDue
+      for (const due of this.#due.values()) {
+        if (due.earliestDueAt < this.#oldest.dueAt) this.#oldest = { due, dueAt: due.earliestDueAt }
+      }
+    }
+    return Math.min(this.earliestWaitingAt, this.#oldest.dueAt)
   }
 
   /** The same, for the messages that no mailbox has yet. */
@@ -272,6 +279,7 @@ export class Inbox {
       const message = this.find(ref)
       const isAdmitted = message !== undefined && !this.#holdBack(message, open)
       if (isAdmitted) this.dueOf(message.entity).add(message)
+      if (ref.dueAt < this.#oldest.dueAt) this.#oldest = noneDue
       yield isAdmitted ? message.entity : undefined
     }
   }
@@ -289,6 +297,7 @@ export class Inbox {
   release(entity: EntityName): void {
     const due = this.#due.get(entity)
     this.#due.delete(entity)
+    if (due === this.#oldest.due) this.#oldest = noneDue
     for (const discard of due?.discards ?? []) this.#discards.set(discard.id, discard)
     due?.walk((ref) => {
       this.#waiting.add(ref)

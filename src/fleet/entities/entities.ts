@@ -36,6 +36,9 @@ export interface EntitiesOptions<State> extends EntityContext<State> {
 /** The term of an entity, or the wait for one. */
 export type Openable<State> = Pick<ServedEntity<State>, 'open' | 'isEnding' | 'changed'>
 
+/** It is a promise only if the caller has to wait. */
+type Opening<State> = OwnedEntity<State> | Promise<OwnedEntity<State>>
+
 type OpenRefusal = 'served' | 'moving' | 'expired' | 'full'
 
 const movingMs = 2_000
@@ -103,9 +106,9 @@ export abstract class Entities<State> {
     return { indexedKeys: store?.indexedKeys, cachedBytes: store?.cachedBytes }
   }
 
-  async open(text: string, { signal, exclusive = false }: OpenOptions): Promise<OwnedEntity<State>> {
+  open(text: string, { signal, exclusive = false }: OpenOptions): Opening<State> {
     const entity = this.served.get(text as EntityName)?.name ?? parseEntityName(this.options.membership.fleet, text)
-    return this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)
+    return this.openAs(entity, exclusive ? 'exclusive' : 'shared', signal)
   }
 
   /**
@@ -113,8 +116,8 @@ export abstract class Entities<State> {
    * the request handler's own `open` succeeds, even if a handoff has begun. The router has already chosen this member,
    * so an entity without an owner is normally claimed here without running placement again.
    */
-  hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
-    return this.#open(entity, 'hold', signal)
+  hold(entity: EntityName, signal: AbortSignal | undefined): Opening<State> {
+    return this.openAs(entity, 'hold', signal)
   }
 
   /**
@@ -151,9 +154,11 @@ export abstract class Entities<State> {
     return served.isErased && !isTooLate
   }
 
-  protected openForMailbox(entity: EntityName): OwnedEntity<State> | Promise<OwnedEntity<State>> {
+  protected openAs(entity: EntityName, kind: HandleKind, signal?: AbortSignal): Opening<State> {
+    signal?.throwIfAborted()
     this.throwIfEnded()
-    return this.termFor(entity, 'mailbox').open('mailbox') ?? this.#open(entity, 'mailbox', undefined)
+    const served = this.termFor(entity, kind)
+    return served.open(kind) ?? this.#openLater(served, entity, kind, signal)
   }
 
   protected sweepIds(hooks: Omit<SweeperHooks, 'warn'>): void {
@@ -217,18 +222,18 @@ export abstract class Entities<State> {
     lingering.set(name, all)
   }
 
-  async #open(entity: EntityName, kind: HandleKind, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
+  async #openLater(first: Openable<State>, entity: EntityName, kind: HandleKind, signal?: AbortSignal) {
     const { membership, runtime } = this.options
     const calledAt = runtime.monotonicNow()
-    for (;;) {
-      signal?.throwIfAborted()
-      this.throwIfEnded()
-      const served = this.termFor(entity, kind)
-      const handle = served.open(kind)
-      if (handle !== undefined) return handle
+    for (let served = first; ; ) {
       const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
       const expiresAt = calledAt + (served.isEnding ? moveMs : workTimeoutMs(membership.leaseMs))
       await served.changed({ expiresAt, ...(signal && { signal }) }, () => this.notOwner(entity, 'moving'))
+      signal?.throwIfAborted()
+      this.throwIfEnded()
+      served = this.termFor(entity, kind)
+      const handle = served.open(kind)
+      if (handle !== undefined) return handle
     }
   }
 }

@@ -40,8 +40,9 @@ export class MessageHealth {
   suspects = 0
   readonly #options: MessageHealthOptions
   readonly #indexed: () => readonly IndexedPartition[]
-  /** By mailbox, in the order of their first failures. */
-  readonly #failures = new Map<object, MessageFailure>()
+  readonly #failing = new Set<object>()
+  /** By mailbox, in the order in which they got stuck. */
+  readonly #stuck = new Map<object, MessageFailure>()
   #nextSearchWarningAt = Number.NEGATIVE_INFINITY
   #hasReportedStopped = false
 
@@ -51,7 +52,7 @@ export class MessageHealth {
   }
 
   get problem(): string | undefined {
-    const [stuck] = this.#stuck
+    const [stuck] = this.#stuck.values()
     if (stuck !== undefined) return this.#explain(stuck)
     const pending = this.#options.receive === undefined ? this.#sum('count') : 0
     return pending === 0
@@ -61,14 +62,13 @@ export class MessageHealth {
 
   get stats(): MessageStats {
     const now = this.#options.membership.brokerNow()
-    const stuck = this.#stuck
     return {
       pending: this.#sum('count'),
       overdueMs: this.#indexed().reduce((ms, { inbox }) => Math.max(ms, now - inbox.earliestDueAt), 0),
       stopped: this.#sum('stoppedCount'),
       suspects: this.suspects,
-      stuck: stuck.length,
-      stuckEntities: stuck.slice(0, maxNamed).map(({ entity }) => entity),
+      stuck: this.#stuck.size,
+      stuckEntities: this.#firstStuck.map(({ entity }) => entity),
     }
   }
 
@@ -77,18 +77,23 @@ export class MessageHealth {
     const { pending, overdueMs, stuck, stopped } = this.stats
     const [now, indexed] = [this.#options.membership.brokerNow(), this.#indexed()]
     const lagMs = indexed.reduce((ms, partition) => Math.max(ms, partition.lagMsAt(now)), 0)
-    const stuckMessages = this.#stuck
-      .slice(0, maxNamed)
-      .map(({ entity, id, attempts }) => ({ entity, id, attempts: attempts.failures, error: attempts.error ?? '' }))
+    const stuckMessages = this.#firstStuck.map(({ entity, id, attempts }) => ({
+      entity,
+      id,
+      attempts: attempts.failures,
+      error: attempts.error ?? '',
+    }))
     return { pending, overdueMs, lagMs, stuck, stuckMessages, stopped, partitions: indexed.length }
   }
 
   /** `error` is set if an attempt has just failed in this process. */
   noteFailure(mailbox: object, failure: MessageFailure | undefined, error?: unknown): void {
-    if (failure === undefined) return void this.#failures.delete(mailbox)
-    this.#failures.set(mailbox, failure)
+    if (failure !== undefined && isStuck(failure.attempts)) this.#stuck.set(mailbox, failure)
+    else this.#stuck.delete(mailbox)
+    if (failure === undefined) return void this.#failing.delete(mailbox)
+    this.#failing.add(mailbox)
     const { failures, deaths } = failure.attempts
-    const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failures.size <= maxNamed)
+    const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failing.size <= maxNamed)
     if (!isNews) return
     const { diagnostics, membership } = this.#options
     const fields = { fleet: membership.fleet, entity: failure.entity, err: error }
@@ -127,8 +132,10 @@ export class MessageHealth {
     return this.#indexed().reduce((sum, { inbox }) => sum + inbox[figure], 0)
   }
 
-  get #stuck(): readonly MessageFailure[] {
-    return [...this.#failures.values()].filter(({ attempts }) => isStuck(attempts))
+  get #firstStuck(): readonly MessageFailure[] {
+    const first: MessageFailure[] = []
+    for (const failure of this.#stuck.values()) if (first.push(failure) === maxNamed) break
+    return first
   }
 
   get #stoppedProblem(): string | undefined {

@@ -44,7 +44,7 @@ export class PartitionedEntities<State> extends Entities<State> {
       ...{ membership, runtime, store, diagnostics, receive: settings.receive },
       budget: durables.budget,
       search: searchOf(durables.processRuntime),
-      open: (entity) => this.openForMailbox(entity) as Handle<State> | Promise<Handle<State>>,
+      open: (entity) => this.openAs(entity, 'mailbox') as Handle<State> | Promise<Handle<State>>,
       commit: (entity, records) => this.#inTerm(entity, (served) => durables.commit(served, records)),
       removeTimer: (entity, removal) => this.#removeTimer(durables, entity, removal),
     })

@@ -43,13 +43,15 @@ async function run(bench: Bench): Promise<Times> {
     return performance.now() - calledAt
   }
 
-  async function timeCredit(from: string, to: string): Promise<number> {
+  async function timeCredit(from: string, to: string, repeats = 2): Promise<number> {
     await delay(pauseMs)
     commits.length = 0
     await book(first, from, { amount: 1, to })
     await untilCounted(() => commits.length, 2)
     expect(from, -1)
     expect(to, 1)
+    // Each of the two members commits its marks every ten seconds.
+    if (commits.length > 2 && repeats > 0) return await timeCredit(from, to, repeats - 1)
     check('The number of transactions of a transfer', commits.length, 2)
     const [debitedAt = 0, creditedAt = 0] = commits
     return creditedAt - debitedAt
