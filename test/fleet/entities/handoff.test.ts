@@ -182,7 +182,7 @@ describe('a handoff to a named member', () => {
     const participation = new Participation(internals, settings, logSourceOf(internals.services, fleet))
     const { member, ...parts } = await clock.settle(participation.enter(undefined, true))
     const entities = parts.entities as ClaimedEntities<undefined>
-    const handle = await clock.settle(entities.open(acme, {}))
+    const handle = await clock.settle(Promise.resolve(entities.open(acme, {})))
     const handOff = (to: string, graceMs = 0): Promise<void> =>
       entities.handOff([{ entity: acme, to: () => parseMemberId(to) }], { reason: 'load', graceMs })
     return { entities, handle, lasts, handOff, row: () => member.log.view.entities.newest.get(acme)?.row }
@@ -210,8 +210,8 @@ describe('a handoff to a named member', () => {
     await handle.close()
     void handOff('two', 5_000)
     await clock.advance(100)
-    await (await clock.settle(entities.open(acme, {}))).close()
-    const later = entities.hold(acme, undefined)
+    await (await entities.open(acme, {})).close()
+    const later = Promise.resolve(entities.hold(acme, undefined))
     await hold.close()
     expect(await failure(later)).toMatchObject({ code: 'NOT_OWNER', owner: 'two' })
   })

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, until, useCluster, values, withOrders } from '../../support/memory.js'
+import { clock, cluster, pause, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { type Pod, type PodOptions, stored } from '../durable/wallets.js'
 import { add, namesIn } from '../partitions/pods.js'
 import { note, notesAfter, pendingKeys, type Receive, receiving, sender, statsOf } from './inboxes.js'
@@ -186,4 +186,36 @@ describe('a receive that returns a promise only sometimes', () => {
     expect(await notesAfter(4_000)).toEqual([`${name}:hangs ${event === 'its time is up' ? 2 : 1}`])
     expect([signals[0]?.aborted, signals.length]).toEqual([true, 2])
   })
+})
+
+test('at most 512 calls of receive are pending, also when entities go on after a slow commit', async () => {
+  const calls = { pending: 0, most: 0 }
+  const a = await member(async (state, body, turn) => {
+    calls.most = Math.max(calls.most, ++calls.pending)
+    await pause(body === 'slow' ? 450 : 0)
+    calls.pending -= 1
+    note(state, body, turn)
+  })
+  cluster.rule({ when: hasOrders }, { do: 'delay', ms: 500 })
+  const names = Array.from({ length: 1_200 }, (_, index) => `busy-${index}`)
+  await a.send(...names.flatMap((one) => [a.to(one, 'quick'), a.to(one, 'slow')]))
+  expect([(await notesAfter(10_000)).length, calls.most]).toEqual([2_400, 512])
+})
+
+test('overdueMs follows the oldest message that is left', async () => {
+  const broken = new Set(['old', 'new'])
+  const a = await member((_, body) => {
+    if (broken.has(String(body))) throw new Error('Broken')
+  })
+  const minutes: number[] = []
+  const steps = [
+    ...[...broken].map((body, index) => () => a.send(a.to(others[index] ?? '', body))),
+    ...[...broken].map((body) => () => broken.delete(body)),
+  ]
+  for (const step of steps) {
+    await step()
+    await clock.advance(60_000)
+    minutes.push(Math.round(Number(statsOf(a)?.overdueMs) / 60_000))
+  }
+  expect(minutes).toEqual([1, 2, 2, 0])
 })
