@@ -37,7 +37,7 @@ export class UserWork {
   }
 
   /** Stops counting a call that may never settle, unless a shutdown has begun. A later shutdown is not what cut it off. */
-  giveUp(call: RunningCall | Promise<unknown>): void {
+  giveUp(call: RunningCall): void {
     if (this.#cutOff === undefined) this.#running.delete(call)
   }
 

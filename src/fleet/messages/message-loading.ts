@@ -3,7 +3,6 @@ import { utf8 } from '../../format/bytes.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { keyOfTimer, type StoredTimer, timersKey, timersOrUnknown } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import type { PendingMessage } from '../durable/due-messages.js'
 import type { Inbox } from '../durable/inbox.js'
 import type { StateStore } from '../durable/state-store.js'
@@ -63,7 +62,7 @@ function withValues(
   { store, partition, inbox, attempts }: LoadingContext,
   messages: readonly PendingMessage[],
 ): LoadedMessage[] | Promise<LoadedMessage[]> {
-  const pendingOf = (records: readonly (FoundRecord | null | undefined)[]): LoadedMessage[] => {
+  const pendingOf = (records: readonly ReturnType<StateStore['inMemory']>[]): LoadedMessage[] => {
     const all = messages.map(({ afterMs, id, entity, ref, key }, index) => {
       const value = records[index]?.value
       // The read of `newest` may also have brought the last mark of an earlier owner.

@@ -58,6 +58,11 @@ describe('an inner update', () => {
     expect(await balances(ring)).toEqual([100, 100])
   })
 
+  test('of the same entity is refused in a callback of a function that is not async', async () => {
+    const [x] = await accounts()
+    expect(await outcomes([x.update(() => pause(10).then(() => x.update(debit(1))))])).toEqual(['CONFIG'])
+  })
+
   test('is cancelled with a first function that is not async', async () => {
     const [x] = await accounts()
     const y = await wallet(await joined('b'), 'unloaded')

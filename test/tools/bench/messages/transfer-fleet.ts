@@ -38,7 +38,8 @@ export async function inMandate(bench: Bench, feed: Feed, variant: Variant): Pro
     cpuUs: () => totalOf(members, 'cpuUs'),
     async balances() {
       const reader = await bankOn(stage)
-      return await storedBalances(reader).finally(() => reader.client.close())
+      await using _client = reader.client
+      return await storedBalances(reader)
     },
     async close() {
       if (profiles) {
