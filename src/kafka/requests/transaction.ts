@@ -19,7 +19,7 @@ import {
   kafkaErrorName,
   refusalError,
 } from './error-table.js'
-import { OperatingFailure, transportError, Unanswered } from './failures.js'
+import { isOperatingFailure, OperatingFailure, transportError, Unanswered } from './failures.js'
 import { fenceGroups, raiseEpoch } from './late-writes.js'
 import type { LostMarkers } from './lost-markers.js'
 import type { ProducerPair } from './mint.js'
@@ -250,10 +250,9 @@ export class Transaction {
 
   /** Aborts what earlier transactions have left open. A transaction that holds nothing yet begins again; another one fails. */
   async #abortOlderRecords(doubted: readonly Entry[], entries: readonly Entry[], deadline: Deadline): Promise<void> {
-    const failure = (message: string, cause?: unknown): Error =>
-      new TransactionFailure({ kind: 'failed' }, message, cause)
+    const failure = (message: string): Error => new TransactionFailure({ kind: 'failed' }, message)
     const isFound = await this.#lostMarkers?.areFoundIn(doubted, deadline).catch((error: unknown) => {
-      throw error instanceof OperatingFailure ? failure(error.message, transportError(error)) : asFailure(error)
+      throw asFailure(error)
     })
     if (isFound !== true) return
     if (this.#recordCount > 0 || this.#groups.size > 0 || this.#epoch.taint !== undefined) {
@@ -803,7 +802,7 @@ function worstOf(failures: readonly unknown[]): unknown {
 
 export function asFailure(error: unknown): Error {
   if (error instanceof TransactionFailure) return error
-  if (error instanceof Unanswered || isCoordinationError(error)) {
+  if (error instanceof Error && isOperatingFailure(error)) {
     return new TransactionFailure({ kind: 'failed' }, error.message, transportError(error))
   }
   return error instanceof Error ? error : new Error(String(error))

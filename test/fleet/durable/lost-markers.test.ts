@@ -93,3 +93,12 @@ test('only the first write of a term asks the partition', async () => {
   for (let round = 0; round < 20; round++) await pay(a, round % 2 === 0 ? 'acme' : neighbour)
   expect(asked).toBe(1)
 })
+
+test('an update is aborted with a code if the leader of its partition cannot be found for the check', async () => {
+  const a = await joined('a')
+  const asked = cluster.rule({ api: 'DescribeProducers', times: Number.POSITIVE_INFINITY }, { do: 'cut' })
+  const when = (): boolean => asked.treated.length > 0
+  const outage = cluster.rule({ api: 'Metadata', when, times: Number.POSITIVE_INFINITY }, { do: 'cut' })
+  expect(await failure((await wallet(a)).update(debit(1)))).toMatchObject({ code: 'TRANSACTION_ABORTED' })
+  outage.remove()
+})
