@@ -47,7 +47,9 @@ export function runSimulation(
   first = 1,
 ): Promise<SimulationRun> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, ['--enable-source-maps', program], {
+    // Source maps slow down each stack trace, and only the story of a single seed prints any.
+    const flags = ['--max-semi-space-size=64', ...(runs === 1 ? ['--enable-source-maps'] : [])]
+    const child = spawn(process.execPath, [...flags, program], {
       env: { ...process.env, SEED: String(first), RUNS: String(runs), WORLD: world },
       stdio: ['ignore', 'pipe', 'inherit'],
     })
