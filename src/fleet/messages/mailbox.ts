@@ -39,6 +39,7 @@ const nextMicrotask = Promise.resolve()
 export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
+  isWriting = false
   isClosed = false
   readonly #context: MailboxContext
   readonly #due: DueMessages

@@ -12,6 +12,8 @@ import type { Search, Workload } from './search.js'
 export interface SlotHolder {
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
   bytes: number
+  /** Set by the slots while it only waits for its commit. */
+  isWriting: boolean
   /** Called when it has got the slot for which it has queued. */
   resume(): void
 }
@@ -84,8 +86,9 @@ export class Slots implements Workload {
     return this.#holders.size === 0
   }
 
+  /** A slow commit runs no code of the user, so it cannot be what ends the process. */
   get hasSlow(): boolean {
-    return this.#slow.size > 0
+    return [...this.#slow.keys()].some(({ isWriting }) => !isWriting)
   }
 
   /** Gives the holder a slot, also if there is no room. */
@@ -93,18 +96,19 @@ export class Slots implements Workload {
     this.#dropSlow(holder)
     this.#holders.add(holder)
     this.#calling.add(holder)
+    holder.isWriting = false
   }
 
   /** Lets the slot begin anew for a further batch. False if the holder has to queue for that. */
   renew(holder: SlotHolder): boolean {
-    const isWriting = this.#holders.has(holder) && !this.#calling.has(holder)
-    if (isWriting && this.#calling.size >= maxCalling) return false
+    if (holder.isWriting && this.#holders.has(holder) && this.#calling.size >= maxCalling) return false
     this.take(holder)
     return true
   }
 
   /** Call it when the holder only waits for its commit. */
   noteWriting(holder: SlotHolder): void {
+    holder.isWriting = true
     if (this.#calling.delete(holder)) inNoCallersContext(() => this.grant())
   }
 
