@@ -2,6 +2,8 @@
 import { Registry } from 'prom-client'
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
+import { encodeAttempts, noAttempts } from '../../../src/format/fleet/attempts.js'
+import { encodeMessageValue } from '../../../src/format/fleet/message.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import { collectMetrics } from '../../../src/metrics/index.js'
 import { isLongForm } from '../../support/form.js'
@@ -235,4 +237,24 @@ describe('a deadly message', () => {
     await clock.advance(90_000)
     expect([blamedBy(pod), attempts]).toEqual([['x'], [1, 1, 1, 1, 2]])
   })
+})
+
+test.each([
+  ['a commit that waits', 2],
+  ['a call that hangs', 1],
+])('a message that has ended its process beside %s next has attempt %i', async (neighbour, expected) => {
+  const attempts: number[] = []
+  const pod = service((die) => (_, body, turn) => {
+    if (body === 'killer') return attempts.push(turn.attempt) === 1 ? die() : undefined
+    if (pod.deaths.length > 0) return undefined
+    if (neighbour === 'a call that hangs') return new Promise<void>(() => undefined)
+    return turn.send({ topic: 'missing', messages: [{ value: '' }] })
+  })
+  await sendTo(pod, ['slow'])
+  const partition = keyPartition(Buffer.from('killer'), partitions)
+  const suspect = encodeAttempts({ ...noAttempts, unfinished: 3, isSoleSuspect: true })
+  await overwrite('/m/500/id/killer', encodeMessageValue('"killer"'), partition)
+  await overwrite('/a/500/id/killer', suspect, partition)
+  await stepUntil(() => attempts.length === 2)
+  expect(attempts).toEqual([1, expected])
 })
