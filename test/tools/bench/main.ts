@@ -58,7 +58,8 @@ async function runPage(page: string, json: string, signal: AbortSignal): Promise
     await using cluster = await warmCluster(nodes, signal)
     const bench = benchOn(cluster)
     for (const { options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
-      for await (const result of sideBySide(options, bench, signal)) {
+      await using older = options.beside === undefined ? undefined : await buildRevision(options.beside, signal)
+      for await (const result of sideBySide(options, bench, signal, older)) {
         console.log(`${tableOf(result)}\n`)
         results.push(result)
         save(json, { ...about, tables })
