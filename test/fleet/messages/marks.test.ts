@@ -176,7 +176,9 @@ describe('marks', () => {
   test('follow a receipt of which compaction has left nothing, and only once', async () => {
     const refusal = cluster.rule({ when: hasMark, times: 1_000 }, { do: 'answer', errorCode: invalidRecord })
     const a = await receiving('a', { receive: () => undefined })
-    await send(a, name, ['forwarded'])
+    // A client that stays open would poll throughout the six days.
+    const leader = await clock.settle(a.client.acquire('sender'))
+    await clock.settle(leader.send(a.fleet.message(name, 'forwarded')))
     await clock.advance(100)
     await clock.settle(a.client.close())
     refusal.remove()

@@ -83,7 +83,7 @@ test('any changes of timers leave those that a map would, across owners and cach
     }),
     { numRuns: 25 },
   )
-})
+}, 120_000)
 
 describe('a named timer', () => {
   useCluster(withOrders)

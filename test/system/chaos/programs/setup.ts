@@ -38,4 +38,5 @@ export function onCommand(listener: (command: Command) => void): void {
   commands.on('line', (line) => listener(JSON.parse(line)))
 }
 
-console.log(JSON.stringify({ event: 'started' }))
+// A SIGTERM may follow at once, and its handler is in a module that is evaluated after this one.
+setImmediate(() => console.log(JSON.stringify({ event: 'started' })))
