@@ -322,7 +322,7 @@ export class Cell implements WritesOwner {
     }
   }
 
-  /** What the next call has to wait for: a write, a turn of the event loop, or the state. It never rejects. */
+  /** Returns the next call's wait for a write, a turn of the event loop, or the state. That wait never rejects. */
   #obstacle(): Promise<void> | undefined {
     const writes = this.#writes
     this.#isWritingAlone &&= writes.isWriting

@@ -1,4 +1,4 @@
-/** What the function of an update has done. */
+/** Derives the outcome of an update from its function's result and changes. */
 import { type EntityNames, encodeAnswer, named, type ShapedState } from './encoding.js'
 import type { NewId } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'

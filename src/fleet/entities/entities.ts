@@ -36,7 +36,7 @@ export interface EntitiesOptions<State> extends EntityContext<State> {
 /** The term of an entity, or the wait for one. */
 export type Openable<State> = Pick<ServedEntity<State>, 'open' | 'isEnding' | 'changed'>
 
-/** It is a promise only if the caller has to wait. */
+/** A handle, or its promise if the caller has to wait. */
 type Opening<State> = OwnedEntity<State> | Promise<OwnedEntity<State>>
 
 type OpenRefusal = 'served' | 'moving' | 'expired' | 'full'

@@ -97,7 +97,7 @@ export class Scheduler {
     })
   }
 
-  /** It runs no code of the user: mailboxes begin after it. */
+  /** A round runs no code of the user, because its mailboxes begin a microtask later. */
   #round(): void {
     const { membership, runtime, receive } = this.#options
     this.#timer?.cancel()

@@ -1,4 +1,4 @@
-/** What the peers of an idle member cost it, on virtual time. */
+/** Counts the requests of an idle member among few and many peers, on virtual time. */
 import { expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
 import { Fleet } from '../../../src/fleet/index.js'

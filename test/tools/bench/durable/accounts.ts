@@ -62,7 +62,7 @@ const profile = {
   bookings,
 }
 
-/** It has 56 values, and its JSON has 1,000 bytes while the balance has one digit. */
+/** This account has 56 values, and its JSON has 1,000 bytes while the balance has one digit. */
 export const largeAccount: Account = { balance: 0, details: 'x'.repeat(53), ...profile }
 
 /** The value of the record that tells others of a deposit. */
