@@ -15,6 +15,7 @@ import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { Leftover } from './cleanup/leftover-rows.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity, WithUpdate } from './entities/handle.js'
+import { type FleetInternals, lendFleet } from './internals.js'
 import { type LogSource, logSourceOf } from './log/log-source.js'
 import { type MessageOptions, messageRecord } from './messages/message-record.js'
 import { type Backlog, backlogOf } from './observe/backlog.js'
@@ -87,6 +88,8 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
       warnOfDroppedChanges: (message) => this.#client.services.diagnostics.alert({ fleet }, message),
       hold: (entity) => this.#participation.hold(entity),
     }
+    const { router } = this.#forwarder
+    lendFleet(this, { settings: this.#settings, participation: this.#participation, router } as FleetInternals)
   }
 
   /**

@@ -218,7 +218,8 @@ function remedyFor(address: string): string {
   return scheme === undefined ? '; begin it with http:// or https://' : ''
 }
 
-function checkAddress(address: unknown): void {
+/** @throws `CONFIG` */
+export function checkAddress(address: unknown): void {
   const wanted = 'the address at which other processes reach this one, such as http://10.0.0.7:3000'
   const origin = typeof address === 'string' ? originOf(address) : undefined
   if (origin === undefined) throw badValueError('address', address, wanted + remedyFor(String(address)))

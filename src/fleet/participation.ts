@@ -7,6 +7,7 @@ import { coordinationError, isCoordinationError, retriableError } from '../base/
 import { withSignal } from '../base/linked-signal.js'
 import { workTimeoutMs } from '../base/work-timeout.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
+import type { CallAccess } from '../format/fleet/member.js'
 import { type EntityName, partitionSet } from '../format/fleet/names.js'
 import { withinTime } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
@@ -30,6 +31,7 @@ import { drainedWork } from './log/successors.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import type { Connection } from './member/traffic.js'
+import type { InboxStatus } from './messages/mailbox.js'
 import { isSeenExpired, orphansIn } from './observe/peers.js'
 import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
@@ -115,6 +117,8 @@ const immovable = {
 
 export class Participation<State> {
   readonly calls: CallHealth
+  /** Set it before `join`, so that the member's first row has it. */
+  callAccess: CallAccess | undefined
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
   readonly #source: LogSource
@@ -148,6 +152,30 @@ export class Participation<State> {
     this.#client = client
     this.#settings = settings
     this.#source = source
+  }
+
+  /** Undefined until the member has joined, and after it has left. */
+  get parts(): MemberParts<State> | undefined {
+    return this.#parts
+  }
+
+  /** Whether this process is a member, or is joining. */
+  get isActive(): boolean {
+    return this.#attempt !== undefined && this.#leaving === undefined
+  }
+
+  /** Whether this member serves the entity's partition now. */
+  serves(entity: EntityName): boolean {
+    const entities = this.#parts?.entities
+    return entities instanceof PartitionedEntities && entities.servedPartitionOf(entity) !== undefined
+  }
+
+  /** Undefined if no message of the entity is due here. */
+  inboxOf(name: string): InboxStatus | undefined {
+    const [entities, entity] = [this.#parts?.entities, name as EntityName]
+    return entities instanceof PartitionedEntities
+      ? entities.servedPartitionOf(entity)?.mailboxes?.statusOf(entity)
+      : undefined
   }
 
   /**
@@ -350,7 +378,8 @@ export class Participation<State> {
     // The check of the topic's layout has indexed a partition.
     if (placement === 'partition' && !isJoined) store?.indexOnly(new Set())
     const shardSets = new Map(takesPartitions ? [[partitionSet, store.partitionCount]] : [])
-    const member = new Member(this.#client, log, fleet, { ...facts, isJoined, shardSets }, this.#settings.forgetAfterMs)
+    const row = { ...facts, isJoined, shardSets, calls: this.callAccess }
+    const member = new Member(this.#client, log, fleet, row, this.#settings.forgetAfterMs)
     this.#lastMember = member
     const isStartTimed = hasStart && cost === undefined && runtime.usage !== undefined
     const start: typeof hooks.start = (entity, last) => {

@@ -42,7 +42,7 @@ export class CallMaker {
   }
 
   readonly #prepare = (record: GuardedRecord, stamp: EncodedStamp): PreparedSend => {
-    const prepared = prepareSend(record, stamp, this.#services.runtime)
+    const prepared = prepareSend(record, stamp, this.#services.runtime, this.#services.settings.topic)
     checkNotOwn(prepared.topic, this.#ownTopics)
     return prepared
   }

@@ -8,7 +8,8 @@ import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { type Runtime, wallNow } from '../base/runtime.js'
 import { isUnsentMessageKey, messageIdBytes, withMessageId } from '../format/fleet/message.js'
-import { stateTopicPrefix } from '../format/fleet/state.js'
+import type { FleetName } from '../format/fleet/names.js'
+import { stateTopic, stateTopicPrefix } from '../format/fleet/state.js'
 import type { WithJson } from '../format/json.js'
 import { stampNames } from '../format/stamp.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
@@ -56,6 +57,8 @@ export interface MessageRecord extends GuardedRecord {
   readonly isMessage: true
   /** Set for the records of an owner, which name their partitions. */
   readonly isFromMailbox?: true
+  /** Set if the record was created without a client. Its topic then depends on the sender's coordination topic. */
+  readonly fleet?: FleetName
 }
 
 /**
@@ -125,7 +128,7 @@ const consumedFields: ReadonlySet<string> = new Set([
   'leaderEpoch',
 ])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
-const markFields: ReadonlySet<string> = new Set(['isMessage', 'isFromMailbox'])
+const markFields: ReadonlySet<string> = new Set(['isMessage', 'isFromMailbox', 'fleet'])
 const offsetsFields: ReadonlySet<string> = new Set(['consumerGroupId', 'topics'])
 const topicFields: ReadonlySet<string> = new Set(['topic', 'partitions'])
 const partitionFields: ReadonlySet<string> = new Set(['partition', 'offset', 'metadata'])
@@ -143,7 +146,12 @@ export function checkTopicName(topic: unknown): void {
 }
 
 /** @throws `CONFIG` naming the field and its value. */
-export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime: Runtime): PreparedSend {
+export function prepareSend(
+  record: GuardedRecord,
+  stamp: EncodedStamp,
+  runtime: Runtime,
+  coordinationTopic?: string,
+): PreparedSend {
   checkFields('record', record, recordFields, markFields)
   const { topic, messages } = record
   checkTopicName(topic)
@@ -180,7 +188,8 @@ export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime:
     const key = withMessageId(one.key, runtime.randomBytes(messageIdBytes))
     return { partition: undefined, key, value: one.value, headers: one.headers, timestamp: one.timestamp }
   }
-  return { topic, messages: prepared.map(withId), partitionsNamed, isUnplaced: true }
+  const target = record.fleet && coordinationTopic ? stateTopic(coordinationTopic, record.fleet) : topic
+  return { topic: target, messages: prepared.map(withId), partitionsNamed, isUnplaced: true }
 }
 
 /** The owner would ignore such a record, so its message would be lost. */

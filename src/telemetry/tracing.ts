@@ -53,6 +53,15 @@ export interface TraceFields {
      */
     readonly step: 'claim' | 'start' | 'finish' | 'release' | 'load' | 'update'
   }
+  /** A call of an entity's method or read, with all its attempts. In an owner, it is one attempt of a remote call. */
+  call: TraceSubject & {
+    /** The name of the method or the read. */
+    readonly method: string
+    /** True in the owner, and false in the caller. */
+    readonly isIncoming: boolean
+    /** In the caller, subscribers of the `start` event may add headers to this object. In the owner it has those headers. */
+    readonly headers: Record<string, string>
+  }
 }
 
 /** The name of a tracing channel without the prefix `mandate:`. */
@@ -95,6 +104,7 @@ const channels = {
   transact: channelOf('transact'),
   resign: channelOf('resign'),
   entity: channelOf('entity'),
+  call: channelOf('call'),
 }
 
 export const traceNames = Object.keys(channels) as readonly TraceName[]

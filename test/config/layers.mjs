@@ -16,7 +16,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,names}.ts election/ ${clientDoors} cli/** fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/{discard,forget}.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,names}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/{discard,forget}.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,stream,tls,tty,zlib}'
 
 const layers = {
@@ -29,7 +29,7 @@ const layers = {
   'format/partition.ts': 'format/ base/errors.ts npm:murmurhash',
   'format/position.ts': 'format/ format/fleet/tagged-fields.ts',
   'format/fleet/': 'format/ base/errors.ts',
-  'format/fleet/state.ts': 'format/ format/fleet/ base/errors.ts node:crypto',
+  'format/fleet/{call,state}.ts': 'format/ format/fleet/ base/errors.ts node:{buffer,crypto}',
   'format/notes/': 'format/ format/fleet/tagged-fields.ts base/errors.ts',
   'election/': pure,
   'kafka/requests/': 'base/',
@@ -75,6 +75,7 @@ const layers = {
   'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets,newest-offsets}.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
+  'entities/': `${sendsNoRequest} fleet/ fleet/{durable,routing}/ fleet/entities/handle.ts fleet/messages/message-record.ts node:{events,http,net,os}`,
   'leases/table/': sendsRequests,
   'leases/': `${sendsNoRequest} leases/table/`,
   'metrics/': `${sendsNoRequest} npm:prom-client`,
@@ -83,7 +84,7 @@ const layers = {
   'testing/memory/': `${seam} base/ format/ format/fleet/{key-kind,message,names}.ts`,
   'testing/dev-broker/codecs/': `${seam} kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
-  'testing/': `${allOfClient} fleet/durable/ fleet/entities/handle.ts testing/** ${recordBuffer}`,
+  'testing/': `${allOfClient} entities/ fleet/durable/ fleet/entities/handle.ts testing/** ${recordBuffer}`,
   'cli/console/page/': '',
   'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
   'cli/': `${inCli} ${nodeOfCli} npm:{commander,pino}`,

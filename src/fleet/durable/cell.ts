@@ -20,7 +20,7 @@ import type { NewId } from './remembered-ids.js'
 import { currentState, ShapeRefusals } from './shapes.js'
 import type { EntityStorage, LoadedEntity } from './storage.js'
 import { UpdateTurn } from './turn.js'
-import { abortedError, appended, overdueError, Update, type UpdateCaller } from './update.js'
+import { abortedError, appended, overdueError, overloadError, Update, type UpdateCaller } from './update.js'
 import { type GivenState, type OutcomeContext, outcomeOf, type UpdateOutcome } from './update-outcome.js'
 
 /** The context that the cells of one fleet share. */
@@ -155,6 +155,20 @@ export class Cell implements WritesOwner {
       if (update.isReplay) void this.#reportReplay(onReplay)
       return answer
     })
+  }
+
+  /** Resolves with a copy of a committed state that was the newest at some time during this call. It joins no queue. */
+  async read(): Promise<object> {
+    const { settings } = this.#context
+    const { storage } = this
+    await storage.commit([], [])
+    let { committed } = this.#writes
+    if (committed === undefined) {
+      // This load leaves out the ids, so no update may use it.
+      const loaded = await storage.load(Number.POSITIVE_INFINITY)
+      committed = this.#writes.committed ?? committedEntity(settings, storage.names, loaded)
+    }
+    return await currentState(settings, storage.names, committed.state)
   }
 
   /** Never rejects. The update has taken effect, so a failure of the callback must not tell its caller otherwise. */
@@ -388,7 +402,7 @@ export class Cell implements WritesOwner {
     if (count < maxIds && characters < maxIdCharacters) return false
     const remedy = count < maxIds ? 'return smaller results' : 'raise durable.maxIds'
     const message = `An update of ${named(this.storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten durable.idMs, or ${remedy}`
-    const error = retriableError(message)
+    const error = overloadError(message)
     update.endTurn()
     update.resolve(this.#refuse(error))
     return true
@@ -430,7 +444,7 @@ export class Cell implements WritesOwner {
     try {
       given = { before, decoded, encode: encoderOfChange(settings, names, decoded, before) }
       update.beginTurn()
-      answer = tracked.run(decoded, new UpdateTurn(update, this.storage, runtime, this.#writes.timers))
+      answer = tracked.run(decoded, new UpdateTurn(update, this.storage, runtime, this.#writes))
       if (isThenable(answer)) return void this.#await(Promise.resolve(answer), returned, threw)
     } catch (error) {
       return void threw(error)
@@ -524,7 +538,7 @@ export class Cell implements WritesOwner {
 
   #tooManyError(): Error {
     const message = `An update of ${named(this.storage.names)} was refused: ${maxWaiting} updates of that entity wait already; retry it when they have settled`
-    return retriableError(message)
+    return overloadError(message)
   }
 
   #noteFailure(error: unknown, beganAt?: number): void {

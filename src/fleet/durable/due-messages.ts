@@ -40,6 +40,18 @@ export class DueMessages {
     return this.#queue === undefined ? dueAt : Math.min(dueAt, this.#queue.earliest.firstDueAt)
   }
 
+  /** As `size`, but without received messages and stale references to named timers. */
+  count(): number {
+    const offsets = new Set<number>()
+    const visit = (ref: MessageRef): true => {
+      if (this.#index.isUndeleted(ref)) offsets.add(ref.offset)
+      return true
+    }
+    for (const { ref } of this.#front) visit(ref)
+    this.#queue?.timers.walk(visit)
+    return offsets.size + (this.#queue?.undelayed.size ?? 0)
+  }
+
   add(message: PendingMessage): void {
     if (this.#queue === undefined && this.#front.length === 0) this.#front = [message]
     else this.#enqueue(message.ref)

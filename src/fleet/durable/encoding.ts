@@ -36,6 +36,12 @@ const refusals = {
     ifLarge: 'split it over several entities',
   },
   answer: { subject: 'An update of', ifNoJson: 'return text or a number', ifLarge: 'return less' },
+  input: {
+    subject: 'A call to',
+    ifNoJson: 'send text or a number',
+    ifLarge: 'store the data elsewhere, and send its key',
+  },
+  result: { subject: 'A call to', ifNoJson: 'return text or a number', ifLarge: 'return less' },
   body: {
     subject: 'A message to',
     ifNoJson: 'send text or a number',
@@ -92,6 +98,16 @@ export function encodeAnswer(names: EntityNames, answer: unknown): string | unde
 /** @throws `SCHEMA` */
 export function encodeBody(names: EntityNames, body: unknown): string {
   return withinLimit(names, 'body', jsonOf(names, 'body', body))
+}
+
+/** @throws `SCHEMA` */
+export function encodeInput(names: EntityNames, input: unknown): string {
+  return withinLimit(names, 'input', jsonOf(names, 'input', input))
+}
+
+/** @throws `SCHEMA` */
+export function encodeResult(names: EntityNames, result: unknown): string {
+  return withinLimit(names, 'result', jsonOf(names, 'result', result))
 }
 
 /** A record's value in the form that `encodeState` gives, so that the two can be compared. It is a copy. */

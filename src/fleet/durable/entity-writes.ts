@@ -107,6 +107,12 @@ export class EntityWrites {
     return this.#next?.ids?.get(id) ?? this.#inFlight?.ids?.get(id) ?? this.committed?.ids.find(id, calledAt)
   }
 
+  /** 0 if the entity remembers no id at `now`, committed or not. */
+  msUntilIdsExpire(now: number): number {
+    const isAdding = this.#next?.ids !== undefined || this.#inFlight?.ids !== undefined
+    return this.committed?.ids.msUntilExpired(now, isAdding) ?? 0
+  }
+
   /** Resolves when a write begins or settles. Call it only while `isWriting`. */
   progress(): Promise<void> {
     return this.#progress.wait()

@@ -1,7 +1,7 @@
 /** The option `durable` of a fleet and the arguments of `update`: their types, defaults and checks. */
 
 import { badInputError, badValueError } from '../../base/config-errors.js'
-import { optionChecker } from '../../base/option-checks.js'
+import { type OptionTable, optionChecker } from '../../base/option-checks.js'
 import { aSignal, ofType, required, rule, wholeNumber, withMethods } from '../../base/option-rules.js'
 import type { Codec, Sendable } from '../../index.js'
 
@@ -213,24 +213,24 @@ const maxIdLength = 255
 const anId = `a text of 1 to ${maxIdLength} characters`
 const someMs = wholeNumber(1, 2 ** 31 - 1)
 
-const checkDurable = optionChecker<DurableOptions<unknown>>(
-  'durable',
-  {
-    initial: required(ofType('function', 'a function, such as () => ({ balance: 0 })')),
-    migrations: rule(
-      'a list of functions, such as [(state) => ({ ...state, plan: "basic" })]',
-      (value) => Array.isArray(value) && [...value].every((one) => typeof one === 'function'),
-    ),
-    receive: ofType('function', 'a function, such as (state, body, turn) => {}'),
-    codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
-    idMs: someMs,
-    maxIds: wholeNumber(1, 5_000_000),
-    timeoutMs: someMs,
-    partitions: wholeNumber(1, 10_000),
-    cacheBytes: wholeNumber(0, Number.MAX_SAFE_INTEGER),
-  },
-  { isNested: true },
-)
+export const durableDefaults = { idMs: 600_000, timeoutMs: 30_000 }
+
+export const durableTable: OptionTable<DurableOptions<unknown>> = {
+  initial: required(ofType('function', 'a function, such as () => ({ balance: 0 })')),
+  migrations: rule(
+    'a list of functions, such as [(state) => ({ ...state, plan: "basic" })]',
+    (value) => Array.isArray(value) && [...value].every((one) => typeof one === 'function'),
+  ),
+  receive: ofType('function', 'a function, such as (state, body, turn) => {}'),
+  codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
+  idMs: someMs,
+  maxIds: wholeNumber(1, 5_000_000),
+  timeoutMs: someMs,
+  partitions: wholeNumber(1, 10_000),
+  cacheBytes: wholeNumber(0, Number.MAX_SAFE_INTEGER),
+}
+
+const checkDurable = optionChecker('durable', durableTable, { isNested: true })
 
 const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
   id: rule(anId, (value) => typeof value === 'string'),
@@ -246,10 +246,16 @@ export function durableSettingsOf<Stored, Body>(
   isByPartition = false,
 ): DurableSettings {
   checkDurable(options)
-  const { initial, receive, codec, idMs = 600_000, maxIds = 500_000, timeoutMs = 30_000, partitions } = options
+  const { initial, receive, codec, maxIds = 500_000, partitions } = options
+  const { idMs = durableDefaults.idMs, timeoutMs = durableDefaults.timeoutMs } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
   const migrations = [...(options.migrations ?? [])]
   return { initial, migrations, receive, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+}
+
+/** @throws `CONFIG` */
+export function checkId(id: string | undefined): void {
+  if (id !== undefined && (id === '' || id.length > maxIdLength)) throw badInputError('id', id, anId)
 }
 
 /** @throws `CONFIG` */
@@ -257,6 +263,6 @@ export function checkUpdate(change: unknown, options: UpdateOptions): void {
   if (typeof change !== 'function') throw badValueError('change', change, 'a function that changes the state')
   checkUpdateOptions(options)
   const { id, fingerprint } = options
-  if (id !== undefined && (id === '' || id.length > maxIdLength)) throw badInputError('id', id, anId)
+  checkId(id)
   if (fingerprint !== undefined && id === undefined) throw badInputError('id', id, 'a text, because fingerprint is set')
 }

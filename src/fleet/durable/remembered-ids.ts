@@ -102,6 +102,12 @@ export class RememberedIds {
     return found === undefined || this.#isExpired(found, calledAt) ? undefined : found
   }
 
+  /** With `isAdding`, a further id is about to be committed. */
+  msUntilExpired(now: number, isAdding: boolean): number {
+    const newestAt = isAdding ? now : (this.#newest.at(-1) ?? this.#records.at(-1)?.at(-1))?.at
+    return newestAt === undefined ? 0 : Math.max(0, newestAt + this.#idMs - now)
+  }
+
   /** Frees the memory of ids that had expired at `now`. The next write deletes their records. */
   expire(now: number): void {
     const isExpired = (one: RememberedId | undefined): boolean => one === undefined || this.#isExpired(one, now)

@@ -6,8 +6,10 @@ import { messageIdOf } from '../../format/fleet/message.js'
 import { type StoredTimer, timerIdBytes } from '../../format/fleet/timers.js'
 import type { GuardedRecord, Sendable } from '../../index.js'
 import { encodeBody, named } from './encoding.js'
+import type { EntityWrites } from './entity-writes.js'
 import { checkTimerName, dueAtOf, noTimers, withoutTimer, withTimer } from './named-timers.js'
 import type { ReceiveTurn, TimerOptions, Turn } from './options.js'
+import type { NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
 import type { Update } from './update.js'
 
@@ -21,14 +23,16 @@ export class UpdateTurn implements ReceiveTurn {
   readonly #update: Update
   readonly #storage: EntityStorage
   readonly #runtime: Runtime
+  readonly #writes: EntityWrites
   readonly #timersBefore: readonly StoredTimer[]
 
-  constructor(update: Update, storage: EntityStorage, runtime: Runtime, timers: readonly StoredTimer[]) {
+  constructor(update: Update, storage: EntityStorage, runtime: Runtime, writes: EntityWrites) {
     this.name = storage.names.entity
     this.#update = update
     this.#storage = storage
     this.#runtime = runtime
-    this.#timersBefore = timers
+    this.#writes = writes
+    this.#timersBefore = writes.timers
     this.send = (records: Sendable, ...rest: readonly unknown[]): void => {
       if (rest.length > 0) checkNoMessageBeside(records, rest[0])
       this.#checkOpen('send')
@@ -42,6 +46,10 @@ export class UpdateTurn implements ReceiveTurn {
 
   get attempt(): number {
     return this.#update.caller.delivery?.attempt ?? 1
+  }
+
+  get now(): number {
+    return Math.ceil(this.#storage.timersNow())
   }
 
   get setTimer(): ReceiveTurn['setTimer'] {
@@ -67,7 +75,7 @@ export class UpdateTurn implements ReceiveTurn {
   get forget(): ReceiveTurn['forget'] {
     return () => {
       this.#checkOpen('forget')
-      if (this.#update.id !== undefined) {
+      if (this.#update.id !== undefined && this.#update.methodRules === undefined) {
         const message = `turn.forget() of ${named(this.#storage.names)} was called in an update with an id. It would delete that id, so a retry would run the update again; leave out the id`
         throw coordinationError('CONFIG', message, { option: 'id' })
       }
@@ -78,6 +86,14 @@ export class UpdateTurn implements ReceiveTurn {
 
   static updateOf(turn: Turn): Update {
     return (turn as UpdateTurn).#update
+  }
+
+  static writesOf(turn: Turn): EntityWrites {
+    return (turn as UpdateTurn).#writes
+  }
+
+  static findId(turn: Turn, id: string): NewId | undefined {
+    return UpdateTurn.writesOf(turn).findId(id, UpdateTurn.updateOf(turn).calledAt)
   }
 
   /**
@@ -103,6 +119,7 @@ export class UpdateTurn implements ReceiveTurn {
       const message = `turn.setTimer() of ${named(names)} was called after turn.forget(), which deletes all named timers; send the entity a message with afterMs instead`
       throw coordinationError('CONFIG', message, { option: 'setTimer' })
     }
+    this.#update.methodRules?.checkTimerBody(body)
     const id = messageIdOf(this.#runtime.randomBytes(timerIdBytes))
     this.#update.timers = withTimer(names, this.#timers, { dueAt, name, id, body: encodeBody(names, body) })
   }

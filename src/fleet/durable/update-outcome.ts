@@ -37,7 +37,7 @@ export function outcomeOf(
   const { id, digest, sends, timers, forgets, change } = update
   if (forgets) return { kind: 'wrote', result: answer }
   try {
-    const state = encode()
+    const state = update.resetsTo ?? encode()
     if (state === before && context.hasWarnedOfNewState !== true && looksLikeNewState(decoded, answer, change)) {
       context.hasWarnedOfNewState = true
       const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`

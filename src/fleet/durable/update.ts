@@ -1,11 +1,11 @@
 /** One call of `update`, from the call until its caller has an answer. */
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, retriableError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
-import { type EntityNames, named } from './encoding.js'
+import { type EntityNames, named, type ShapedState } from './encoding.js'
 import type { EntityChange, UpdateOptions } from './options.js'
 
 /** The handle through which an update was called. */
@@ -24,6 +24,12 @@ export interface Delivery {
   returned(): void
 }
 
+/** The rules of a definition for the turns of its methods. */
+export interface MethodRules {
+  /** @throws `CONFIG` for a body that the entity could not receive */
+  checkTimerBody(body: unknown): void
+}
+
 export class Update {
   readonly change: EntityChange<unknown, unknown>
   readonly id: string | undefined
@@ -37,6 +43,10 @@ export class Update {
   timers: readonly StoredTimer[] | undefined
   /** Set if the function has called `turn.forget`. */
   forgets = false
+  /** Set if the function is a method of a definition. Its `turn.forget` ends in `resetsTo`, and keeps the ids. */
+  methodRules: MethodRules | undefined
+  /** If set, it is stored in place of the state that the function has left. */
+  resetsTo: ShapedState | undefined
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false
@@ -137,6 +147,19 @@ export function appended<T>(list: T[], item: T): T[] {
 
 export function abortedError({ fleet, entity }: EntityNames, message: string): Error {
   return coordinationError('TRANSACTION_ABORTED', message, { role: `${fleet}/${entity}` })
+}
+
+const overloads = new WeakSet<object>()
+
+/** The refusal of an update at a limit. A retry is safe, but the library makes none, because that would add to the load. */
+export function overloadError(message: string): Error {
+  const error = retriableError(message)
+  overloads.add(error)
+  return error
+}
+
+export function isOverload(error: unknown): boolean {
+  return overloads.has(Object(error))
 }
 
 /** The error with which a function is given up. */

@@ -82,6 +82,7 @@ export interface HandleTools {
   readonly term: bigint
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
+  read(): Promise<object>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -145,6 +146,14 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   deliver(delivery: Delivery, change: EntityChange<never, unknown>): Promise<unknown> {
     this.#delivery = delivery
     return this.#ended === undefined ? this.#tools.update(change, noOptions, this) : Promise.reject(this.endError)
+  }
+
+  /** Resolves with a copy of the last committed state. It waits for no update. */
+  async read(): Promise<object> {
+    const state = await this.#tools.read()
+    // A member keeps its token when it gives an entity away.
+    if (this.#ended !== undefined) throw this.endError
+    return state
   }
 
   get delivery(): Delivery | undefined {

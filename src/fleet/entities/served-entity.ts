@@ -448,6 +448,11 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
+  read(): Promise<object> {
+    this.#cell ??= this.#keeper.durables?.cellOf(this)
+    return this.#cell?.read() ?? Promise.reject(notDurableError(this.name))
+  }
+
   dropState(): boolean {
     if (this.#cell?.isAtRest === false) return false
     this.#cell = undefined

@@ -57,7 +57,7 @@ export class EntityRecords {
   }
 
   readonly #prepareSend = (record: GuardedRecord, stamp: Stamp): PreparedSend => {
-    const prepared = prepareSend(record, stamp, this.#services.runtime)
+    const prepared = prepareSend(record, stamp, this.#services.runtime, this.#services.settings.topic)
     if (!this.#checkedTopics.has(prepared.topic) && !isMessageRecord(record)) this.#checkTopic(prepared.topic)
     return prepared
   }

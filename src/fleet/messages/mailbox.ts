@@ -22,6 +22,14 @@ export interface MailboxContext extends BatchContext, Recipients, AnnouncingCont
   emptied(mailbox: Mailbox): void
 }
 
+/** The due messages of an entity, and the failures of the first. */
+export interface InboxStatus {
+  readonly due: number
+  readonly attempts: number
+  readonly error: string | undefined
+  readonly retryAt: number | undefined
+}
+
 /** The mailbox goes on when it has got a slot from this queue, which it joins after the pause. */
 interface Wait {
   readonly queue: SlotQueue
@@ -51,6 +59,8 @@ export class Mailbox implements BatchOwner {
   /** Set while the next message is a suspect, which waits for its attempt or has it. */
   #suspect: { readonly id: string; readonly trial: Trial } | undefined
   #wait: Timer | undefined
+  /** When the pause ends, by the brokers' clock. */
+  #retryAt: number | undefined
   #isRunning = false
 
   constructor(context: MailboxContext, entity: EntityName) {
@@ -61,6 +71,11 @@ export class Mailbox implements BatchOwner {
 
   get trial(): Trial | undefined {
     return this.#suspect?.trial
+  }
+
+  get status(): InboxStatus {
+    const { failures, error, retryAt = this.#retryAt } = this.#failure?.attempts ?? noAttempts
+    return { due: this.#due.count(), attempts: failures, error, retryAt }
   }
 
   /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */
@@ -94,7 +109,7 @@ export class Mailbox implements BatchOwner {
     const due = this.#due
     this.#isRunning = true
     this.#wait?.cancel()
-    this.#wait = undefined
+    this.#wait = this.#retryAt = undefined
     slots.take(this)
     // The messages that fall due in this tick then share a batch.
     await nextMicrotask
@@ -257,6 +272,7 @@ export class Mailbox implements BatchOwner {
   #pauseAfter({ entity, id }: MessageKey, attempts: Attempts, error: unknown): Wait {
     this.#setFailure({ entity, id, attempts }, error)
     const pauseMs = backoffMs(this.#context.runtime, attempts.failures - 1, pauses)
+    this.#retryAt = Math.ceil(this.#context.membership.brokerNow() + pauseMs)
     return { queue: isStuck(attempts) ? 'stuck' : 'retry', pauseMs }
   }
 

@@ -3,7 +3,7 @@ import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Inbox } from '../durable/inbox.js'
 import { AttemptLog, type AttemptLogOptions } from './attempt-log.js'
-import { Mailbox, type MailboxContext } from './mailbox.js'
+import { type InboxStatus, Mailbox, type MailboxContext } from './mailbox.js'
 import { MarkWriter, type MarkWriterOptions } from './mark-writer.js'
 
 export type MailboxesOptions = Omit<MailboxContext, 'attempts' | 'emptied'> & AttemptLogOptions & MarkWriterOptions
@@ -27,6 +27,10 @@ export class Mailboxes {
     let lagMs = now - this.inbox.earliestWaitingAt
     for (const mailbox of this.#byEntity.values()) lagMs = Math.max(lagMs, mailbox.lagMsAt(now))
     return lagMs
+  }
+
+  statusOf(entity: EntityName): InboxStatus | undefined {
+    return this.#byEntity.get(entity)?.status
   }
 
   /** Wakes the mailboxes of due messages while there is room. Returns the number of steps that it took. */

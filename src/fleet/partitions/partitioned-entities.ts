@@ -17,6 +17,7 @@ import { Scheduler } from '../messages/scheduler.js'
 import { searchOf } from '../messages/search.js'
 import { joinedIn } from '../placement/placement.js'
 import { Partitions } from './partitions.js'
+import type { ServedPartition } from './served-partition.js'
 
 export interface PartitionedOptions<State> extends EntitiesOptions<State> {
   readonly durables: Durables
@@ -70,7 +71,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     this.sweepIds({
       // Only the owner of a partition writes to it, so no entity counts as vacant.
       mayBeVacant: false,
-      owns: (entity) => partitions.open(this.#partitionOf(entity)) !== undefined,
+      owns: (entity) => this.servedPartitionOf(entity) !== undefined,
       deleteOwn: (entity) => this.#deleteExpiredIds(entity),
     })
   }
@@ -90,6 +91,11 @@ export class PartitionedEntities<State> extends Entities<State> {
 
   protected get isLeaving(): boolean {
     return this.#isLeaving
+  }
+
+  /** Undefined unless this member serves the entity's partition now. */
+  servedPartitionOf(entity: EntityName): ServedPartition<State> | undefined {
+    return this.partitions.open(this.#partitionOf(entity))
   }
 
   async forget(text: string, signal: AbortSignal): Promise<void> {
@@ -119,22 +125,21 @@ export class PartitionedEntities<State> extends Entities<State> {
   }
 
   protected mayForget(entity: EntityName): boolean {
-    return this.partitions.open(this.#partitionOf(entity)) !== undefined
+    return this.servedPartitionOf(entity) !== undefined
   }
 
   protected override async erase(entity: EntityName, signal: AbortSignal, request?: ForgetRequest): Promise<boolean> {
     if (this.served.get(entity) === undefined) this.#add(entity)
     const isErased = await super.erase(entity, signal, request)
-    if (isErased) this.partitions.open(this.#partitionOf(entity))?.mailboxes?.resume(entity)
+    if (isErased) this.servedPartitionOf(entity)?.mailboxes?.resume(entity)
     return isErased
   }
 
   protected termFor(entity: EntityName, kind: HandleKind): Openable<State> {
     const known = this.served.get(entity)
     // A lost term may take long to end, and another member may own the partition by now.
-    if (known?.isLost === true && this.partitions.open(this.#partitionOf(entity)) === undefined)
-      return this.#add(entity)
-    if (this.isFullFor(known, kind) && (known !== undefined || this.partitions.open(this.#partitionOf(entity)))) {
+    if (known?.isLost === true && this.servedPartitionOf(entity) === undefined) return this.#add(entity)
+    if (this.isFullFor(known, kind) && (known !== undefined || this.servedPartitionOf(entity))) {
       throw this.fullError(entity)
     }
     const term = known ?? this.#add(entity)
@@ -183,7 +188,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const ending = this.served.get(entity)
     // A `start` that has failed ends the term just before the failure is recorded.
     if (ending?.isEnding === true) await waitAtMost(this.options.runtime, endingMs, ending.over)
-    const served = this.served.get(entity) ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
+    const served = this.served.get(entity) ?? this.servedPartitionOf(entity)?.add(entity)
     // The end of a term awaits only the writes that have begun before it.
     if (served === undefined || served.isEnding) throw this.notOwner(entity, 'moving')
     return await write(served).finally(() => served.beIdle())
@@ -191,7 +196,7 @@ export class PartitionedEntities<State> extends Entities<State> {
 
   async #deleteExpiredIds(entity: EntityName): Promise<void> {
     const known = this.served.get(entity)
-    const served = known ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
+    const served = known ?? this.servedPartitionOf(entity)?.add(entity)
     try {
       await served?.deleteExpiredIds()
     } finally {

@@ -15,16 +15,23 @@ export class CallHealth {
   readonly #opens: FailingCalls
   readonly #deliveries: FailingCalls
   readonly #answers: FailingCalls
+  readonly #methods: FailingCalls
 
   constructor({ runtime, settings }: Services) {
     this.#runtime = runtime
     this.#opens = new FailingCalls(runtime, settings.policy.leaseMs)
     this.#deliveries = new FailingCalls(runtime, settings.policy.leaseMs)
     this.#answers = new FailingCalls(runtime, settings.policy.leaseMs)
+    this.#methods = new FailingCalls(runtime, settings.policy.leaseMs, 1)
   }
 
   get problem(): string | undefined {
-    return this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem
+    return this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem ?? this.#methods.problem
+  }
+
+  /** Call it when a call of a method has reached its deadline. */
+  noteExpired(entity: string, why: string, beganAt: number): void {
+    this.#methods.failed(`attempts of a call to '${entity}'`, why, beganAt)
   }
 
   /** An `open` that names another member as the owner has done its job. */

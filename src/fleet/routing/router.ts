@@ -4,6 +4,7 @@
  */
 import { withSignal } from '../../base/linked-signal.js'
 import type { ClientInternals } from '../../client/internals.js'
+import type { CallAccess } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withinTime } from '../../kafka/requests/deadline.js'
@@ -21,6 +22,7 @@ import { maxHops, routeText, type Trail } from './trail.js'
 export interface Hop {
   readonly member: MemberId
   readonly url: URL
+  readonly calls: CallAccess | undefined
   /** The values of the headers `mandate-route` and `mandate-unreachable`. The second may be empty. */
   readonly route: string
   readonly unreachable: string
@@ -123,6 +125,7 @@ export class Router {
         const result = await carrier.there({
           member,
           url,
+          calls: log.view.members.newest.get(member)?.row?.calls,
           route,
           unreachable: unreachable.join(),
           silence: peers.silenceOf(member),

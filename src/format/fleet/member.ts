@@ -68,6 +68,15 @@ export interface MemberRow {
   readonly readProgress?: number | undefined
   /** The shape in which the member stores durable state. Absent for 0. */
   readonly shape?: number | undefined
+  /** Set if the member takes calls of methods at its address. */
+  readonly calls?: CallAccess | undefined
+}
+
+export interface CallAccess {
+  /** The name of the member's host, if the member listens only on loopback. */
+  readonly host?: string | undefined
+  /** The key of the calls, if the member has no secret. */
+  readonly token?: string | undefined
 }
 
 const noSession = -1n
@@ -91,6 +100,9 @@ const tags = [
   'ready_partitions',
   'read_progress',
   'shape',
+  'takes_calls',
+  'call_host',
+  'call_token',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -112,6 +124,9 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
       ? undefined
       : int32Field(checkedInteger('readProgress', row.readProgress, 0, maxInt32)),
     row.shape ? int32Field(checkedInteger('shape', row.shape, 1, maxInt32)) : undefined,
+    flagField(row.calls !== undefined),
+    textField('host', row.calls?.host),
+    textField('token', row.calls?.token),
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -156,6 +171,9 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     ...(readyPartitions.length > 0 && { readyPartitions }),
     ...(readProgress !== undefined && { readProgress }),
     ...(shape > 0 && { shape }),
+    ...(flagOf(fields, 'takes_calls') && {
+      calls: { host: textOf(fields, 'call_host'), token: textOf(fields, 'call_token') },
+    }),
   }
 }
 

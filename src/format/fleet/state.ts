@@ -111,7 +111,7 @@ export function parseIdsKey(
 }
 
 /** What is stored of a fingerprint. It has a fixed size, and does not show the request. */
-export function fingerprintDigest(fingerprint: string): string {
+export function fingerprintDigest(fingerprint: string | Uint8Array): string {
   return createHash('sha256').update(fingerprint).digest().toString('base64url', 0, 16)
 }
 

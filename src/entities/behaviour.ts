@@ -1,0 +1,108 @@
+/** The code of a definition. A call, a message and a timer all run it through `run`. */
+import { badValueError, nameHint } from '../base/config-errors.js'
+import { coordinationError, retriableError } from '../base/errors.js'
+import { defaultTopic } from '../client/internals.js'
+import { isThenable } from '../fleet/durable/encoding.js'
+import { type DurableOptions, type DurableSettings, durableSettingsOf, type Turn } from '../fleet/durable/options.js'
+import { UpdateTurn } from '../fleet/durable/turn.js'
+import type { MethodRules } from '../fleet/durable/update.js'
+import { instructionIn } from '../format/fleet/method-body.js'
+import { type FleetName, parseFleetName } from '../format/fleet/names.js'
+import { stateTopic } from '../format/fleet/state.js'
+import { eraseIfUnused, keepEntity, resetEntity } from './forgetting.js'
+import { type AnyEntityOptions, checkOptionsOf } from './options.js'
+import type { EntityInbox } from './types.js'
+
+export type Method = (state: unknown, input: unknown, turn: UpdateTurn) => unknown
+export type Read = (state: unknown, input: unknown, inbox: EntityInbox) => unknown
+
+export interface Behaviour extends MethodRules {
+  readonly fleet: FleetName
+  readonly methods: ReadonlyMap<string, Method>
+  readonly reads: ReadonlyMap<string, Read>
+  /** The option of the fleet, and its checked form. */
+  readonly durable: DurableOptions<unknown>
+  readonly settings: DurableSettings
+}
+
+/** @throws `CONFIG` */
+export function behaviourOf(options: AnyEntityOptions): Behaviour {
+  checkOptionsOf.define(options)
+  const { name, methods: givenMethods, reads: givenReads = {}, receive: givenReceive, ...stored } = options
+  const fleet = parseFleetName(name)
+  stateTopic(defaultTopic, fleet)
+  const [methods, reads] = [functionsOf<Method>('methods', givenMethods), functionsOf<Read>('reads', givenReads)]
+  const twice = [...reads.keys()].find((read) => methods.has(read))
+  if (twice !== undefined) throw badValueError('reads', twice, 'a name that no method has')
+  const receive = givenReceive as Method | undefined
+  const durable = {
+    ...stored,
+    receive: (state: unknown, body: unknown, turn: Turn) =>
+      deliver(behaviour, receive, state, body, turn as UpdateTurn),
+  }
+  const checkTimerBody = (body: unknown): void => {
+    const instruction = instructionIn(body)
+    if (instruction?.kind === 'method' ? methods.has(instruction.method) : (instruction ?? receive)) return
+    const wanted = `a method of '${fleet}', as its definition's timer.${[...methods.keys()][0] ?? 'method'}() returns it`
+    throw badValueError('body', instruction?.kind === 'method' ? instruction.method : body, wanted)
+  }
+  const behaviour: Behaviour = {
+    fleet,
+    methods,
+    reads,
+    durable,
+    settings: durableSettingsOf(durable, true),
+    checkTimerBody,
+  }
+  return behaviour
+}
+
+/** Returns a promise only if the method does. */
+export function run(behaviour: Behaviour, method: Method, state: unknown, input: unknown, turn: UpdateTurn): unknown {
+  const update = UpdateTurn.updateOf(turn)
+  const end = (result: unknown): unknown => {
+    if (update.forgets) resetEntity(behaviour, turn)
+    return result
+  }
+  update.methodRules = behaviour
+  keepEntity(turn)
+  const result = method(state, input, turn)
+  return isThenable(result) ? Promise.resolve(result).then(end) : end(result)
+}
+
+export function unknownMethodError(fleet: string, method: string, known: Iterable<string>): Error {
+  const message = `'${fleet}' has no method ${JSON.stringify(method.slice(0, 100))}; ${nameHint(method.slice(0, 100), new Set(known))}`
+  return coordinationError('CONFIG', message, { option: 'method' })
+}
+
+function deliver(
+  behaviour: Behaviour,
+  receive: Method | undefined,
+  state: unknown,
+  body: unknown,
+  turn: UpdateTurn,
+): unknown {
+  const instruction = instructionIn(body)
+  if (instruction === undefined && receive !== undefined) return run(behaviour, receive, state, body, turn)
+  if (instruction?.kind === 'erase') return eraseIfUnused(turn, instruction.digest)
+  if (instruction?.kind !== 'method')
+    throw notDeployedError(behaviour, instruction ? 'code for this body' : '`receive` for a body that names no method')
+  const method = behaviour.methods.get(instruction.method)
+  if (method === undefined) throw notDeployedError(behaviour, `method ${JSON.stringify(instruction.method)}`)
+  return run(behaviour, method, state, instruction.input, turn)
+}
+
+/** The sender may be ahead in a deploy. A retriable error does not count against the message, so nothing gives it up. */
+function notDeployedError({ fleet }: Behaviour, missing: string): Error {
+  return retriableError(`This process's definition of '${fleet}' has no ${missing}; deploy code that has it`)
+}
+
+function functionsOf<F>(option: string, given: object): ReadonlyMap<string, F> {
+  return new Map(
+    Object.entries(given).map(([name, value]: [string, unknown]) => {
+      if (typeof value !== 'function') throw badValueError(`${option}.${name}`, value, 'a function')
+      if (name === 'then') throw badValueError(option, name, 'another name, because `await` would call it')
+      return [name, value.bind(given)]
+    }),
+  )
+}

@@ -1,0 +1,77 @@
+/** Reads the request of a call from an HTTP server, within limits of size and time, and writes the response. */
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import { Deadlines } from '../base/deadlines.js'
+import type { Runtime } from '../base/runtime.js'
+import { callContentType, callPathPrefix, maxCallBytes, refusalHeader, signatureHeader } from '../format/fleet/call.js'
+import { type Responder, refused, type WireResponse } from './network.js'
+import type { ServedEntities } from './types.js'
+
+export const requestMs = 5_000
+/** The signature covers the body, so anybody can make a member hold one. */
+const maxUnverifiedBytes = 64 * maxCallBytes
+
+export function callHandler(runtime: Runtime, respond: Responder): ServedEntities<never, never, never>['handler'] {
+  const deadlines = new Deadlines<{ readonly deadline: number; expire(): void }>(runtime, (wait) => wait.expire())
+  let unverifiedBytes = 0
+
+  function read(request: IncomingMessage, response: ServerResponse, path: string, signature: string): void {
+    const chunks: Buffer[] = []
+    const stop = (refusal?: WireResponse): void => {
+      deadlines.delete(wait)
+      request.off('data', take).off('end', end).off('close', stop)
+      for (const { length } of chunks.splice(0)) unverifiedBytes -= length
+      if (refusal !== undefined) write(response, refusal)
+    }
+    const take = (chunk: Buffer): void => {
+      chunks.push(chunk)
+      unverifiedBytes += chunk.length
+      if (unverifiedBytes > maxUnverifiedBytes) stop(refused(503, 'busy', 'Too many bodies are arriving at once.'))
+    }
+    const end = (): void => {
+      const body = Buffer.concat(chunks)
+      stop()
+      void respond({ path, signature, body }).then((answer) => write(response, answer))
+    }
+    const wait = {
+      deadline: runtime.monotonicNow() + requestMs,
+      expire: () => stop(refused(408, 'slow', `The body did not arrive within ${requestMs} ms.`)),
+    }
+    deadlines.add(wait)
+    request.on('data', take).on('end', end).on('close', stop)
+  }
+
+  return (request, response, next) => {
+    const { url = '' } = request
+    if (!url.startsWith(callPathPrefix)) {
+      next?.()
+      return false
+    }
+    const refusal = refusalOfHead(request)
+    if (refusal === undefined) read(request, response, url, String(request.headers[signatureHeader]))
+    else write(response, refusal)
+    return true
+  }
+}
+
+function refusalOfHead({ method, headers, readableDidRead }: IncomingMessage): WireResponse | undefined {
+  if (headers.origin !== undefined) return refused(403, 'browser', 'A browser may not call entities.')
+  if (method !== 'POST') return refused(405, 'method', 'A call is a POST request.')
+  if (headers[signatureHeader] === undefined)
+    return refused(401, 'signature', `The header ${signatureHeader} is missing.`)
+  const length = headers['content-length']
+  if (length === undefined) return refused(411, 'size', 'The header content-length is missing.')
+  if (Number(length) > maxCallBytes) return refused(413, 'size', `A body may have ${maxCallBytes} bytes.`)
+  return readableDidRead
+    ? refused(500, 'parsed', 'Other code has read the body; mount the handler before it.')
+    : undefined
+}
+
+export function write(response: ServerResponse, { status, signature, refusal, body }: WireResponse): void {
+  if (response.headersSent) return
+  const headers: OutgoingHttpHeaders =
+    refusal === undefined
+      ? { 'content-type': callContentType, [signatureHeader]: signature }
+      : { 'content-type': 'text/plain; charset=utf-8', [refusalHeader]: refusal, connection: 'close' }
+  headers['content-length'] = body.length
+  response.writeHead(status, headers).end(body)
+}

@@ -1,0 +1,92 @@
+/** Carries calls over HTTP: a listener of the library's own, and the pooled connections of routing. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { hostname } from 'node:os'
+import { coordinationError, thrownMessage } from '../base/errors.js'
+import { whenAborted } from '../base/linked-signal.js'
+import { inNoCallersContext } from '../base/reentrancy.js'
+import type { ClientInternals } from '../client/internals.js'
+import { requestTo } from '../fleet/routing/connections.js'
+import { callContentType, maxCallBytes, refusalHeader, signatureHeader } from '../format/fleet/call.js'
+import { callHandler, requestMs, write } from './http-handler.js'
+import { type Network, type Responder, refused } from './network.js'
+
+const serverOptions = { headersTimeout: requestMs, connectionsCheckingInterval: 1_000, keepAliveTimeout: 30_000 }
+/** Each waiting call has a connection of its own, and a burst opens them all at once. */
+const backlog = 4_096
+
+export function httpNetwork(client: ClientInternals): Network {
+  return { host: hostname(), listen: (address, respond) => listen(client, new URL(address), respond), send }
+}
+
+async function listen({ services, closing }: ClientInternals, url: URL, respond: Responder): Promise<string> {
+  const handle = callHandler(services.runtime, respond)
+  const server = createServer(serverOptions, (request, response) => {
+    if (!handle(request, response)) write(response, refused(404, 'target', 'This port takes only calls to entities.'))
+  })
+  // Any other address may be a name or a translated one, which this process cannot bind.
+  const host = /^\[?(localhost|127(\.\d+){3}|::1)\]?$/.exec(url.hostname)?.[1]
+  try {
+    // Without `exclusive`, the workers of `node:cluster` would share one port.
+    inNoCallersContext(() => server.listen({ host, port: Number(url.port || 80), backlog, exclusive: true }))
+    await once(server, 'listening')
+  } catch (cause) {
+    const message = `serve() cannot listen at ${url.origin}: ${thrownMessage(cause)}; give address a port of its own, or set listen: false and mount handler in the server that has this port`
+    throw coordinationError('CONFIG', message, { option: 'address' }, { cause })
+  }
+  url.port = String((server.address() as AddressInfo).port)
+  server.unref().on('error', (err) => services.diagnostics.alert({ err }, `The listener at ${url.origin} has failed`))
+  // The client leaves its fleets first, which ends every call with a response.
+  const close = (): void => server.close().closeAllConnections()
+  if (closing.aborted) close()
+  else whenAborted(closing, close)
+  return url.origin
+}
+
+const send: Network['send'] = ({ url, silence }, { path, signature, body }, flight) =>
+  new Promise((resolve, reject) => {
+    silence?.throwIfAborted()
+    const headers = {
+      host: url.host,
+      'content-type': callContentType,
+      'content-length': body.length,
+      [signatureHeader]: signature,
+    }
+    const request = requestTo(url, { method: 'POST', path, headers }, () => {
+      flight.isSent = true
+      request.end(body)
+    })
+    const unlink = silence && whenAborted(silence, () => fail(silence.reason))
+    const cancel = (): void => fail(new Error('its caller has stopped waiting'))
+    const release = (): void => {
+      unlink?.()
+      if (flight.cancel === cancel) flight.cancel = undefined
+    }
+    const fail = (error: Error): void => {
+      release()
+      request.destroy()
+      reject(error)
+    }
+    flight.cancel = cancel
+    request.on('error', fail).on('timeout', () => flight.isSent || fail(new Error('connecting has timed out')))
+    request.on('upgrade', () => fail(new Error('the server has switched protocols')))
+    request.on('response', (response) => {
+      const chunks: Buffer[] = []
+      let bytes = 0
+      response.on('error', fail).on('data', (chunk: Buffer) => {
+        bytes += chunk.length
+        if (bytes > maxCallBytes) fail(new Error(`the response has more than ${maxCallBytes} bytes`))
+        else chunks.push(chunk)
+      })
+      response.on('end', () => {
+        release()
+        resolve({
+          status: response.statusCode ?? 0,
+          signature: response.headers[signatureHeader]?.toString(),
+          refusal: response.headers[refusalHeader]?.toString(),
+          body: Buffer.concat(chunks),
+        })
+      })
+    })
+  })

@@ -1,0 +1,28 @@
+/**
+ * Entities with typed methods and durable state. A call is routed to the entity's owner, retried, and applied once.
+ *
+ * Start with {@link defineEntity}.
+ *
+ * @module mandate/entities
+ */
+
+export { connect, defineEntity } from './define.js'
+export type {
+  CallOptions,
+  ConnectOptions,
+  Entities,
+  EntitiesOf,
+  EntityDefinition,
+  EntityInbox,
+  EntityOptions,
+  Given,
+  InputOf,
+  Makers,
+  Methods,
+  MethodTurn,
+  Reads,
+  ServedEntities,
+  ServeOptions,
+  Stub,
+  TimerBody,
+} from './types.js'

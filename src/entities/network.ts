@@ -1,0 +1,40 @@
+/** The seam between calls and sockets. Tests and the simulation put a network in memory in the place of HTTP. */
+import type { Hop } from '../fleet/routing/router.js'
+
+export interface WireRequest {
+  readonly path: string
+  readonly signature: string
+  readonly body: Uint8Array
+}
+
+/** A member signs its response if the request was signed. Otherwise it names a `refusal`, and the body is text. */
+export interface WireResponse {
+  readonly status: number
+  readonly signature?: string | undefined
+  readonly refusal?: string | undefined
+  readonly body: Uint8Array
+}
+
+/** The network keeps these fields up to date for the attempt that is in flight. */
+export interface Flight {
+  /** Set once a part of the request may have left this process. */
+  isSent: boolean
+  /** Frees the connection. It is called when nobody waits for the response any more. */
+  cancel: (() => void) | undefined
+}
+
+/** Never rejects. */
+export type Responder = (request: WireRequest) => Promise<WireResponse>
+
+export interface Network {
+  /** Tells apart the hosts that do not share a loopback interface. */
+  readonly host: string
+  /** Listens until the client closes, and resolves with the address. @throws `CONFIG` */
+  listen(address: string, respond: Responder): Promise<string>
+  /** Rejects if the connection fails, or `silence` aborts. */
+  send(hop: Pick<Hop, 'url' | 'silence'>, request: WireRequest, flight: Flight): Promise<WireResponse>
+}
+
+export function refused(status: number, refusal: string, text: string): WireResponse {
+  return { status, refusal, body: Buffer.from(`${text}\n`) }
+}

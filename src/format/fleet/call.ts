@@ -1,0 +1,140 @@
+/** The request and the response of a call to an entity, and their signatures. `golden-vectors/calls.md` describes them. */
+import { Buffer } from 'node:buffer'
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import { formatVersion } from '../version.js'
+import { type Document, documentIn, integerIn } from './document.js'
+
+export const callPathPrefix = '/_mandate/'
+export const callContentType = 'application/vnd.mandate.call'
+export const signatureHeader = 'mandate-signature'
+/** Tells a member's refusal from the response of another server. It proves nothing. */
+export const refusalHeader = 'mandate-refusal'
+/** An input or a result has at most 1,000,000 bytes. */
+export const maxCallBytes: number = 1024 * 1024
+
+export interface CallRequest {
+  readonly entity: string
+  /** The name of a method or a read. Null forgets the entity. */
+  readonly method: string | null
+  /** JSON. */
+  readonly input: string | undefined
+  /** The library's id, which all attempts of one call share. */
+  readonly call: string
+  /** The caller's own id, which several calls may share. */
+  readonly id: string | undefined
+  /** In ms since 1970, on the brokers' clock. */
+  readonly deadline: number
+  /** An earlier attempt may have taken effect, or may still arrive. */
+  readonly isInDoubt: boolean
+  readonly trace: Readonly<Record<string, string>> | undefined
+}
+
+export interface CallError {
+  readonly name: string
+  readonly message: string
+  readonly code?: string | number | undefined
+  /** The further fields of an error that the library has raised. Absent if the method threw the error. */
+  readonly details?: object | undefined
+}
+
+export type CallOutcome =
+  | { readonly outcome: 'returned'; readonly result: unknown }
+  /** No attempt of the call has taken effect, or ever will. */
+  | { readonly outcome: 'failed'; readonly error: CallError }
+  /** The caller tries again. `retry`: this attempt had no effect. `unknown`: it may have had one. */
+  | { readonly outcome: 'retry' | 'unknown'; readonly why: string }
+
+export interface CallResponse {
+  readonly ended: CallOutcome
+  /** The brokers' time, in ms since 1970. A caller that is no member has no other source for it. */
+  readonly now: number
+  /** How long a call to this fleet may take. */
+  readonly callMs: number
+}
+
+export function callPath(fleet: string, member: string): string {
+  return `${callPathPrefix}${fleet}/${encodeURIComponent(member)}`
+}
+
+/** `subject` is the path of a request. For a response it is the signature of the request, which has no slash. */
+export function signatureOf(key: string, subject: string, body: Uint8Array): string {
+  return createHmac('sha256', key).update(`${subject}\n`).update(body).digest('base64url')
+}
+
+export function isSignedWith(key: string, subject: string, body: Uint8Array, signature: string): boolean {
+  const [wanted, given] = [Buffer.from(signatureOf(key, subject, body)), Buffer.from(signature)]
+  return wanted.length === given.length && timingSafeEqual(wanted, given)
+}
+
+export function encodeCallRequest(request: CallRequest): Uint8Array {
+  const { entity, method, input, call, id, deadline, isInDoubt, trace } = request
+  const head = JSON.stringify({ version: formatVersion, entity, method, call, id, deadline, isInDoubt, trace })
+  return Buffer.from(input === undefined ? head : `${head.slice(0, -1)},"input":${input}}`)
+}
+
+/** @throws `FORMAT` */
+export function decodeCallRequest(bytes: Uint8Array): CallRequest {
+  const document = documentIn('call', bytes)
+  const { fields, refusal } = document
+  const call = textIn(document, 'call')
+  if (!/^[\w-]{16,64}$/.test(call)) throw refusal('call', 'it is not 16 to 64 characters of base64url')
+  let input: string | undefined
+  try {
+    input = JSON.stringify(fields.input)
+  } catch {
+    throw refusal('input', 'it is nested too deeply')
+  }
+  return {
+    entity: textIn(document, 'entity'),
+    method: fields.method === null ? null : textIn(document, 'method'),
+    input,
+    call,
+    id: fields.id === undefined ? undefined : textIn(document, 'id'),
+    deadline: integerIn(document, 'deadline', 0, Number.MAX_SAFE_INTEGER),
+    isInDoubt: fields.isInDoubt === true,
+    trace: isTexts(fields.trace) ? fields.trace : undefined,
+  }
+}
+
+export function encodeCallResponse({ ended, now, callMs }: CallResponse): Uint8Array {
+  return Buffer.from(JSON.stringify({ version: formatVersion, now, callMs, ...ended }))
+}
+
+/** @throws `FORMAT` */
+export function decodeCallResponse(bytes: Uint8Array): CallResponse {
+  const document = documentIn('response', bytes)
+  return {
+    ended: outcomeIn(document),
+    now: integerIn(document, 'now', 0, Number.MAX_SAFE_INTEGER),
+    callMs: integerIn(document, 'callMs', 1, Number.MAX_SAFE_INTEGER),
+  }
+}
+
+/** The id under which an entity stores the `CallError` of a call. */
+export function failureIdOf(call: string): string {
+  return `${call}!`
+}
+
+export function fingerprintOf({ method, input = '' }: CallRequest): string {
+  return JSON.stringify(method) + input
+}
+
+function outcomeIn(document: Document): CallOutcome {
+  const { outcome, result, error } = document.fields
+  if (outcome === 'returned') return { outcome, result }
+  if (outcome === 'retry' || outcome === 'unknown') return { outcome, why: textIn(document, 'why') }
+  if (outcome !== 'failed') throw document.refusal('outcome', 'it is not known')
+  const { name, message }: Document['fields'] = Object(error)
+  if (typeof name === 'string' && typeof message === 'string') return { outcome, error: error as CallError }
+  throw document.refusal('error', 'it lacks a name or a message')
+}
+
+function textIn({ fields, refusal }: Document, field: string): string {
+  const value = fields[field]
+  if (typeof value === 'string') return value
+  throw refusal(field, 'it is no text')
+}
+
+function isTexts(value: unknown): value is Readonly<Record<string, string>> {
+  return typeof value === 'object' && value !== null && Object.values(value).every((one) => typeof one === 'string')
+}

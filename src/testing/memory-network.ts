@@ -1,0 +1,33 @@
+/** Carries the calls of entities between clients of one process, without sockets. */
+
+import { withSignal } from '../base/linked-signal.js'
+import type { CoordinationClient } from '../client/client.js'
+import { internalsOf } from '../client/internals.js'
+import { endpointOf } from '../entities/endpoint.js'
+import type { Responder, WireRequest, WireResponse } from '../entities/network.js'
+
+export class MemoryNetwork {
+  /** Replace it to delay, lose or repeat requests and responses. */
+  carry = (request: WireRequest, respond: Responder): Promise<WireResponse> => respond(request)
+  readonly #listeners = new Map<string, { readonly respond: Responder; readonly closing: AbortSignal }>()
+
+  /** Call it before the client serves or connects to a definition. */
+  attach(client: CoordinationClient, host = 'memory'): void {
+    const internals = internalsOf(client)
+    endpointOf(internals, {
+      host,
+      listen: async (address, respond) => {
+        const url = new URL(address)
+        if (url.port === '0') url.port = String(1_024 + this.#listeners.size)
+        this.#listeners.set(url.origin, { respond, closing: internals.closing })
+        return url.origin
+      },
+      send: async ({ url, silence }, request, flight) => {
+        const listener = this.#listeners.get(url.origin)
+        if (listener?.closing.aborted !== false) throw new Error('the connection was refused')
+        flight.isSent = true
+        return await withSignal(this.carry(request, listener.respond), silence)
+      },
+    })
+  }
+}
