@@ -49,6 +49,16 @@ declare const leadership: import('mandate').Leadership
 declare const StaleTermGuard: typeof import('mandate').StaleTermGuard
 declare const fleet: import('mandate/fleet').Fleet<undefined, { balance: number }>
 declare const account: Awaited<ReturnType<typeof fleet.open>>
+declare const Account: import('mandate/entities').EntityDefinition<
+  { balance: number },
+  {
+    deposit(state: object, amount: number): number
+    pay(state: object, payment: { to: string; amount: number }): { error?: string; balance?: number }
+    charge(state: object): void
+  },
+  { balance(state: object): number }
+>
+declare const accounts: Awaited<ReturnType<typeof Account.serve>>
 declare const consumer: import('kafkajs').Consumer
 declare var accountFleet: typeof fleet
 declare module 'next'
