@@ -18,6 +18,11 @@ export class UserWork {
   /** Undefined until a shutdown calls `watch`. Before that, the names would pile up without limit. */
   #cutOff: Map<WorkKind, Set<string>> | undefined
 
+  get isUpdating(): boolean {
+    for (const { kind } of this.#running.values()) if (kind === 'an update or `receive` of the entity') return true
+    return false
+  }
+
   /** Counts a call as running until its result settles. */
   track<T>(kind: WorkKind, name: string, result: T): T {
     if (!(result instanceof Promise)) return result

@@ -1,5 +1,6 @@
 /** The parts of one client that fleets, lease stores and metrics borrow. They get them through `internals.ts`. */
 
+import type { TestTime } from '../base/test-time.js'
 import { coordinationError } from '../base/errors.js'
 import type { Role } from '../format/names.js'
 import type { AskOptions, Question } from '../options/call-options.js'
@@ -45,6 +46,8 @@ export interface MessageStats {
 export type Closer = (timeoutMs: number | undefined) => Promise<void>
 
 export interface ClientInternals {
+  /** Only `testEntities` sets it, before the client joins a fleet. */
+  testTime?: TestTime
   readonly services: Services
   /** Aborts with `CLOSED` once the closers have settled. */
   readonly closing: AbortSignal

@@ -198,6 +198,7 @@ export class Caller {
       call.deadline = call.beganAt + this.#callMs
       this.#deadlines.add(call)
     }
+    if (this.#client.testTime !== undefined) return this.#client.testTime.now + this.#callMs
     return Math.max(0, Math.floor(call.deadline + this.#brokerAheadMs))
   }
 

@@ -170,6 +170,18 @@ export class Participation<State> {
     return entities instanceof PartitionedEntities && entities.servedPartitionOf(entity) !== undefined
   }
 
+  /** Whether this member serves every partition now. */
+  get servesAll(): boolean {
+    const entities = this.#parts?.entities
+    return entities instanceof PartitionedEntities && entities.servesAll
+  }
+
+  /** The mailboxes of each partition that this member serves now. */
+  get mailboxes(): PartitionedEntities<State>['mailboxes'] {
+    const entities = this.#parts?.entities
+    return entities instanceof PartitionedEntities ? entities.mailboxes : []
+  }
+
   /** Undefined if no message of the entity is due here. */
   inboxOf(name: string): InboxStatus | undefined {
     const [entities, entity] = [this.#parts?.entities, name as EntityName]

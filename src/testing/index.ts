@@ -2,7 +2,8 @@
  * Tests without Kafka: fakes of a leadership and of an entity, a cluster in memory, a manual clock, and a broker for
  * development.
  *
- * Test a function that takes a leadership with {@link fakeLeadership}, and an election with {@link MemoryCluster}.
+ * Test entities with {@link testEntities}, a function that takes a leadership with {@link fakeLeadership}, and an
+ * election with {@link MemoryCluster}.
  *
  * @module mandate/testing
  */
@@ -42,3 +43,4 @@ export type {
   TransactionState,
 } from './memory/transactional-id.js'
 export type { CommittedGroupOffsets } from './recorded-connection.js'
+export { type EntityWorld, testEntities } from './test-entities.js'

@@ -5,10 +5,9 @@
  */
 
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../kafka/requests/api-table.js'
-import type { ChannelName, ClusterConnection, RequestOptions } from '../kafka/requests/connection.js'
-import { ForwardingConnection } from './forwarding-connection.js'
-import type { MemoryCluster } from './memory/cluster.js'
+import type { ChannelName, RequestOptions } from '../kafka/requests/connection.js'
 import { type CommittedRecord, committedRecord } from './memory/committed-record.js'
+import { TopicMakingConnection } from './topic-making-connection.js'
 
 /** Consumer offsets that one transaction committed for a group. */
 export interface CommittedGroupOffsets {
@@ -32,20 +31,11 @@ export interface CommittedGroupOffsets {
   }[]
 }
 
-export class RecordedConnection extends ForwardingConnection {
+export class RecordedConnection extends TopicMakingConnection {
   readonly committed: CommittedRecord[] = []
   readonly committedOffsets: CommittedGroupOffsets[] = []
-  readonly #cluster: MemoryCluster
-  readonly #partitions: number
-  readonly #topics = new Set<string>()
   #records: CommittedRecord[] = []
   #offsets: CommittedGroupOffsets[] = []
-
-  constructor(inner: ClusterConnection, cluster: MemoryCluster, partitions: number) {
-    super(inner)
-    this.#cluster = cluster
-    this.#partitions = partitions
-  }
 
   override async request<A extends ApiName>(
     node: Node | 'seed',
@@ -54,9 +44,6 @@ export class RecordedConnection extends ForwardingConnection {
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
     const asked: ApiRequest<ApiName> = request
-    for (const named of 'topics' in asked ? asked.topics : []) {
-      this.make(typeof named === 'string' ? named : named.topic)
-    }
     const response = await super.request<A>(node, channel, request, options)
     if (asked.api === 'Produce') this.#noteRecords(asked, response as ApiResponse<'Produce'>)
     else if (asked.api === 'TxnOffsetCommit') {
@@ -71,18 +58,6 @@ export class RecordedConnection extends ForwardingConnection {
       this.#offsets = []
     }
     return response
-  }
-
-  /** Creates the topic if it is new, and returns its number of partitions. */
-  make(topic: string): number {
-    if (this.#topics.has(topic)) return this.#partitions
-    this.#topics.add(topic)
-    try {
-      this.#cluster.createTopic(topic, { partitions: this.#partitions })
-    } catch {
-      // An invalid topic name: the request goes on, and the cluster answers it as Kafka does.
-    }
-    return this.#partitions
   }
 
   #noteRecords({ topics }: ApiRequest<'Produce'>, response: ApiResponse<'Produce'>): void {

@@ -84,7 +84,7 @@ const layers = {
   'testing/memory/': `${seam} base/ format/ format/fleet/{key-kind,message,names}.ts`,
   'testing/dev-broker/codecs/': `${seam} kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
-  'testing/': `${allOfClient} entities/ fleet/durable/ fleet/entities/handle.ts testing/** ${recordBuffer}`,
+  'testing/': `${allOfClient} entities/ fleet/{durable,messages}/ fleet/internals.ts fleet/entities/handle.ts testing/** ${recordBuffer}`,
   'cli/console/page/': '',
   'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
   'cli/': `${inCli} ${nodeOfCli} npm:{commander,pino}`,

@@ -22,7 +22,8 @@ export class Durables {
   readonly #roller: SegmentRoller
 
   constructor(membership: Membership, store: StateStore, services: Services, settings: DurableSettings) {
-    const { runtime, diagnostics, userWork } = services
+    const { diagnostics, userWork } = services
+    const runtime = membership.testTime?.withSkippedTime(services.runtime) ?? services.runtime
     const shared = cellContext({ runtime, settings, userWork, warn: diagnostics.alert }, membership.leaseMs)
     this.#context = { ...shared, membership, store }
     this.#services = services

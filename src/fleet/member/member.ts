@@ -217,7 +217,12 @@ export class Member implements Membership {
     return this.#inSession((roleTerm) => this.#commit(roleTerm, rows))
   }
 
+  get testTime(): ClientInternals['testTime'] {
+    return this.#client.testTime
+  }
+
   brokerNow(): number {
+    if (this.testTime !== undefined) return this.testTime.now
     const lease = this.#terms.current?.newestLease
     // The fleet's log may be silent for days, in which the clocks drift apart.
     const aheadMs =
@@ -226,6 +231,7 @@ export class Member implements Membership {
   }
 
   latestBrokerNow(): number {
+    if (this.testTime !== undefined) return this.testTime.now
     const bound = this.#clockBound
     const { runtime } = this.#client.services
     return (

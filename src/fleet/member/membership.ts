@@ -1,6 +1,7 @@
 /** The interface through which entities use the member that serves them. `member.ts` implements it. */
 
 import type { CoordinationError } from '../../base/errors.js'
+import type { TestTime } from '../../base/test-time.js'
 import type { EncodedStamp, PreparedSend } from '../../client/internals.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { MemberRow } from '../../format/fleet/member.js'
@@ -114,5 +115,7 @@ export interface Membership {
   brokerNow(): number
   /** The same, but too high rather than too low. A delay that counts from it does not end early. */
   latestBrokerNow(): number
+  /** If set, a wait for a time of the brokers' clock must use its timers. */
+  readonly testTime?: TestTime | undefined
   listen(listener: MembershipListener): () => void
 }

@@ -132,9 +132,10 @@ export class Mailbox implements BatchOwner {
   }
 
   #beginWait({ queue, pauseMs }: Wait): void {
-    const { runtime, slots } = this.#context
+    const { membership, runtime, slots } = this.#context
+    const clock = membership.testTime ?? runtime
     const state = this.trial?.state
-    if (pauseMs !== undefined) this.#wait = runtime.setTimer(pauseMs, () => this.#beginWait({ queue }))
+    if (pauseMs !== undefined) this.#wait = clock.setTimer(pauseMs, () => this.#beginWait({ queue }))
     else if (state === 'alone') this.resume()
     else if (state !== 'waiting') this.#wait = slots.enqueue(this, queue)
   }

@@ -23,6 +23,10 @@ export class Mailboxes {
     this.#context = { ...options, attempts: new AttemptLog(options), emptied: (mailbox) => this.#remove(mailbox) }
   }
 
+  get all(): Iterable<Mailbox> {
+    return this.#byEntity.values()
+  }
+
   lagMsAt(now: number): number {
     let lagMs = now - this.inbox.earliestWaitingAt
     for (const mailbox of this.#byEntity.values()) lagMs = Math.max(lagMs, mailbox.lagMsAt(now))

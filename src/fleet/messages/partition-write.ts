@@ -5,7 +5,10 @@ import type { StateStore } from '../durable/state-store.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 
 export interface PartitionTerm {
-  readonly membership: Pick<Membership, 'fleet' | 'leaseMs' | 'brokerNow' | 'termOf' | 'prepare' | 'sendOnce'>
+  readonly membership: Pick<
+    Membership,
+    'fleet' | 'leaseMs' | 'brokerNow' | 'testTime' | 'termOf' | 'prepare' | 'sendOnce'
+  >
   readonly store: StateStore
   readonly partition: number
   /** The term of the partition's shard. */

@@ -46,6 +46,10 @@ export class Scheduler {
     return this.#slots.problem ?? this.health.problem
   }
 
+  get mailboxes(): readonly Mailboxes[] {
+    return this.#indexed
+  }
+
   /** Call it when the entities of the partition can be opened. */
   add(owned: Pick<MailboxesOptions, 'partition' | 'term' | 'inbox' | 'uncleanAt'>): Mailboxes {
     const shared = { slots: this.#slots, health: this.health, process: this.#process }
@@ -118,6 +122,7 @@ export class Scheduler {
     }
     const nextAt = indexed.reduce((at, { inbox }) => Math.min(at, inbox.nextTimerAt), Number.POSITIVE_INFINITY)
     if (nextAt === Number.POSITIVE_INFINITY || nextAt <= now) return
-    this.#timer = runtime.setTimer(Math.min(nextAt - now, longestSleepMs), () => this.#round())
+    const clock = membership.testTime ?? runtime
+    this.#timer = clock.setTimer(Math.min(nextAt - now, longestSleepMs), () => this.#round())
   }
 }

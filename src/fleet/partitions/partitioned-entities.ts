@@ -85,6 +85,14 @@ export class PartitionedEntities<State> extends Entities<State> {
     return { ...super.stats, messages: this.#scheduler.health.stats }
   }
 
+  get mailboxes(): Scheduler['mailboxes'] {
+    return this.#scheduler.mailboxes
+  }
+
+  get servesAll(): boolean {
+    return this.mailboxes.length === this.options.durables?.store.partitionCount
+  }
+
   get messageReport(): Scheduler['health']['report'] {
     return this.#scheduler.health.report
   }
