@@ -124,6 +124,7 @@ export class Caller {
       this.#add(call)
       void this.#pursue(call, trace)
     })
+    this.#internals.participation.calls.noteResponded(entity)
     if (ended.outcome === 'returned') return ended.result
     throw errorFrom(ended.error)
   }

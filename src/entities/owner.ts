@@ -6,7 +6,7 @@ import type { Services } from '../client/internals.js'
 import { type EntityNames, encodeResult, isThenable, named } from '../fleet/durable/encoding.js'
 import type { Turn } from '../fleet/durable/options.js'
 import { UpdateTurn } from '../fleet/durable/turn.js'
-import { isOverload, type Update } from '../fleet/durable/update.js'
+import { isFinalRefusal, type Update } from '../fleet/durable/update.js'
 import type { Handle } from '../fleet/entities/handle.js'
 import type { Participation } from '../fleet/participation.js'
 import {
@@ -84,7 +84,9 @@ export class Owner {
     let update: Update | undefined
     if (!this.#isInTime(request)) return late
     if (this.#waiting > maxWaitingCalls) {
-      return failed(retriableError(`${maxWaitingCalls} calls wait in a member of '${fleet}' already; retry later`))
+      const why = `${maxWaitingCalls} calls wait in a member of '${fleet}' already; retry later`
+      // The failure of a call in doubt would have to be stored, and so would wait too.
+      return request.isInDoubt ? { outcome: 'retry', why } : failed(retriableError(why))
     }
     // The id of a call in doubt may be known from a member that has the method.
     if (method === undefined && read === undefined && !request.isInDoubt) return this.#unknown(request)
@@ -211,6 +213,6 @@ function outcomeOfError(names: EntityNames, error: unknown): CallOutcome {
     return failed(coordinationError('CONFIG', message, { option: 'entity' }))
   }
   const { status } = httpErrorOf(error)
-  if (status < 502 || isOverload(error)) return failed(error)
+  if (status < 502 || isFinalRefusal(error)) return failed(error)
   return { outcome: status === 502 ? 'unknown' : 'retry', why: thrownMessage(error) }
 }

@@ -20,7 +20,7 @@ import type { NewId } from './remembered-ids.js'
 import { currentState, ShapeRefusals } from './shapes.js'
 import type { EntityStorage, LoadedEntity } from './storage.js'
 import { UpdateTurn } from './turn.js'
-import { abortedError, appended, overdueError, overloadError, Update, type UpdateCaller } from './update.js'
+import { abortedError, appended, finalRefusal, overdueError, Update, type UpdateCaller } from './update.js'
 import { type GivenState, type OutcomeContext, outcomeOf, type UpdateOutcome } from './update-outcome.js'
 
 /** The context that the cells of one fleet share. */
@@ -282,7 +282,7 @@ export class Cell implements WritesOwner {
     const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.update.signal.reason })
     this.#dequeue(update)
     update.endTurn()
-    update.resolve(rejectedInNextTurn(error))
+    update.resolve(rejectedInNextTurn(finalRefusal(error)))
   }
 
   /**
@@ -402,7 +402,7 @@ export class Cell implements WritesOwner {
     if (count < maxIds && characters < maxIdCharacters) return false
     const remedy = count < maxIds ? 'return smaller results' : 'raise durable.maxIds'
     const message = `An update of ${named(this.storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten durable.idMs, or ${remedy}`
-    const error = overloadError(message)
+    const error = finalRefusal(retriableError(message))
     update.endTurn()
     update.resolve(this.#refuse(error))
     return true
@@ -538,7 +538,7 @@ export class Cell implements WritesOwner {
 
   #tooManyError(): Error {
     const message = `An update of ${named(this.storage.names)} was refused: ${maxWaiting} updates of that entity wait already; retry it when they have settled`
-    return overloadError(message)
+    return finalRefusal(retriableError(message))
   }
 
   #noteFailure(error: unknown, beganAt?: number): void {

@@ -1,6 +1,6 @@
 /** One call of `update`, from the call until its caller has an answer. */
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
-import { coordinationError, retriableError } from '../../base/errors.js'
+import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
@@ -149,17 +149,16 @@ export function abortedError({ fleet, entity }: EntityNames, message: string): E
   return coordinationError('TRANSACTION_ABORTED', message, { role: `${fleet}/${entity}` })
 }
 
-const overloads = new WeakSet<object>()
+const finalRefusals = new WeakSet<object>()
 
-/** The refusal of an update at a limit. A retry is safe, but the library makes none, because that would add to the load. */
-export function overloadError(message: string): Error {
-  const error = retriableError(message)
-  overloads.add(error)
+/** Marks a refusal that is safe to retry, but that the library does not retry: it is one at a limit, or a cancellation. */
+export function finalRefusal(error: Error): Error {
+  finalRefusals.add(error)
   return error
 }
 
-export function isOverload(error: unknown): boolean {
-  return overloads.has(Object(error))
+export function isFinalRefusal(error: unknown): boolean {
+  return finalRefusals.has(Object(error))
 }
 
 /** The error with which a function is given up. */

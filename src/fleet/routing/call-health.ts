@@ -31,7 +31,13 @@ export class CallHealth {
 
   /** Call it when a call of a method has reached its deadline. */
   noteExpired(entity: string, why: string, beganAt: number): void {
-    this.#methods.failed(`attempts of a call to '${entity}'`, why, beganAt)
+    this.#methods.failed(attemptsFor(entity), why, beganAt)
+  }
+
+  /** Call it when an owner has ended a call of a method. A local call does not pass `deliver`. */
+  noteResponded(entity: string): void {
+    this.#deliveries.succeeded(() => requestsFor(entity))
+    this.#methods.succeeded(() => attemptsFor(entity))
   }
 
   /** An `open` that names another member as the owner has done its job. */
@@ -83,6 +89,10 @@ export class CallHealth {
     } else this.#answers.succeeded(subject)
     return isAnswered
   }
+}
+
+function attemptsFor(entity: string): string {
+  return `attempts of a call to '${entity}'`
 }
 
 function requestsFor(entity: string): string {
