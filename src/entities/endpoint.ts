@@ -8,16 +8,18 @@ import {
   decodeCallRequest,
   encodeCallResponse,
   isSignedWith,
+  refusalSubject,
   signatureOf,
 } from '../format/fleet/call.js'
 import { traced } from '../telemetry/tracing.js'
 import { httpNetwork } from './http-network.js'
-import { type Network, type Responder, refused } from './network.js'
+import { type Network, type Responder, refused, type WireResponse } from './network.js'
 import type { Owner } from './owner.js'
 
 interface ServedFleet {
   readonly fleet: string
   readonly owner: Owner
+  readonly token: string
   readonly keys: readonly string[]
 }
 
@@ -80,13 +82,17 @@ export class Endpoint {
   readonly respond: Responder = async ({ path, signature, body }) => {
     const served = this.#byPath.get(path)
     if (served === undefined) return refused(421, 'target', 'This process is not that member of that fleet.')
+    const refuse = (status: number, refusal: string, text: string): WireResponse => {
+      const plain = refused(status, refusal, text)
+      return { ...plain, signature: signatureOf(served.token, refusalSubject(refusal, signature), plain.body) }
+    }
     const key = served.keys.find((one) => isSignedWith(one, path, body, signature))
-    if (key === undefined) return refused(401, 'signature', 'The signature fits no secret of this member.')
+    if (key === undefined) return refuse(401, 'signature', 'The signature fits no secret of this member.')
     let request: CallRequest
     try {
       request = decodeCallRequest(body)
     } catch (error) {
-      return refused(400, 'format', thrownMessage(error))
+      return refuse(400, 'format', thrownMessage(error))
     }
     const { diagnostics, settings } = this.#client.services
     const { entity, method, trace: headers = {} } = request

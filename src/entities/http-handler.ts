@@ -70,8 +70,9 @@ export function write(response: ServerResponse, { status, signature, refusal, bo
   if (response.headersSent) return
   const headers: OutgoingHttpHeaders =
     refusal === undefined
-      ? { 'content-type': callContentType, [signatureHeader]: signature }
+      ? { 'content-type': callContentType }
       : { 'content-type': 'text/plain; charset=utf-8', [refusalHeader]: refusal, connection: 'close' }
+  if (signature !== undefined) headers[signatureHeader] = signature
   headers['content-length'] = body.length
   response.writeHead(status, headers).end(body)
 }

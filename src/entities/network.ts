@@ -7,7 +7,7 @@ export interface WireRequest {
   readonly body: Uint8Array
 }
 
-/** A member signs its response if the request was signed. Otherwise it names a `refusal`, and the body is text. */
+/** With a `refusal`, nothing has run, and the body is text. */
 export interface WireResponse {
   readonly status: number
   readonly signature?: string | undefined

@@ -1,4 +1,4 @@
-/** Sends one attempt of a call to another member. It believes only a response that is signed with the key of its request. */
+/** Sends one attempt of a call to another member. It believes only a response that the member has signed. */
 import { coordinationError, thrownMessage } from '../base/errors.js'
 import type { Hop } from '../fleet/routing/router.js'
 import {
@@ -9,6 +9,7 @@ import {
   decodeCallResponse,
   encodeCallRequest,
   isSignedWith,
+  refusalSubject,
   signatureOf,
 } from '../format/fleet/call.js'
 import type { CallAccess } from '../format/fleet/member.js'
@@ -41,11 +42,10 @@ export async function callMember(
     return { outcome: 'unknown', why: `the request to '${member}' at ${url.origin} broke off: ${thrownMessage(error)}` }
   }
   if (isSignedWith(key, signature, response.body, response.signature ?? '')) return decodeCallResponse(response.body)
-  // A token changes when its member restarts, so the next row has the right one.
-  if (response.refusal === 'signature' && calls.token === undefined) {
+  const { refusal = '' } = response
+  if (isSignedWith(calls.token, refusalSubject(refusal, signature), response.body, response.signature ?? '')) {
     flight.isSent = false
-    const message = `The member '${member}' of '${target.fleet}' has refused the secret; the first secret of a caller must be among those of each member`
-    throw coordinationError('UNAUTHORIZED', message, { operation: 'Call', resource: target.fleet })
+    throw refusalError(target, member, response)
   }
   const why = `${url.origin} has responded with the status ${response.status} and without the signature of '${member}'; check its address, and with listen: false that its handler is mounted first`
   hop.warnUnreachable(new Error(why))
@@ -53,12 +53,22 @@ export async function callMember(
   return { outcome: 'unknown', why }
 }
 
-function keyFor({ fleet, network, secrets }: Target, member: string, { host, token }: CallAccess): string {
+function refusalError({ fleet }: Target, member: string, { refusal, body }: WireResponse): Error {
+  const subject = `The member '${member}' of '${fleet}'`
+  if (refusal === 'signature') {
+    const message = `${subject} has refused the secret; the first secret of a caller must be among those of each member`
+    return coordinationError('UNAUTHORIZED', message, { operation: 'Call', resource: fleet })
+  }
+  const message = `${subject} cannot read the call; upgrade members before their callers. ${Buffer.from(body).toString().trim()}`
+  return coordinationError('FORMAT', message, { part: 'call', offset: 0 })
+}
+
+function keyFor({ fleet, network, secrets }: Target, member: string, { host, token, needsSecret }: CallAccess): string {
   if (host !== undefined && host !== network.host) {
     const message = `The member '${member}' of '${fleet}' listens only on loopback of the host '${host}', and this process runs on '${network.host}'; give serve() an address and a secret`
     throw coordinationError('CONFIG', message, { option: 'address' })
   }
-  const key = token ?? secrets[0]
+  const key = needsSecret ? secrets[0] : token
   if (key !== undefined) return key
   const message = `The member '${member}' of '${fleet}' takes only signed calls; give this process the same secret`
   throw coordinationError('CONFIG', message, { option: 'secret' })

@@ -38,10 +38,12 @@ export async function serve(
   const address = listen ? await endpoint.listen(options.address) : options.address
   const fleet = new Fleet({ ...fleetOptions, name, address, durable })
   const { participation } = internalsOfFleet(fleet)
-  const token = secrets.length > 0 ? undefined : Buffer.from(runtime.randomBytes(tokenBytes)).toString('base64url')
-  participation.callAccess = { host: options.address === undefined ? endpoint.network.host : undefined, token }
+  const token = Buffer.from(runtime.randomBytes(tokenBytes)).toString('base64url')
+  const needsSecret = secrets.length > 0
+  const host = options.address === undefined ? endpoint.network.host : undefined
+  participation.callAccess = { host, token, needsSecret }
   const owner = new Owner(client.services, behaviour, participation)
-  endpoint.add({ fleet: name, owner, keys: token === undefined ? secrets : [token] })
+  endpoint.add({ fleet: name, owner, token, keys: needsSecret ? secrets : [token] })
   await fleet.join({ signal })
   return { ...entitiesOf(fleet, options, behaviour), handler: callHandler(runtime, endpoint.respond) }
 }

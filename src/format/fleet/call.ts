@@ -7,7 +7,7 @@ import { type Document, documentIn, integerIn } from './document.js'
 export const callPathPrefix = '/_mandate/'
 export const callContentType = 'application/vnd.mandate.call'
 export const signatureHeader = 'mandate-signature'
-/** Tells a member's refusal from the response of another server. It proves nothing. */
+/** The reason of a refusal. Without a signature it proves nothing. */
 export const refusalHeader = 'mandate-refusal'
 /** An input or a result has at most 1,000,000 bytes. */
 export const maxCallBytes: number = 1024 * 1024
@@ -56,9 +56,14 @@ export function callPath(fleet: string, member: string): string {
   return `${callPathPrefix}${fleet}/${encodeURIComponent(member)}`
 }
 
-/** `subject` is the path of a request. For a response it is the signature of the request, which has no slash. */
+/** `subject` is the path of a request. For a response it is the signature of the request, which has no slash or colon. */
 export function signatureOf(key: string, subject: string, body: Uint8Array): string {
   return createHmac('sha256', key).update(`${subject}\n`).update(body).digest('base64url')
+}
+
+/** The subject that a member signs, with its token, when it refuses the request that has `signature`. */
+export function refusalSubject(refusal: string, signature: string): string {
+  return `${refusal}:${signature}`
 }
 
 export function isSignedWith(key: string, subject: string, body: Uint8Array, signature: string): boolean {

@@ -75,8 +75,9 @@ export interface MemberRow {
 export interface CallAccess {
   /** The name of the member's host, if the member listens only on loopback. */
   readonly host?: string | undefined
-  /** The key of the calls, if the member has no secret. */
-  readonly token?: string | undefined
+  /** The random key of the member's refusals. It is also the key of calls, unless they need a secret. */
+  readonly token: string
+  readonly needsSecret: boolean
 }
 
 const noSession = -1n
@@ -100,9 +101,9 @@ const tags = [
   'ready_partitions',
   'read_progress',
   'shape',
-  'takes_calls',
-  'call_host',
   'call_token',
+  'call_host',
+  'needs_secret',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -124,9 +125,9 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
       ? undefined
       : int32Field(checkedInteger('readProgress', row.readProgress, 0, maxInt32)),
     row.shape ? int32Field(checkedInteger('shape', row.shape, 1, maxInt32)) : undefined,
-    flagField(row.calls !== undefined),
-    textField('host', row.calls?.host),
     textField('token', row.calls?.token),
+    textField('host', row.calls?.host),
+    flagField(row.calls?.needsSecret === true),
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -155,6 +156,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
   const readyPartitions = contentOf(fields, 'ready_partitions', readReadyPartitions) ?? []
   const readProgress = contentOf(fields, 'read_progress', atLeast(0, readInt32))
   const shape = contentOf(fields, 'shape', atLeast(0, readInt32)) ?? 0
+  const token = textOf(fields, 'call_token')
   return {
     session: session === noSession ? undefined : session,
     isGone: state === goneState,
@@ -171,8 +173,8 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     ...(readyPartitions.length > 0 && { readyPartitions }),
     ...(readProgress !== undefined && { readProgress }),
     ...(shape > 0 && { shape }),
-    ...(flagOf(fields, 'takes_calls') && {
-      calls: { host: textOf(fields, 'call_host'), token: textOf(fields, 'call_token') },
+    ...(token !== undefined && {
+      calls: { host: textOf(fields, 'call_host'), token, needsSecret: flagOf(fields, 'needs_secret') },
     }),
   }
 }

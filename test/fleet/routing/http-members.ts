@@ -85,12 +85,12 @@ export function stopListening(server: Server): void {
 }
 
 /** Moves the clock until the promise settles. It never runs faster than real time, or deadlines would pass while the kernel holds a packet. */
-export async function driven<T>(promise: Promise<T>): Promise<T> {
+export async function driven<T>(promise: Promise<T>, stepMs = 1): Promise<T> {
   let isSettled = false
   void Promise.allSettled([promise]).then(() => {
     isSettled = true
   })
-  while (!isSettled) await Promise.all([clock.advance(1), delay(1)])
+  while (!isSettled) await Promise.all([clock.advance(stepMs), delay(stepMs)])
   return await promise
 }
 
