@@ -43,10 +43,13 @@ describe.skipIf(missing !== undefined)(missing === undefined ? 'the verifier' : 
     expect(stdout).toBe(fleetVectors)
   })
 
-  test.each(['partition', 'message', 'timer', 'erasure', 'backup'])('makes the published vectors of %ss', (subject) => {
-    const script = projectPath('golden-vectors', 'verify', `${subject}_vectors.py`)
-    const { stdout, stderr } = spawnSync('python3', ['-B', script], { encoding: 'utf8' })
-    expect(stderr).toBe('')
-    expect(stdout).toBe(readFileSync(projectPath('golden-vectors', `${subject}s-v0`, 'vectors.json'), 'utf8'))
-  })
+  test.each(['partition', 'message', 'timer', 'erasure', 'backup', 'call'])(
+    'makes the published vectors of %ss',
+    (subject) => {
+      const script = projectPath('golden-vectors', 'verify', `${subject}_vectors.py`)
+      const { stdout, stderr } = spawnSync('python3', ['-B', script], { encoding: 'utf8' })
+      expect(stderr).toBe('')
+      expect(stdout).toBe(readFileSync(projectPath('golden-vectors', `${subject}s-v0`, 'vectors.json'), 'utf8'))
+    },
+  )
 })

@@ -8,6 +8,7 @@ import { decodeState, encodedOf } from '../../../src/fleet/durable/encoding.js'
 import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
 import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
+import { decodeCallRequest, decodeCallResponse } from '../../../src/format/fleet/call.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { parseReceiptKey } from '../../../src/format/fleet/erasure.js'
 import { decodeImportRecord } from '../../../src/format/fleet/import-record.js'
@@ -59,6 +60,7 @@ const timers: Record<'keys' | 'values' | 'shapes', { key: string; text: string }
 )
 const erasures: { value: string; receipt: string }[] = JSON.parse(published('erasures-v0/vectors.json')).requests
 const backups: Record<'files' | 'imports', { text: string }[]> = JSON.parse(published('backups-v0/vectors.json'))
+const calls: Record<'requests' | 'responses', { body: string }[]> = JSON.parse(published('calls-v0/vectors.json'))
 const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
@@ -114,6 +116,14 @@ export const decoders: readonly Decoder[] = [
   format(
     parseReceiptKey,
     erasures.map(({ receipt }) => Buffer.from(receipt)),
+  ),
+  format(
+    decodeCallRequest,
+    calls.requests.map(({ body }) => Buffer.from(body)),
+  ),
+  format(
+    decodeCallResponse,
+    calls.responses.map(({ body }) => Buffer.from(body)),
   ),
   format(decodeStoreKey, [...vectors('lease-keys/'), ...vectors('node-keys/')]),
   format(decodeLeaseRow, vectors('store-leases/')),

@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""Second implementation of the format of calls, and keeper of its golden vectors.
+
+Python 3.8 or newer, standard library only. It follows ../calls.md and shares no code with the TypeScript library.
+It prints the text of ../calls-v0/vectors.json.
+"""
+
+import base64
+import hashlib
+import hmac
+import json
+import struct
+from urllib.parse import quote
+
+from partition_vectors import expect, render
+
+NEW_YEAR = 1767225600000
+KEY, TOKEN, CALL = "a-secret-for-the-vectors", "AAECAwQFBgcICQoLDA0ODxAREhMUFRYX", "AAECAwQFBgcICQ-_"
+RESERVED = "$mandate"
+REQUEST = {"entity": "carol", "method": "deposit", "call": CALL, "deadline": NEW_YEAR, "isInDoubt": False}
+CLOCK = {"now": NEW_YEAR, "callMs": 90000}
+
+
+def text(value):
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+
+
+def base64url(data):
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def sign(key, subject, body):
+    return base64url(hmac.digest(key.encode(), f"{subject}\n{body}".encode(), "sha256"))
+
+
+def digest(data):
+    return base64url(hashlib.sha256(data).digest()[:16])
+
+
+def requests():
+    whole = {"entity": "é/😀", "method": "pay", "call": CALL, "id": "x", "deadline": 2**53 - 1, "isInDoubt": True}
+    trace = {"traceparent": f"00-{'1' * 32}-{'2' * 16}-01"}
+    for name, member, key, fields in (
+        ("a deposit", "a", KEY, {**REQUEST, "input": 25}),
+        ("no input", "a", TOKEN, REQUEST),
+        ("a null input", "a", TOKEN, {**REQUEST, "input": None}),
+        ("forgetting", "a", KEY, {**REQUEST, "method": None}),
+        ("all fields", "pod/é 1:(%)!", "é" * 40, {**whole, "trace": trace, "input": {"to": 'b"\n', "amount": 1.5}}),
+    ):
+        path, body = "/_mandate/accounts/" + quote(member, safe="!*'()"), text({"version": 0, **fields})
+        fingerprint = text(fields["method"]) + (text(fields["input"]) if "input" in fields else "")
+        given = {"name": name, "fleet": "accounts", "member": member, "key": key, "fields": fields}
+        ids = {"failureId": CALL + "!", "digest": digest(fingerprint.encode())}
+        yield {**given, "path": path, "body": body, "signature": sign(key, path, body), **ids}
+
+
+def responses():
+    request = next(requests())["signature"]
+    raised = {"name": "CoordinationError", "message": "No such method", "code": "CONFIG", "details": {"option": "method"}}
+    for name, outcome, more in (
+        ("a result", "returned", {"result": {"é": [25]}}),
+        ("no result", "returned", {}),
+        ("a null result", "returned", {"result": None}),
+        ("an error of the method", "failed", {"error": {"name": "RangeError", "message": "Too much", "code": 7}}),
+        ("an error of the library", "failed", {"error": raised}),
+        ("no effect", "retry", {"why": "it is moving"}),
+        ("in doubt", "unknown", {"why": "the commit had no response"}),
+    ):
+        fields = {**CLOCK, "outcome": outcome, **more}
+        body = text({"version": 0, **fields})
+        yield {"name": name, "key": KEY, "request": request, "fields": fields, "body": body, "signature": sign(KEY, request, body)}
+
+
+def refusals():
+    request, body = next(requests())["signature"], "A sentence.\n"
+    for reason in ("signature", "format"):
+        signature = sign(TOKEN, f"{reason}:{request}", body)
+        yield {"name": reason, "token": TOKEN, "reason": reason, "request": request, "body": body, "signature": signature}
+
+
+def malformed():
+    good = {"call": REQUEST, "response": {**CLOCK, "outcome": "returned"}}
+    for name, part, change in (
+        ("a newer request", "call.version", {"version": 1}),
+        ("a short id", "call.call", {"call": CALL[1:]}),
+        ("a failure id", "call.call", {"call": CALL + "!"}),
+        ("no entity", "call.entity", {"entity": None}),
+        ("a number as method", "call.method", {"method": 1}),
+        ("a null id", "call.id", {"id": None}),
+        ("a fraction", "call.deadline", {"deadline": 1.5}),
+        ("a newer response", "response.version", {"version": 1}),
+        ("an unknown outcome", "response.outcome", {"outcome": "moved"}),
+        ("no error", "response.error", {"outcome": "failed"}),
+        ("no reason", "response.why", {"outcome": "retry"}),
+        ("no time for calls", "response.callMs", {"callMs": 0}),
+    ):
+        yield {"name": name, "part": part, "body": text({"version": 0, **good[part.split(".")[0]], **change})}
+
+
+def instruction_in(body):
+    if not isinstance(body, dict) or RESERVED not in body:
+        return None
+    value = body[RESERVED] if isinstance(body[RESERVED], dict) else {}
+    if isinstance(value.get("method"), str):
+        return {"kind": "method", **{field: value[field] for field in ("method", "input") if field in value}}
+    return {"kind": "erase", "digest": value["erase"]} if isinstance(value.get("erase"), str) else {"kind": "unknown"}
+
+
+def bodies():
+    for name, body, kind in (
+        ("a method", {RESERVED: {"method": "deposit", "input": 25}}, "method"),
+        ("no input", {RESERVED: {"method": "charge"}}, "method"),
+        ("an erasure", {RESERVED: {"erase": digest(b"{}")}}, "erase"),
+        ("a later meaning", {RESERVED: {"later": 1}}, "unknown"),
+        ("null under the key", {RESERVED: None}, "unknown"),
+        ("no key", {"method": "deposit"}, None),
+        ("a text", RESERVED, None),
+        ("null", None, None),
+    ):
+        instruction = instruction_in(body)
+        expect(name, instruction and instruction["kind"], kind)
+        yield {"name": name, "body": text(body), "instruction": instruction}
+
+
+def erasures():
+    for name, state in (("JSON", b'{"balance":0}'), ("a codec", b"\xff\x00")):
+        yield {"name": name, "state": state.hex(), "timer": RESERVED, "body": text({RESERVED: {"erase": digest(state)}})}
+
+
+def members():
+    for name, calls in (
+        ("on loopback", {"token": TOKEN, "host": "laptop", "needsSecret": False}),
+        ("with an address", {"token": TOKEN, "needsSecret": True}),
+        ("on loopback with a secret", {"token": TOKEN, "host": "é", "needsSecret": True}),
+    ):
+        texts = ((14, calls["token"]), (15, calls.get("host")), (16, "" if calls["needsSecret"] else None))
+        tags = [struct.pack(">hh", tag, len(one.encode())) + one.encode() for tag, one in texts if one is not None]
+        yield {"name": name, "calls": calls, "value": (struct.pack(">hqhh", 0, -1, 0, len(tags)) + b"".join(tags)).hex()}
+
+
+if __name__ == "__main__":
+    lists = (requests, responses, refusals, malformed, bodies, erasures, members)
+    print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")
