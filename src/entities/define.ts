@@ -10,7 +10,7 @@ import { type Behaviour, behaviourOf, unknownMethodError } from './behaviour.js'
 import { type AnyEntityOptions, checkOptionsOf } from './options.js'
 import { entitiesOf, serve } from './serve.js'
 import { stubOf } from './stubs.js'
-import type { ConnectOptions, EntitiesOf, EntityDefinition, EntityOptions, Methods, Reads } from './types.js'
+import type { ConnectOptions, EntitiesOf, EntityDefinition, EntityOptions } from './types.js'
 
 /**
  * Defines a kind of entity: its first state, and its methods. It contacts nothing.
@@ -30,7 +30,7 @@ import type { ConnectOptions, EntitiesOf, EntityDefinition, EntityOptions, Metho
  * ```
  * @throws `CONFIG` for a bad option.
  */
-export function defineEntity<State, M extends Methods<State, Body>, R extends Reads<State>, Body = never>(
+export function defineEntity<State, M = object, R = object, Body = never>(
   options: EntityOptions<State, M, R, Body>,
 ): EntityDefinition<State, M, R>
 export function defineEntity(options: object): object {
@@ -70,15 +70,16 @@ export function defineEntity(options: object): object {
  * ```
  * @throws `CONFIG` for a bad option.
  */
-export function connect<Definition>(
+export function connect<Definition extends Pick<EntityDefinition<unknown, unknown, unknown>, 'name'> = never>(
   options: ConnectOptions & {
     /** The `name` of the definition. */
     readonly name: string
   },
-): EntitiesOf<Definition> {
+): [Definition] extends [never] ? 'Name the definition, as in connect<typeof Account>(options)' : EntitiesOf<Definition>
+export function connect(options: ConnectOptions & { readonly name: string }): unknown {
   checkOptionsOf.connectByName(options)
   const { client, name } = options
-  return entitiesOf(new Fleet({ client, name, placement: 'partition' }), options) as EntitiesOf<Definition>
+  return entitiesOf(new Fleet({ client, name, placement: 'partition' }), options)
 }
 
 /** A message that no member can receive would hold up its entity, so a wrong name is refused here. */

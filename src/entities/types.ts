@@ -39,28 +39,62 @@ export interface EntityInbox {
   readonly retryAt?: number | undefined
 }
 
-/** Functions that change the state in place. Each runs by a call, a message or a timer. */
-export type Methods<State, Body = never> = Record<
-  string,
-  (state: State, input: never, turn: MethodTurn<Body>) => unknown
->
+/**
+ * The type of an input that you have given no type. Write one, as in `deposit(state, amount: number)`. A method that needs
+ * only its turn is `charge(state, _input, turn)`.
+ */
+export interface InputWithoutType {
+  /** Tells this type from all others. No value has it. */
+  readonly $mandate: 'Give the second parameter a type'
+}
 
-/** Synchronous functions of the last committed state. They do not wait for a running method. */
-export type Reads<State> = Record<string, (state: Readonly<State>, input: never, inbox: EntityInbox) => unknown>
+/** `T` without its functions, bigints and symbols. A `Date` or a `Map` is not assignable to it, because it has methods. */
+export type JsonPart<T> = T extends string | number | boolean
+  ? T
+  : T extends CallableFunction | bigint | symbol
+    ? never
+    : T extends readonly (infer Item)[]
+      ? readonly JsonPart<Item>[]
+      : T extends object
+        ? { [Key in keyof T]: JsonPart<T[Key]> }
+        : T
 
-/** Keeps the compiler from inferring a type here. `NoInfer` would need TypeScript 5.4. */
-export type Given<T> = [T][T extends unknown ? 0 : never]
+// The `Record` only gives the parameters their types: `object` lets it accept any function. Its index type and `as Name`
+// keep the compiler from inferring `State` and `F` there. `NoInfer` would need TypeScript 5.4.
+// Against `void`, the compiler does not infer a method's result, so that result may come from the definition itself.
+/** The methods or the reads `F` of a definition. A wrong one must match a text, so that the compiler prints that text. */
+export type Checked<F, State, Third> = F &
+  Record<
+    string,
+    ((state: [State][State extends unknown ? 0 : never], input: InputWithoutType, third: Third) => void) | object
+  > & {
+    readonly [Name in keyof F as Name]: Name extends 'then'
+      ? 'Choose another name, because await would call then'
+      : F[Name] extends (state: State, input: never, third: Third) => void
+        ? InputOf<F[Name]> extends JsonPart<InputOf<F[Name]>>
+          ? Third extends EntityInbox
+            ? F[Name] extends (...given: never) => infer Result
+              ? [Result] extends [Awaited<Result>]
+                ? unknown
+                : 'A read must be synchronous: make it a method'
+              : never
+            : unknown
+          : 'The input must be JSON: no Date, Map, Set, bigint or function'
+        : F[Name] extends (state: never, input: never, third: Third) => void
+          ? 'The first parameter must be the state, of the type that initial returns'
+          : 'Write a function of the state and one input: put several values into one object'
+  }
 
 /** The argument of `defineEntity`. */
 export interface EntityOptions<State, M, R, Body = never> extends Omit<DurableOptions<State>, 'receive'> {
   /** The name of the fleet, which is part of its topic's name. */
   readonly name: string
-  /** The functions that change an entity. */
-  readonly methods: M & Methods<Given<State>, Given<Body>>
-  /** The functions that only look at an entity. */
-  readonly reads?: (R & Reads<Given<State>>) | undefined
+  /** Functions `(state, input, turn)` that change the state in place. Each runs by a call, a message or a timer. */
+  readonly methods: Checked<M, State, MethodTurn>
+  /** Synchronous functions `(state, input, inbox)` of the last committed state. They do not wait for a running method. */
+  readonly reads?: Checked<R, Readonly<State>, EntityInbox> | undefined
   /** Handles the messages and timers that name no method, such as those of `Fleet.message`. */
-  readonly receive?: ((state: Given<State>, body: Body, turn: MethodTurn<Given<Body>>) => unknown) | undefined
+  readonly receive?: ((state: State, body: Body, turn: MethodTurn<Body>) => unknown) | undefined
 }
 
 /** The last argument of a call. */
@@ -75,23 +109,24 @@ export interface CallOptions {
 }
 
 /** The input of a method or a read, as a list of arguments. */
-export type InputOf<F> = F extends (state: never) => unknown
-  ? [input?: undefined]
-  : F extends (state: never, input: infer Input, turn: never) => unknown
-    ? [Input] extends [never]
-      ? [input?: undefined]
-      : [input: Input]
-    : never
+export type InputOf<F> = F extends (state: never, input: infer Input, third: never) => void
+  ? (F extends (state: never, ...rest: infer Rest) => void ? Rest : unknown) extends []
+    ? [input?: undefined]
+    : undefined extends Input
+      ? [input?: Input]
+      : [Input] extends [InputWithoutType]
+        ? [input?: undefined]
+        : [input: Input]
+  : never
 
-/** The methods and reads of one entity, as its callers see them. */
+/** The methods and reads of one entity, as its callers see them. One whose result is not JSON cannot be called. */
 export type Stub<M> = {
-  readonly [Name in keyof M]: (
-    ...given: [...InputOf<M[Name]>, options?: CallOptions]
-  ) => M[Name] extends (...given: never[]) => infer Result ? Promise<Awaited<Result>> : never
+  readonly [Name in keyof M]: M[Name] extends (...given: never) => infer Result
+    ? [Awaited<Result>] extends [JsonPart<Awaited<Result>>]
+      ? (...given: [...InputOf<M[Name]>, options?: CallOptions]) => Promise<Awaited<Result>>
+      : Record<`The result of ${Name & string} must be JSON: no Date, Map, Set, bigint or function`, never>
+    : never
 }
-
-/** For each method, a function that creates a message or the body of a timer. */
-export type Makers<M, Made> = { readonly [Name in keyof M]: (...input: InputOf<M[Name]>) => Made }
 
 /** The options of `connect`. */
 export interface ConnectOptions {
@@ -151,12 +186,13 @@ export interface EntityDefinition<State, M, R> {
   /** Lets this process call the entities without owning any. It contacts Kafka at the first call. */
   connect(options: ConnectOptions): Entities<State, M, R>
   /** Creates a message that runs a method. Give it to the `send` of a turn, a leader, a job or a shard. */
-  message(name: string, options?: MessageOptions): Makers<M, GuardedRecord>
+  message(
+    name: string,
+    options?: MessageOptions,
+  ): { readonly [Name in keyof M]: (...input: InputOf<M[Name]>) => GuardedRecord }
   /** Creates the body of a timer that runs a method. Give it to `turn.setTimer`. */
-  readonly timer: Makers<M, TimerBody>
+  readonly timer: { readonly [Name in keyof M]: (...input: InputOf<M[Name]>) => TimerBody }
 }
 
 /** The `Entities` of a definition, as in `EntitiesOf<typeof Account>`. */
-export type EntitiesOf<Definition> = Definition extends { connect(options: ConnectOptions): infer Found }
-  ? Found
-  : never
+export type EntitiesOf<Definition> = Definition extends Record<'connect', (given: never) => infer Found> ? Found : never

@@ -7,6 +7,7 @@ import { Registry } from 'prom-client'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type OptionCheck, optionChecker } from '../../src/base/option-checks.js'
 import { aSignal } from '../../src/base/option-rules.js'
+import { connect, defineEntity } from '../../src/entities/index.js'
 import { Fleet, type Shard } from '../../src/fleet/index.js'
 import { type AskOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
@@ -32,6 +33,9 @@ const fleet = new Fleet({ client, name: 'tenants' })
 const outsider = new Fleet({ client, name: 'others' })
 const durable = { initial: () => ({}) }
 const entity = fakeEntity({ name: 'a', durable })
+const definition = { ...durable, name: 'things', methods: { touch: ignore } }
+const Thing = defineEntity(definition)
+const things = Thing.connect({ client })
 const url = 'http://registry.invalid'
 const record = { topic: 'orders', messages: [{ value: 'v' }] }
 const work = async (): Promise<void> => undefined
@@ -160,6 +164,13 @@ const calls: readonly Call[] = [
     needs: { groupId: 'g' },
   }),
   call('Updatable.update', 'entity.update', 'signal', (o) => entity.update(ignore, o)),
+  ofFunction('defineEntity', 'reads', (o) => defineEntity(o), { needs: definition }),
+  ofFunction('connect', 'secret', (o) => connect(o), { needs: { client, name: 'things' } }),
+  call('EntityDefinition.serve', 'serve', 'listen', (o) => Thing.serve(o), { needs: { client } }),
+  call('EntityDefinition.connect', 'connect', 'secret', (o) => Thing.connect(o), { needs: { client } }),
+  call('EntityDefinition.message', 'fleet.message', 'afterMs', (o) => Thing.message('a', o).touch()),
+  call('Entities.forget', 'a call', 'signal', (o) => things.forget('a', o)),
+  call('type Stub', 'a call', 'signal', (o) => things.get('a').touch(undefined, o)),
   ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
   ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
   ofFunction('gracefulShutdown', 'timeoutMs', (o) => gracefulShutdown(o), { needs: { client, signals: [] } }),

@@ -96,6 +96,7 @@ const mainCalls: Readonly<Record<string, readonly string[]>> = {
     '## class StaleTermGuard',
     ...functions('gracefulShutdown httpErrorOf isCoordinationError'),
   ],
+  'mandate-entities': functions('defineEntity connect'),
   'mandate-fleet': [
     '### new Fleet',
     ...methods('Fleet', 'join leave forward forwardUpgrade fetch open message messages lead'),

@@ -28,6 +28,7 @@ import { isLongForm, tell, testWhere } from '../../support/form.js'
 import { Program } from '../../support/program.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 import { sectionOf, textOf } from '../docs/pages.js'
+import { entityPrograms, inferredResults } from './entity-programs.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-install-'))
 const copy = join(folder, 'copy')
@@ -96,7 +97,7 @@ beforeAll(() => {
   symlinkSync(projectPath('node_modules'), join(copy, 'node_modules'))
   execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
   execFileSync('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder], { cwd: copy })
-  install(user, [tarball, 'jest@30', '@babel/plugin-transform-modules-commonjs@7', `${oldNode}@18`])
+  install(user, [tarball, 'typescript@5.2', 'jest@30', '@babel/plugin-transform-modules-commonjs@7', `${oldNode}@18`])
   // npx would run every command on that old Node.js.
   rmSync(join(user, 'node_modules/.bin/node'))
 })
@@ -296,6 +297,48 @@ describe('TypeScript finds the types of every entry', () => {
       ...checked.flatMap((file) => compiled.getSemanticDiagnostics(file)),
     ]
     expect(problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([])
+  })
+})
+
+describe('the types of entities', () => {
+  /** Compiles the programs in a folder of their own, and compares each error with the comment on its line. */
+  async function expectMarkedErrors(tsc: string, project: string, programs: Readonly<Record<string, string>>) {
+    const compilerOptions = {
+      module: 'nodenext',
+      target: 'es2022',
+      lib: ['es2022'],
+      strict: true,
+      exactOptionalPropertyTypes: true,
+      checkJs: true,
+      allowJs: true,
+      declaration: true,
+      outDir: 'out',
+      types: ['node'],
+      typeRoots: [projectPath('node_modules/@types')],
+    }
+    writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: Object.keys(programs) }))
+    const wanted: Record<string, unknown> = {}
+    for (const [name, text] of Object.entries(programs)) {
+      writeFileSync(join(project, name), text)
+      for (const [index, line] of text.split('\n').entries()) {
+        const [, words] = line.split('// error: ')
+        if (words !== undefined) wanted[`${name}(${index + 1}`] = expect.stringContaining(words)
+      }
+    }
+    const { stdout, stderr } = await run(tsc, [], project)
+    const errors = `${stdout}${stderr}`.trim().split(/\n(?! )/)
+    expect(Object.fromEntries(errors.map((error) => [error.split(',')[0], error]))).toEqual(wanted)
+  }
+
+  test.each([
+    ['5.2', user, {}],
+    ['of this repository', projectRoot, { 'inferred.mts': inferredResults }],
+  ])('accept right programs and name each mistake, with TypeScript %s', async (_, root, more) => {
+    const tsc = join(root, 'node_modules/.bin/tsc')
+    const project = mkdtempSync(join(user, 'entities-'))
+    await expectMarkedErrors(tsc, project, { ...entityPrograms, ...more })
+    // Here the caller finds only the declarations that the compiler has written for the definitions.
+    await expectMarkedErrors(tsc, join(project, 'out'), { 'caller.mts': entityPrograms['calls.mts'] ?? '' })
   })
 })
 
