@@ -111,6 +111,7 @@ jobs:
           - { world: partition, runs: 1000 }
           - { world: messages, runs: 1000 }
           - { world: lifecycle, runs: 1000 }
+          - { world: calls, runs: 1000 }
           - { world: outage, runs: 1000 }
     container:
       image: node:24-trixie

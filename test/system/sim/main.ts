@@ -3,6 +3,7 @@
  * that use a `Fleet`, in place of members that lead roles, and `WORLD=durable` such services with `update`.
  * `WORLD=partition` gives those `placement: 'partition'`, and `WORLD=messages` also messages and timers.
  * `WORLD=lifecycle` has named timers, `turn.forget` and members of different shapes.
+ * `WORLD=calls` calls the methods and reads of a definition over a faulty network.
  * `WORLD=outage` crashes a broker under a lease of 2 s.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
@@ -11,6 +12,7 @@
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
 import {
+  minimumsOfCalls,
   minimumsOfDurable,
   minimumsOfFleets,
   minimumsOfLifecycles,
@@ -33,6 +35,7 @@ const worlds = {
   partition: { run: (seed: number) => runFleetSeed(seed, 'partition'), minimums: minimumsOfPartitions },
   messages: { run: (seed: number) => runFleetSeed(seed, 'messages'), minimums: minimumsOfMessages },
   lifecycle: { run: (seed: number) => runFleetSeed(seed, 'lifecycle'), minimums: minimumsOfLifecycles },
+  calls: { run: (seed: number) => runFleetSeed(seed, 'calls'), minimums: minimumsOfCalls },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
 }
 const world = process.env.WORLD ?? 'roles'

@@ -240,6 +240,8 @@ export const minimumsOfLifecycles: Minimums = {
   'deploy: a term began beside an older shape': 450,
 }
 
+export const minimumsOfCalls: Minimums = {}
+
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,
   "brokers' clocks differ": 400,

@@ -44,8 +44,8 @@ describe('the simulation', () => {
     expect((await runFleetSeed(118311723, 'messages')).violations).toEqual([])
   })
 
-  test('replays a seed of a fleet byte for byte', async () => {
-    const [first, again] = [await runFleetSeed(7), await runFleetSeed(7)]
+  test.each(['fleet', 'calls'] as const)('replays a seed of the world %s byte for byte', async (world) => {
+    const [first, again] = [await runFleetSeed(7, world), await runFleetSeed(7, world)]
     expect(again.story).toEqual(first.story)
   })
 
@@ -54,6 +54,7 @@ describe('the simulation', () => {
     [isLongForm ? 1_500 : 50, 'partition'],
     [isLongForm ? 1_000 : 40, 'messages'],
     [isLongForm ? 3_000 : 40, 'lifecycle'],
+    [isLongForm ? 1_500 : 30, 'calls'],
     ...byTurn(['fleet', 'durable', 'outage'] as const).map((world) => [usualRuns, world] as const),
   ] as const)(
     'finds nothing in %i seeds of the world %s',

@@ -2,6 +2,7 @@
 
 import { sleep } from '../../../../src/base/runtime.js'
 import { isCoordinationError } from '../../../../src/index.js'
+import { repeatsOldRequests, runsMessagesAndTimers, servesEveryCaller, settlesCalls } from './calls/calm.js'
 import type { FleetLife } from './life.js'
 import {
   bringsTimersBack,
@@ -114,12 +115,23 @@ const stepsOfLifecycles: Steps = {
   'every redirect ends at an owner that can write': servesAll,
 }
 
+const stepsOfCalls: Steps = {
+  'no member is still leaving': hasNoLeaver,
+  'the partitions are shared evenly': sharesEvenly,
+  'every call of an entity settles': settlesCalls,
+  'old requests arrive again': repeatsOldRequests,
+  'all messages and timers run their methods': runsMessagesAndTimers,
+  'each process calls and reads each entity': servesEveryCaller,
+  'the repeats of calls settle': settlesCalls,
+}
+
 const stepsByKind = {
   fleet: stepsByEntity,
   durable: stepsByEntity,
   partition: stepsByPartition,
   messages: stepsOfMessages,
   lifecycle: stepsOfLifecycles,
+  calls: stepsOfCalls,
 }
 
 /** Notes the first step that does not come about in time as a violation. */

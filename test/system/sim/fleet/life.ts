@@ -39,7 +39,8 @@ export class FleetLife {
   /** The number of its migrations. */
   readonly shape: number
   readonly hasBrokenMigration: boolean
-  readonly fleet: Fleet<undefined, Applied, Letter>
+  /** A `ServingLife` replaces it with the fleet of its definition. */
+  fleet: Fleet<undefined, Applied, Letter>
   readonly post: Post
   readonly turns: Turns
   readonly vices: Vices

@@ -1,6 +1,8 @@
 /** One seed of a fleet: a phase of faults, then one in which every entity must find an owner who serves it. */
 import type { Verdict } from '../seed.js'
 import { violationsOfTime } from './backlog.js'
+import { violationsOfCalls } from './calls/checkers.js'
+import { callFaults } from './calls/faults.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { durableFaults, faults } from './faults.js'
@@ -20,6 +22,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   world.tell(JSON.stringify(setting))
   world.tell(String(world.brokerClocks))
   for (let member = 1; member <= setting.members; member += 1) world.bear(`m${member}`)
+  for (let count = 0; count < (setting.outsiders ?? 0); count += 1) world.calling.addOutsider()
   const endings = schedule(world)
   await clock.advance(setting.faultMs)
   for (const end of endings) end()
@@ -35,13 +38,18 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   const violations = [
     ...violationsOfMessages(world, ledger),
     ...violationsOf(world, ledger),
-    ...(kind === 'lifecycle' ? violationsOfLifecycles(world) : violationsOfState(world)),
+    ...violationsOfEntities(world),
     ...violationsOfPartitions(world, ledger),
   ]
-  for (const { process } of world.lives) process.kill()
+  for (const { process } of [...world.lives, ...world.calling.outsiders]) process.kill()
   violations.push(...(await violationsOfTime(world)))
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   return { seed, violations, counts, story: world.story }
+}
+
+function violationsOfEntities(world: FleetWorld): readonly string[] {
+  if (world.kind === 'calls') return violationsOfCalls(world)
+  return world.kind === 'lifecycle' ? violationsOfLifecycles(world) : violationsOfState(world)
 }
 
 /** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
@@ -53,6 +61,7 @@ function schedule(world: FleetWorld): readonly (() => void)[] {
     partition: partitionFaults,
     messages: messageFaults,
     lifecycle: lifecycleFaultsOf(world),
+    calls: callFaults,
   }
   const choices = byKind[world.kind].flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
   return Array.from({ length: setting.faults }, () => {

@@ -20,6 +20,8 @@ import { Counts } from '../counts.js'
 import { LogCopy } from '../log-copy.js'
 import { SimulatedNetwork } from '../simulated-network.js'
 import { LostRecords, withoutErasureOfTimers, withoutStateTopicId } from './altered-responses.js'
+import { Calling } from './calls/calling.js'
+import { ServingLife } from './calls/life.js'
 import type { Version } from './codecs.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
@@ -36,7 +38,7 @@ export function pickerOf(random: () => number): <T>(...choices: readonly T[]) =>
 
 export type Host = Pick<FleetLife, 'client' | 'process' | 'network'>
 
-export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle'
+export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle' | 'calls'
 
 export interface FleetSetting {
   readonly seed: number
@@ -97,6 +99,12 @@ export interface FleetSetting {
   readonly isNewestBroken?: boolean
   /** `receive` never returns a promise. */
   readonly isSynchronous?: boolean
+  /** The number of processes that call entities and own none. */
+  readonly outsiders?: number
+  /** The chance that the request or the response of a call is lost or late. */
+  readonly mishaps?: number
+  /** Without it, members publish tokens. */
+  readonly secret?: string | undefined
 }
 
 /** Nothing is awaited between a due message and its write, and the term of an entity ends after each receipt. */
@@ -174,6 +182,26 @@ function withLifecycles(seed: number): Partial<FleetSetting> {
   }
 }
 
+/** What differs in the world `calls`. */
+function withCalls(seed: number): Partial<FleetSetting> {
+  const pick = pickerOf(seededRandom(seed ^ 0x510e527f))
+  return {
+    placement: 'partition',
+    entities: pick(2, 3),
+    requestMs: pick(1_000, 2_000),
+    // `serve` accepts no less than four leases.
+    idMs: pick(12_000, 600_000, 600_000),
+    versions: ['plain'],
+    hasHooks: false,
+    cacheBytes: pick(0, undefined, undefined),
+    lateIndexMs: pick(0, 50, 400),
+    wallAheadMs: pick(0, 0, 5_000),
+    outsiders: pick(1, 2),
+    mishaps: pick(0.05, 0.2, 0.4),
+    secret: pick(undefined, 'the secret of the simulation'),
+  }
+}
+
 /** A timer may be as late as the brokers' clocks differ, and a seed waits for all timers. */
 const spreadsWithTimersMs = [0, 0, 200, 2_000, 2_000]
 
@@ -189,6 +217,7 @@ export class FleetWorld {
   readonly lost: LostRecords = new LostRecords()
   /** Only the world `lifecycle` feeds it. */
   readonly transactions: Transactions = new Transactions()
+  readonly calling: Calling = new Calling(this)
   readonly entities: readonly string[]
   readonly history: FleetHistory = {
     events: 0,
@@ -256,6 +285,7 @@ export class FleetWorld {
       ...((kind === 'partition' || kind === 'messages') && byPartition(seed)),
       ...(kind === 'messages' && withMessages(seed)),
       ...(kind === 'lifecycle' && withLifecycles(seed)),
+      ...(kind === 'calls' && withCalls(seed)),
     }
     const { brokers, transactionVersion, markerMs, entities, statePartitions, hasGrown = false } = this.setting
     const upTo = (most: number) => () => random() * most
@@ -277,7 +307,7 @@ export class FleetWorld {
         timeoutScanMs: () => 1_000,
       },
     })
-    const hasTimers = kind === 'messages' || kind === 'lifecycle'
+    const hasTimers = kind === 'messages' || kind === 'lifecycle' || kind === 'calls'
     this.brokerClocks = new BrokerClocks(this.cluster, seed, hasTimers ? spreadsWithTimersMs : undefined)
     const configs = {
       'cleanup.policy': 'compact',
@@ -378,7 +408,8 @@ export class FleetWorld {
     if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
     network.weather.statePollMs = this.isWhole ? 0 : (this.setting.lateIndexMs ?? 0)
     const version = versions[born % versions.length] ?? 'plain'
-    const life = new FleetLife(this, client, process, network, { version, shape, isOld })
+    const Life = this.kind === 'calls' ? ServingLife : FleetLife
+    const life = new Life(this, client, process, network, { version, shape, isOld })
     this.lives.push(life)
     this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${version} codec and shape ${shape}` : ''}`)
     void life.live()
