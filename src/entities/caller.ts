@@ -41,6 +41,8 @@ interface WaitingCall extends Flight {
 
 const pauses = { firstMs: 10, longestMs: 500 }
 const idBytes = 12
+/** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
+const expired = 0
 
 export class Caller {
   readonly #client: ClientInternals
@@ -55,6 +57,8 @@ export class Caller {
   /** Each response corrects these two. */
   #callMs: number
   #brokerAheadMs: number
+  /** Set until a caller without the definition has had a response. A deadline from its guess could lie beyond `idMs`. */
+  #isGuessing: boolean
 
   /** A caller that knows only the type of the definition has no `behaviour`. */
   constructor(client: ClientInternals, fleet: FleetInternals, secrets: readonly string[], behaviour?: Behaviour) {
@@ -64,6 +68,7 @@ export class Caller {
     this.#internals = fleet
     this.#secrets = secrets
     this.#behaviour = behaviour
+    this.#isGuessing = behaviour === undefined
     this.#endpoint = endpointOf(client)
     this.#deadlines = new Deadlines(runtime, (call) => this.#expire(call))
     this.#callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
@@ -134,16 +139,16 @@ export class Caller {
     const { runtime } = this.#client.services
     const { entity, method, input, id } = call.invocation
     const callId = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
-    let deadline = 0
+    let deadline = expired
     try {
       for (let attempt = 0; this.#waiting.has(call); attempt++) {
         const { isInDoubt } = call
         // All attempts that may run must share their deadline. A later one could outlast the id of an earlier one.
-        if (!isInDoubt) deadline = this.#setDeadline(call)
+        if (!isInDoubt && !this.#isGuessing) deadline = this.#setDeadline(call)
         const ended = await this.#attempt(call, { entity, method, input, call: callId, id, deadline, isInDoubt, trace })
         call.isSent = false
         if (ended.outcome === 'returned' || ended.outcome === 'failed') return this.#remove(call)?.resolve(ended)
-        call.isInDoubt ||= ended.outcome === 'unknown'
+        call.isInDoubt ||= ended.outcome === 'unknown' && deadline !== expired
         call.why = ended.why
         if (this.#waiting.has(call)) await sleep(runtime, backoffMs(runtime, attempt, pauses), this.#client.closing)
       }
@@ -189,6 +194,7 @@ export class Caller {
     const least = now - this.#client.services.runtime.monotonicNow()
     this.#brokerAheadMs = Math.min(Math.max(this.#brokerAheadMs, least), now - sentAt)
     this.#callMs = callMs
+    this.#isGuessing = false
     return ended
   }
 

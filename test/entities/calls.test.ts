@@ -29,7 +29,8 @@ describe.each(['local', 'remote'])('a %s call', (place) => {
 
   test('returns the result, and uses the network only if it must', async () => {
     expect(await clock.settle(carol.deposit(5))).toBe(30)
-    expect(requests).toBe(place === 'local' ? 0 : 2)
+    // A caller without the definition asks once how long a call may take.
+    expect(requests).toBe(place === 'local' ? 0 : 3)
   })
 
   test('with an id runs once, and the id is refused with another method or input', async () => {

@@ -128,3 +128,16 @@ test.each(['a method', 'a plain update'])('a forgotten entity stays if %s uses i
   await clock.advance(3 * idMs)
   expect(await storedKeys()).toContain('carol')
 })
+
+test('the first request of a caller without the definition cannot run after a short idMs', async () => {
+  const shortMs = 4 * leaseMs
+  const owner = (await served(processOf('a'), {}, defineAccount({ idMs: shortMs }))).get('carol')
+  const carol = connect<typeof Account>({ client: processOf('caller').client, name: 'accounts' }).get('carol')
+  await clock.settle(owner.deposit(5, { id: 'x' }))
+  await clock.advance(1_000)
+  const deliver = holdNext()
+  expect(await clock.settle(carol.deposit(5, { id: 'x' }))).toBe(5)
+  await clock.advance(shortMs + 1_000)
+  await deliver()
+  expect(await clock.settle(carol.balance())).toBe(5)
+})
