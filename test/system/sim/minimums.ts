@@ -240,7 +240,31 @@ export const minimumsOfLifecycles: Minimums = {
   'deploy: a term began beside an older shape': 450,
 }
 
-export const minimumsOfCalls: Minimums = {}
+export const minimumsOfCalls: Minimums = {
+  'call: method returned': 25_000,
+  'call: method threw': 2_500,
+  'call: method refused': 500,
+  'call: read returned': 25_000,
+  'call: forget returned': 600,
+  'call: COMMIT_UNKNOWN': 400,
+  'call: TRANSPORT': 40,
+  'effect: of a call in doubt': 1_400,
+  'effect: of two calls with one id': 4_500,
+  'effect: of a message': 2_000,
+  'effect: of a timer': 2_000,
+  'effect: turn.forget': 700,
+  'fault: caller away': 100,
+  'fault: process killed': 60,
+  'fault: in doubt with late indexes': 140,
+  'fault: owner frozen before a read': 90,
+  'log: evicted': 80,
+  'log: handed off': 500,
+  'wire: request lost': 3_000,
+  'wire: request outlives its connection': 3_000,
+  'wire: response lost': 3_000,
+  'wire: duplicate within idMs': 6_000,
+  'wire: duplicate after idMs': 3_000,
+}
 
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,

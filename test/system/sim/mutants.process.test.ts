@@ -10,6 +10,9 @@ const seedsToFind = 2_000
 const foundSoon: readonly string[] = [
   'aborted-records-read',
   'busy-leader-called-superseded',
+  'call-error-not-stored',
+  'call-new-id-for-each-attempt',
+  'call-read-without-the-token',
   'claim-behind-another',
   'claim-of-the-owned',
   'coordinator-never-forgotten',
