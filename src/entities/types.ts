@@ -74,7 +74,7 @@ export type Checked<F, State, Third> = F &
         ? InputOf<F[Name]> extends JsonPart<InputOf<F[Name]>>
           ? Third extends EntityInbox
             ? F[Name] extends (...given: never) => infer Result
-              ? [Result] extends [Awaited<Result>]
+              ? Extract<unknown extends Result ? never : Result, PromiseLike<unknown>> extends never
                 ? unknown
                 : 'A read must be synchronous: make it a method'
               : never

@@ -112,6 +112,7 @@ defineEntity({ name, initial, methods: {
 } })
 defineEntity({ name, initial, methods: {}, reads: {
   slow: async (state) => state.balance, // error: A read must be synchronous
+  vague: async (state): Promise<unknown> => state.balance, // error: A read must be synchronous
   changes(state) { state.balance = 0 }, // error: read-only property
 } })
 `
