@@ -23,7 +23,7 @@ export interface EntityWorld {
    *
    * @throws `CONFIG` if `testEntities` was not given the definition.
    */
-  of<Definition extends { readonly name: string }>(definition: Definition): EntitiesOf<Definition>
+  of<Definition extends Readonly<Record<'name', string>>>(definition: Definition): EntitiesOf<Definition>
   /** Moves `turn.now` forward by `ms`. Timers, delayed messages and retries run on the way, each at its time. */
   advance(ms: number): Promise<void>
   /** Returns the records that were committed to the topic, in their order. */
@@ -126,7 +126,7 @@ export async function testEntities(
   }
   return {
     client,
-    of<Definition extends { readonly name: string }>(definition: Definition) {
+    of<Definition extends Readonly<Record<'name', string>>>(definition: Definition) {
       const entities = served.get(definition?.name)
       if (entities !== undefined) return entities as EntitiesOf<Definition>
       const wanted = `a definition that testEntities was given: ${[...served.keys()].join(', ')}`
