@@ -30,6 +30,7 @@ import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { ExportFlags, ImportFlags } from './subcommands/fleet-backup.js'
+import type { CallFlags } from './subcommands/fleet-call.js'
 import type { ForgetFlags } from './subcommands/fleet-forget.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DiscardFlags } from './subcommands/fleet-messages.js'
@@ -301,6 +302,25 @@ export function programOf(
       const { listStates, showState } = await import('./subcommands/fleet-state.js')
       return await (entity === undefined ? listStates(name, flags) : showState(name, entity, flags))
     },
+  })
+  add<CallFlags>(fleet, 'call', {
+    summary: 'call a method or a read of an entity',
+    description:
+      'Calls an entity of defineEntity, and prints the result. Exits with 1 if the method has thrown, and with 4 if the outcome is unknown.',
+    operands: {
+      '<fleet>': 'the name of the definition',
+      '<entity>': 'the entity',
+      '<method>': 'the method or the read',
+      '[input]': 'its input, as JSON',
+    },
+    flags: {
+      text: given('pass the input as plain text, not as JSON'),
+      id: text('<id>', 'an idempotency key; a second call with it gets the result of the first'),
+      secretFile: text('<file>', "a file with the members' secret (default: the secret in $MANDATE_SECRET)"),
+      ...fleetFlags,
+    },
+    example: 'mandate fleet call accounts carol deposit 25',
+    act: async (operands, flags) => (await import('./subcommands/fleet-call.js')).callEntity(operands, flags),
   })
   add<FleetShowFlags>(fleet, 'messages', {
     summary: 'list the pending messages of an entity, or the most overdue of the fleet',

@@ -43,6 +43,7 @@ const watches = ['watch orders -o ndjson', 'fleet watch tenants tenant-1 -o ndjs
 const changes = [
   'init --durable wallets -o json',
   'depose billing --yes -o json',
+  'fleet call counters a add 1 -o json',
   'fleet discard seats a1 first -o json',
   'fleet forget seats nobody --wait-ms 0 -o json',
   'fleet weight tenants pod-1 2 -o json',

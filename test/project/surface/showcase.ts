@@ -9,6 +9,7 @@ import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { defineEntity } from '../../../src/entities/index.js'
 import { Fleet, type OwnedEntity } from '../../../src/fleet/index.js'
 import { CoordinationClient, type Runtime } from '../../../src/index.js'
 import { type DevBroker, MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
@@ -84,6 +85,13 @@ export class Showcase {
     await accounts.join()
     await using account = await accounts.open('acme')
     await account.update((state) => ++state.balance)
+    await defineEntity({
+      name: 'counters',
+      initial: () => ({ count: 0 }),
+      partitions: 1,
+      idMs: 4 * leaseMs,
+      methods: { add: (state, more: number) => (state.count += more) },
+    }).serve({ client: first })
     await first.prepareTopic({ durable: ['seats'], statePartitions: 1, placement: 'partition' })
     // The fleet has no member, so the message stays pending. Its key is written out, because `message` draws the id.
     const message = { key: '/m/0/first/a1', value: '{"version":0,"body":"hold"}' }

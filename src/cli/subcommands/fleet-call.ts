@@ -1,0 +1,114 @@
+/** `mandate fleet call`: calls a method or a read of an entity, and prints its result. */
+import { readFileSync } from 'node:fs'
+import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { httpErrorOf } from '../../base/http-errors.js'
+import { systemRuntime } from '../../base/runtime.js'
+import { internalsOf } from '../../client/internals.js'
+import { connect, type EntityDefinition } from '../../entities/index.js'
+import { findStateTopic } from '../../fleet/observe/stored-state.js'
+import { type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
+import type { CoordinationClient } from '../../index.js'
+import { CommandError, exitCodes, usageError } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
+import { printable, printableJson } from '../output/printable.js'
+import { openOutput } from '../output/results.js'
+import { fleetSession, withSession } from '../session.js'
+import { decodeText } from '../text-file.js'
+import type { FleetShowFlags } from './fleet.js'
+
+export interface CallFlags extends FleetShowFlags {
+  readonly text?: boolean
+  readonly id?: string
+  readonly secretFile?: string
+}
+
+type AnyDefinition = EntityDefinition<unknown, Record<string, (state: unknown, input: string) => string>, object>
+
+/** Ends with 1 if the method has thrown, and with 4 if the call may have taken effect. */
+export async function callEntity(operands: readonly string[], flags: CallFlags): Promise<number> {
+  const [name = '', typedEntity = '', method = '', typedInput] = operands
+  const { id, timeoutMs } = flags
+  const output = openOutput(flags.output, 'json')
+  const fleet = parseFleetName(name)
+  const entity = parseEntityName(fleet, typedEntity)
+  const [input, secret] = [inputOf(typedInput, flags), secretOf(flags)]
+  return await withSession(flags, fleetSession, async ({ client }) => {
+    const entities = connect<AnyDefinition>({ client, name: fleet, secret })
+    const call = entities.get(entity)[method]
+    if (call === undefined) throw usageError(`The command line cannot call a method named ${method}`)
+    await checkFleet(client, fleet, timeoutMs)
+    if ((await entities.fleet.members({ timeoutMs })).length === 0) {
+      throw new CommandError(exitCodes.notHeld, `The fleet '${fleet}' has no member; start a process that serves it`)
+    }
+    const late = new AbortController()
+    // For a reason of this kind, the call notes whether it may have taken effect.
+    const timeout = new DOMException(`The call got no response within ${timeoutMs} ms`, 'TimeoutError')
+    const timer = systemRuntime.setTimer(timeoutMs, () => late.abort(timeout))
+    try {
+      const result: unknown = await call(input as never, { id, signal: late.signal })
+      const text = result === undefined ? 'Done.' : printableJson(JSON.stringify(result, null, 2))
+      output.print({ document: { fleet, entity, method, outcome: 'returned', result }, text })
+      return exitCodes.ok
+    } catch (thrown) {
+      if (thrown === timeout) throw timeoutError(timeout, fleet, flags)
+      if (isCoordinationError(thrown, 'COMMIT_UNKNOWN')) throw new CommandError(exitCodes.timedOut, thrown.message)
+      if (isCoordinationError(thrown, 'CONFIG') && thrown.option === 'secret') {
+        throw usageError(`${thrown.message}, in MANDATE_SECRET or by --secret-file`)
+      }
+      if (isCoordinationError(thrown)) throw thrown
+      const error = { name: Object(thrown).name, message: thrownMessage(thrown), code: Object(thrown).code }
+      const text = printable(`${error.name}: ${error.message}`)
+      output.print({ document: { fleet, entity, method, outcome: 'threw', error }, text })
+      printMessage(`${method} has thrown, so nothing has changed`)
+      return exitCodes.failed
+    } finally {
+      timer.cancel()
+    }
+  })
+}
+
+function inputOf(typed: string | undefined, { text }: CallFlags): unknown {
+  if (typed === undefined && text === true) throw usageError('--text needs an input after the method')
+  if (typed === undefined || text === true) return typed
+  try {
+    return JSON.parse(typed)
+  } catch (error) {
+    throw usageError(
+      `The input is not JSON: ${thrownMessage(error)}; quote it for the shell, or add --text for plain text`,
+    )
+  }
+}
+
+function secretOf({ secretFile }: CallFlags): string | undefined {
+  if (secretFile === undefined) return process.env.MANDATE_SECRET || undefined
+  try {
+    return decodeText(readFileSync(secretFile))
+  } catch (error) {
+    // The path is left out, because it may be the secret itself.
+    throw usageError(`The file of --secret-file cannot be read: ${Object(error).code}`)
+  }
+}
+
+/** A call would wait for the fleet until its deadline. */
+async function checkFleet(client: CoordinationClient, fleet: FleetName, timeoutMs: number): Promise<void> {
+  const { services, ask } = internalsOf(client)
+  try {
+    const topic = await ask({ timeoutMs }, 'The state topic', (deadline) => findStateTopic(services, fleet, deadline))
+    if (topic.isByPartition) return
+  } catch (error) {
+    // A caller needs no ACL for the state topic.
+    if (isCoordinationError(error, 'UNAUTHORIZED')) return
+    if (!isCoordinationError(error, 'TOPIC') || error.setting !== 'existence') throw error
+  }
+  const message = `There is no fleet '${fleet}' with methods; check the name, or start a process that serves its definition`
+  throw new CommandError(exitCodes.unfit, message)
+}
+
+function timeoutError(timeout: Error, fleet: string, { id }: CallFlags): CommandError {
+  if (httpErrorOf(timeout).status === 503) {
+    const remedy = `check with \`mandate fleet show ${fleet}\` that a member is alive, and that this host reaches its address`
+    return new CommandError(exitCodes.unreachable, `${timeout.message}, and had no effect; ${remedy}`)
+  }
+  const remedy = id === undefined ? 'read the entity before you call again, or use --id' : 'retry with the same --id'
+  return new CommandError(exitCodes.timedOut, `${timeout.message}, and may have taken effect; ${remedy}`)
+}
