@@ -350,11 +350,20 @@ describe('Jest runs a test of the documentation', () => {
     const leadership = fakeLeadership({ role: 'valves' })
     await leadership.send({ topic: 'commands', messages: [{ value: 'open' }] })
     expect(leadership.committed).toHaveLength(1)
-  })`
+    const methods = { now: async (state, input, turn) => turn.now }
+    const Clock = defineEntity({ name: 'clocks', initial: () => ({}), methods })
+    const world = await testEntities([Clock]) // Jest must exit although the world stays open.
+    const start = await world.of(Clock).get('a').now()
+    await world.advance(1e9)
+    expect(await world.of(Clock).get('a').now()).toBe(start + 1e9)
+  }, 60000)`
 
   test('with import', async () => {
     writeFileSync(join(user, 'jest.config.json'), block('json', 0))
-    writeFileSync(join(user, 'import.test.mjs'), `import { fakeLeadership } from 'mandate/testing'\n${body}`)
+    writeFileSync(
+      join(user, 'import.test.mjs'),
+      `import { defineEntity } from 'mandate/entities'\nimport { fakeLeadership, testEntities } from 'mandate/testing'\n${body}`,
+    )
     const ended = await run('sh', ['-c', `${block('sh', 0).trim()} import.test.mjs`])
     expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('1 passed, 1 total') })
   })
@@ -362,7 +371,10 @@ describe('Jest runs a test of the documentation', () => {
   test('with require', async () => {
     writeFileSync(join(user, 'jest.config.json'), block('json', 1))
     writeFileSync(join(user, 'babel.config.json'), block('json', 2))
-    writeFileSync(join(user, 'require.test.js'), `const { fakeLeadership } = require('mandate/testing')\n${body}`)
+    writeFileSync(
+      join(user, 'require.test.js'),
+      `const { defineEntity } = require('mandate/entities')\nconst { fakeLeadership, testEntities } = require('mandate/testing')\n${body}`,
+    )
     const ended = await run('npx', ['jest', 'require.test.js'])
     expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('1 passed, 1 total') })
   })
