@@ -44,7 +44,7 @@ function inCallersContext<A extends unknown[], R>(callback: (...given: A) => R):
 }
 
 /** Runs background work in the async context in which the library was loaded, and not in that of the call that caused it. */
-export const inNoCallersContext: (work: () => void) => void = inCallersContext((work: () => void) => work())
+export const inNoCallersContext: <T>(work: () => T) => T = inCallersContext(<T>(work: () => T) => work())
 
 /** Whether the running code was called from a callback of `owner` that has not ended. */
 export function isCalledWithin(owner: object): boolean {

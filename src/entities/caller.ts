@@ -85,6 +85,8 @@ export class Caller {
       fleet: this.#fleet,
       entity,
       method: method ?? 'forget',
+      isDefined:
+        method === null || this.#behaviour?.methods.has(method) === true || this.#behaviour?.reads.has(method) === true,
       isIncoming: false,
       headers,
     }

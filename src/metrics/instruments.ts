@@ -13,6 +13,7 @@ export interface Instruments {
   readonly writes: Counter<'role' | 'outcome'>
   readonly runs: Counter<'role' | 'outcome' | 'reason'>
   readonly entitySteps: Counter<'fleet' | 'step' | 'outcome'>
+  readonly calls: Counter<'fleet' | 'method' | 'outcome'>
   readonly dormant: Counter<'fleet'>
   readonly waitingReaders: Gauge<'fleet' | 'reason'>
   readonly renewalSeconds: Histogram<'role'>
@@ -21,6 +22,7 @@ export interface Instruments {
   readonly writeSeconds: Histogram<'role'>
   readonly transactionRecords: Histogram<'role'>
   readonly entityStepSeconds: Histogram<'fleet' | 'step'>
+  readonly callSeconds: Histogram<'fleet' | 'method'>
 }
 
 const requestSeconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
@@ -42,6 +44,7 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     writes: counter('mandate_guarded_writes_total', ['role', 'outcome'], 'Calls of send and transact that settled.'),
     runs: counter('mandate_runs_total', ['role', 'outcome', 'reason'], 'Scheduled runs that ended or were left out.'),
     entitySteps: counter('mandate_entity_steps_total', ['fleet', 'step', 'outcome'], 'Steps of entities that ended.'),
+    calls: counter('mandate_entity_calls_total', ['fleet', 'method', 'outcome'], 'Calls that this process made.'),
     dormant: counter('mandate_dormant_entities_total', ['fleet'], 'Entities that were found owned and not served.'),
     waitingReaders: new Gauge({
       name: 'mandate_shard_readers_waiting',
@@ -65,6 +68,12 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
       exponentialBuckets(1, 4, 8),
     ),
     entityStepSeconds: histogram('mandate_entity_step_duration_seconds', ['fleet', 'step'], 'Time of a step.'),
+    callSeconds: histogram(
+      'mandate_entity_call_duration_seconds',
+      ['fleet', 'method'],
+      'Time of a call with its retries.',
+      [...requestSeconds, 30, 90],
+    ),
   }
 }
 
@@ -103,6 +112,12 @@ export function zeroRole(instruments: Instruments, role: string): void {
   instruments.lateRenewals.inc({ role }, 0)
   instruments.handoverSeconds.zero({ role })
   instruments.failoverSeconds.zero({ role })
+}
+
+/** As `zeroRole`, for the outcomes on which one would alert. */
+export function zeroMethod(instruments: Instruments, fleet: string, method: string): void {
+  for (const outcome of ['done', 'error', ...labelsOf('TRANSPORT', 'COMMIT_UNKNOWN', 'TRANSACTION_ABORTED')])
+    instruments.calls.inc({ fleet, method, outcome }, 0)
 }
 
 /** As `zeroRole`. It may be called again: no value changes. */

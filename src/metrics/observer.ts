@@ -4,7 +4,7 @@ import type { Runtime } from '../base/runtime.js'
 import type { Observer } from '../telemetry/diagnostics.js'
 import { traceOutcome } from '../telemetry/trace-outcome.js'
 import type { TraceFields, TraceName, TraceSubject } from '../telemetry/tracing.js'
-import type { Instruments } from './instruments.js'
+import { type Instruments, zeroMethod } from './instruments.js'
 
 type SettledOperation = PromiseSettledResult<unknown>
 type Recorders = {
@@ -21,6 +21,16 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
   }
   /** A wait may have begun before the metrics were collected. Its end must not count. */
   const waits = new Set<string>()
+  const knownMethods = new Set<string>()
+  /** A caller may name any method, so only one that is known to exist gets a label. */
+  const methodOf = ({ fleet = '', method, isDefined }: TraceFields['call'], hasReturned: boolean): string => {
+    const key = `${fleet}/${method}`
+    if (knownMethods.has(key)) return method
+    if (isDefined !== true && !hasReturned) return '(other)'
+    knownMethods.add(key)
+    zeroMethod(instruments, fleet, method)
+    return method
+  }
   const recorders: Recorders = {
     acquire(subject, settled) {
       const outcome = traceOutcome('acquire', settled) ?? failureOf(settled)
@@ -29,6 +39,13 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
     transact: recordWrite,
     write(fields, settled, seconds) {
       if (!fields.isInTransact) recordWrite(fields, settled, seconds)
+    },
+    call(fields, settled, seconds) {
+      const { fleet = '', isIncoming } = fields
+      if (isIncoming) return
+      const method = methodOf(fields, settled.status === 'fulfilled')
+      instruments.calls.inc({ fleet, method, outcome: traceOutcome('call', settled) ?? failureOf(settled) })
+      instruments.callSeconds.observe({ fleet, method }, seconds)
     },
     entity({ fleet = '', step }, settled, seconds) {
       instruments.entitySteps.inc({ fleet, step, outcome: traceOutcome(step, settled) ?? failureOf(settled) })

@@ -5,6 +5,7 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import {
   type Attributes,
+  type Context,
   context,
   diag,
   propagation,
@@ -18,6 +19,7 @@ import {
 } from '@opentelemetry/api'
 import { optionChecker } from '../base/option-checks.js'
 import { aBoolean, withMethods } from '../base/option-rules.js'
+import type { CallResponse } from '../format/fleet/call.js'
 import { type Action, traceOutcome } from '../telemetry/trace-outcome.js'
 import {
   type TraceFields,
@@ -82,14 +84,14 @@ function bridge(tracer: Tracer, name: TraceName, tracesBackground: boolean): () 
   let isStopped = false
   const began = subscriber((operation) => {
     if (hasSpan in operation || (operation.isBackground === true && !tracesBackground)) return
-    const parent = operation.isBackground === true ? ROOT_CONTEXT : context.active()
-    const kind = name === 'write' ? SpanKind.PRODUCER : SpanKind.INTERNAL
+    const parent = parentOf(operation)
+    const kind = kindOf(name, operation)
     const span = tracer.startSpan(spanName(name, operation), { kind, attributes: attributesOf(operation) }, parent)
     open.set(Object.assign(operation, { [hasSpan]: true }), span)
     const within = trace.setSpan(parent, span)
-    if (name === 'write') propagation.inject(within, operation.headers)
+    if (kind === SpanKind.PRODUCER || kind === SpanKind.CLIENT) propagation.inject(within, operation.headers)
     // Only these run the application's code. The others start timers and shared transactions, which must not inherit the span.
-    if (name === 'transact' || ['start', 'finish', 'update'].includes(operation.step ?? '')) {
+    if (name === 'transact' || name === 'call' || ['start', 'finish', 'update'].includes(operation.step ?? '')) {
       const { around = (run) => run() } = operation
       // The start of a shard launches its work, which would make one trace of weeks.
       const active = operation.entity?.startsWith('/') === true ? ROOT_CONTEXT : within
@@ -126,14 +128,24 @@ function subscriber(listen: (operation: Operation) => void): (message: unknown) 
 }
 
 /** The message of any channel. */
-type Operation = TraceMessage<'acquire'> & Partial<TraceFields['write'] & TraceFields['entity']>
+type Operation = TraceMessage<'acquire'> & Partial<TraceFields['write'] & TraceFields['entity'] & TraceFields['call']>
+
+function parentOf({ isIncoming, isBackground, headers }: Operation): Context {
+  if (isIncoming === true) return propagation.extract(ROOT_CONTEXT, headers)
+  return isBackground === true ? ROOT_CONTEXT : context.active()
+}
+
+function kindOf(name: TraceName, { isIncoming }: Operation): SpanKind {
+  if (name === 'call') return isIncoming === true ? SpanKind.SERVER : SpanKind.CLIENT
+  return name === 'write' ? SpanKind.PRODUCER : SpanKind.INTERNAL
+}
 
 function spanName(name: TraceName, { step }: Operation): string {
   return step === undefined ? `mandate.${name}` : `mandate.${name}.${step}`
 }
 
 /** OpenTelemetry's conventions for messaging are not stable, so all attributes but `error.type` are the library's own. */
-const attributeNames = (['role', 'member', 'fleet', 'entity', 'term', 'messages'] as const).map(
+const attributeNames = (['role', 'member', 'fleet', 'entity', 'method', 'term', 'messages'] as const).map(
   (field) => [field, `mandate.${field}`] as const,
 )
 
@@ -151,8 +163,18 @@ function recordEnd(span: Span, name: TraceName, operation: Operation): void {
     'error' in operation ? { status: 'rejected', reason } : { status: 'fulfilled', value },
   )
   if (outcome === undefined) recordError(span, reason)
+  else if (operation.isIncoming === true) recordResponse(span, value as CallResponse)
   else if (outcome !== 'done') span.setAttribute('mandate.outcome', outcome)
   if (outcome === 'won') span.setAttribute('mandate.term', String((value as { readonly term: bigint }).term))
+}
+
+/** An owner responds to a failed attempt too, so its operation never rejects. */
+function recordResponse(span: Span, { ended }: CallResponse): void {
+  if (ended.outcome === 'failed') {
+    const { name, message, code } = ended.error
+    span.setAttribute('error.type', typeof code === 'string' ? code : name)
+    span.setStatus({ code: SpanStatusCode.ERROR, message })
+  } else if (ended.outcome !== 'returned') span.setAttribute('mandate.outcome', ended.outcome)
 }
 
 function recordError(span: Span, error: unknown): void {

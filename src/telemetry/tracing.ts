@@ -57,6 +57,8 @@ export interface TraceFields {
   call: TraceSubject & {
     /** The name of the method or the read. */
     readonly method: string
+    /** In the caller, true if its own definition has the method. Any other name may come from outside. */
+    readonly isDefined?: boolean
     /** True in the owner, and false in the caller. */
     readonly isIncoming: boolean
     /** In the caller, subscribers of the `start` event may add headers to this object. In the owner it has those headers. */

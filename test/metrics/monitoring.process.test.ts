@@ -6,6 +6,8 @@ import { join as joinPath } from 'node:path'
 import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
+import { MemoryNetwork } from '../../src/testing/memory-network.js'
+import { defineAccount } from '../entities/accounts.js'
 import { join, open } from '../fleet/members.js'
 import { member } from '../fleet/partitions/pods.js'
 import { copy, lead } from '../fleet/shards/leaders.js'
@@ -70,6 +72,9 @@ async function busyRegistry(): Promise<Registry> {
   const durable = await member('durable', { receive: () => Promise.reject(new Error('Broken')) })
   collectMetrics({ client: durable.client, registry })
   await clock.settle((await open(pod)).send(durable.fleet.message('acme', 1)))
+  new MemoryNetwork().attach(pod.client)
+  const called = await clock.settle(defineAccount({ name: 'called' }).serve({ client: pod.client }))
+  await clock.settle(called.get('carol').deposit(1))
   createTopics(1)
   await openTransaction('other', { partition: 0, values: ['1'] })
   collectMetrics({ client: lead('reader', 1, copy).client, registry })

@@ -5,6 +5,7 @@
  * cut off from Kafka cannot do that read, so it sees no lease expire and keeps routing to the owners it last knew.
  */
 
+import { inNoCallersContext } from '../../base/reentrancy.js'
 import { sleep } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import { type ClientInternals, Watch } from '../../client/internals.js'
@@ -107,7 +108,7 @@ export class Peers {
     if (session !== undefined) {
       const peer = { session, over: new AbortController(), silent: new AbortController(), state: undefined, since: 0 }
       this.#peers.set(member, peer)
-      void this.#follow(member, peer)
+      void inNoCallersContext(() => this.#follow(member, peer))
     }
     if (known === undefined) return
     void this.#outlast(known)

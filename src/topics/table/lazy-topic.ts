@@ -2,6 +2,7 @@
 
 import { isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
+import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 
 export interface LazyTopicOptions<Reader> {
@@ -59,7 +60,8 @@ export class LazyTopic<Reader> {
   #open(create: boolean): Promise<Reader> {
     this.#opening ??= {
       create,
-      reader: this.#options.open(create).then(
+      // The reader outlives the call that opens it, so it must not inherit that call's trace.
+      reader: inNoCallersContext(() => this.#options.open(create)).then(
         (reader) => {
           this.#reader = reader
           return reader
