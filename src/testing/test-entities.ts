@@ -115,6 +115,8 @@ export async function testEntities(
 
   try {
     for (const definition of definitions) {
+      // Each further partition would slow down every commit.
+      await time.settle(client.prepareTopic({ durable: [definition.name], statePartitions: 1, placement: 'partition' }))
       const entities = (await time.settle(definition.serve({ client }))) as AnyEntities
       const { participation } = internalsOfFleet(entities.fleet)
       await time.until(() => participation.servesAll)

@@ -34,7 +34,8 @@ export class WorldTime implements TestTime {
       wallNow: () => clock.wallNow(),
       setTimer: (delayMs, callback) => this.#setProcessTimer(delayMs, callback),
       randomBytes: (length) => clock.randomBytes(length),
-      random: () => clock.random(),
+      // Without jitter, messages that have failed together are retried in one step.
+      random: () => 0.5,
       processName: () => clock.processName(),
     }
     this.cluster = new MemoryCluster({ runtime: this.runtime, internalPartitions: 1 })

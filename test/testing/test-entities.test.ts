@@ -92,9 +92,9 @@ test('a failing message is printed at once, and retried only as time passes', as
   })
   expect(warnings).toEqual([expect.stringContaining('The shop is down')])
   await account().run(inTurn(() => delay(250)))
-  expect(await account('b').inbox()).toMatchObject({ due: 1, attempts: 1 })
+  expect(await account('b').inbox(undefined)).toMatchObject({ due: 1, attempts: 1 })
   await world.advance(365 * day)
-  const { attempts, retryAt = 0 } = await account('b').inbox()
+  const { attempts, retryAt = 0 } = await account('b').inbox(undefined)
   expect(attempts).toBeGreaterThan(200)
   expect(attempts).toBeLessThan(230)
   isDown = false
