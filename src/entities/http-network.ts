@@ -1,6 +1,6 @@
 /** Carries calls over HTTP: a listener of the library's own, and the pooled connections of routing. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { type ClientRequest, createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { hostname } from 'node:os'
 import { coordinationError, thrownMessage } from '../base/errors.js'
@@ -9,11 +9,12 @@ import { inNoCallersContext } from '../base/reentrancy.js'
 import type { ClientInternals } from '../client/internals.js'
 import { requestTo } from '../fleet/routing/connections.js'
 import { callContentType, maxCallBytes, refusalHeader, signatureHeader } from '../format/fleet/call.js'
+import { enterQueue, leaveQueue } from './connect-queue.js'
 import { callHandler, requestMs, write } from './http-handler.js'
 import { type Network, type Responder, refused } from './network.js'
 
 const serverOptions = { headersTimeout: requestMs, connectionsCheckingInterval: 1_000, keepAliveTimeout: 30_000 }
-/** Each waiting call has a connection of its own, and a burst opens them all at once. */
+/** Each waiting call has a connection of its own, and a burst opens them faster than Node accepts them. */
 const backlog = 4_096
 
 export function httpNetwork(client: ClientInternals): Network {
@@ -53,25 +54,35 @@ const send: Network['send'] = ({ url, silence }, { path, signature, body }, flig
       'content-length': body.length,
       [signatureHeader]: signature,
     }
-    const request = requestTo(url, { method: 'POST', path, headers }, () => {
-      flight.isSent = true
-      request.end(body)
-    })
+    const { origin } = url
+    let request: ClientRequest | undefined
     const unlink = silence && whenAborted(silence, () => fail(silence.reason))
     const cancel = (): void => fail(new Error('its caller has stopped waiting'))
     const release = (): void => {
+      leaveQueue(origin, connect)
       unlink?.()
       if (flight.cancel === cancel) flight.cancel = undefined
     }
     const fail = (error: Error): void => {
       release()
-      request.destroy()
+      request?.destroy()
       reject(error)
     }
-    flight.cancel = cancel
-    request.on('error', fail).on('timeout', () => flight.isSent || fail(new Error('connecting has timed out')))
-    request.on('upgrade', () => fail(new Error('the server has switched protocols')))
-    request.on('response', (response) => {
+    const sendBody = (): void => {
+      leaveQueue(origin, connect)
+      flight.isSent = true
+      request?.end(body)
+    }
+    const connect = (): void => {
+      try {
+        request = requestTo(url, { method: 'POST', path, headers }, sendBody)
+      } catch (error) {
+        return void fail(error as Error)
+      }
+      request.on('error', fail).on('timeout', () => flight.isSent || fail(new Error('connecting has timed out')))
+      request.on('response', read).on('upgrade', () => fail(new Error('the server has switched protocols')))
+    }
+    const read = (response: IncomingMessage): void => {
       const chunks: Buffer[] = []
       let bytes = 0
       response.on('error', fail).on('data', (chunk: Buffer) => {
@@ -88,5 +99,7 @@ const send: Network['send'] = ({ url, silence }, { path, signature, body }, flig
           body: Buffer.concat(chunks),
         })
       })
-    })
+    }
+    flight.cancel = cancel
+    enterQueue(origin, connect)
   })

@@ -1,6 +1,8 @@
 /** The limits of waiting calls, and what failed calls leave behind. */
 import { expect, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
+import { internalsOfFleet } from '../../src/fleet/internals.js'
+import { refusalSubject, signatureOf } from '../../src/format/fleet/call.js'
 import { clock, durationOf, failure, pause, until } from '../support/memory.js'
 import { connected, defineAccount, leaseMs, network, processOf, script, served, useAccounts } from './accounts.js'
 
@@ -60,4 +62,28 @@ test('the call of a method that was given up is refused, and not retried', async
   await failure(accounts.get('carol').run(overdue))
   expect(await durationOf(inner.promise)).toBeLessThan(1_000)
   expect(await inner.promise).toMatchObject({ code: 'TRANSACTION_ABORTED' })
+})
+
+test('a call ends at once if its owner cannot read its version', async () => {
+  const token = internalsOfFleet((await served()).fleet).participation.callAccess?.token ?? ''
+  const body = Buffer.from('unknown version')
+  network.carry = async (request) => {
+    const signature = signatureOf(token, refusalSubject('format', request.signature), body)
+    return { status: 400, refusal: 'format', signature, body }
+  }
+  const message = expect.stringContaining('upgrade members')
+  expect(await failure(connected().get('carol').deposit(1))).toMatchObject({ code: 'FORMAT', message })
+})
+
+test('a member of another host is told to set address when it calls a member on loopback', async () => {
+  await served()
+  const other = await served(processOf('b', {}, 'elsewhere'))
+  await clock.advance(3 * leaseMs)
+  const calls = [...'abcdefgh'].map((name) =>
+    other
+      .get(name)
+      .deposit(1)
+      .catch(({ option }) => option),
+  )
+  expect(new Set(await clock.settle(Promise.all(calls)))).toEqual(new Set([1, 'address']))
 })

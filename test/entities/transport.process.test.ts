@@ -1,6 +1,8 @@
 /** Calls over real sockets: who may call, where a member listens, and what a caller believes. */
+import { channel } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
+import type { Socket } from 'node:net'
 import { inspect } from 'node:util'
 import compression from 'compression'
 import express from 'express'
@@ -192,6 +194,25 @@ describe('a mounted handler', () => {
 })
 
 describe('a connection', () => {
+  test('is opened beside at most 31 others, and calls that wait or are cancelled block no later one', async () => {
+    await httpMember()
+    const [carol, gate, controller] = [httpCaller().get('carol'), deferred<void>(), new AbortController()]
+    const [opened, sockets]: [ReturnType<typeof channel>, Socket[]] = [channel('net.client.socket'), []]
+    let mostOthers = 0
+    const note = (message: unknown): void => {
+      mostOthers = Math.max(mostOthers, sockets.filter(({ connecting }) => connecting).length)
+      if (sockets.push(Object(message).socket) === 32) process.nextTick(() => controller.abort())
+    }
+    opened.subscribe(note)
+    onTestFinished(() => opened.unsubscribe(note))
+    await driven(Promise.allSettled(Array.from({ length: 100 }, () => carol.echo(1, { signal: controller.signal }))))
+    const waiting = Promise.all(Array.from({ length: 100 }, () => carol.run(script(() => gate.promise))))
+    expect(await driven(carol.balance())).toBe(0)
+    gate.resolve()
+    await driven(waiting)
+    expect(mostOthers).toBe(31)
+  })
+
   test('is closed by the signal of its call, and not by that of an earlier call', async () => {
     const { server } = await mounted()
     const [carol, earlier, own] = [httpCaller({ secret }).get('carol'), new AbortController(), new AbortController()]
