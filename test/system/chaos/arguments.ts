@@ -13,16 +13,17 @@ const walletsLeaseMs = 5_000
 const maxSeed = 2 ** 32 - 1
 
 export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2] [--eager-cleaner]
-                        [--placement count|partition] [--wallets-only] [--transfers]
+                        [--placement count|partition] [--wallets-only] [--transfers | --calls]
        npm run chaos -- --check FOLDER
   --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
-  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs}, or ${walletsLeaseMs} with --wallets-only or --transfers)
+  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs}, or ${walletsLeaseMs} with --wallets-only, --transfers or --calls)
   --transaction-version  level of the feature transaction.version (default 2; before Kafka 4.0 there is only 0)
   --eager-cleaner        compacts the coordination topic and the fleet topic within seconds, like the state topic
   --placement            how the wallets are owned: each by itself (count, the default), or by partition
   --wallets-only         runs no roles, shards or plain entities, and makes the faults of pods more often
   --transfers            as --placement partition --wallets-only, but messages and timers move money between the wallets
+  --calls                as --placement partition --wallets-only, but callers use the methods and reads of a definition
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
 
@@ -41,13 +42,22 @@ export function readArguments(args: string[]): Request {
       placement: { type: 'string' },
       'wallets-only': { type: 'boolean', default: false },
       transfers: { type: 'boolean', default: false },
+      calls: { type: 'boolean', default: false },
       check: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
-  const { minutes, seed, 'transaction-version': version, transfers: hasTransfers, check, help } = values
-  const { placement = hasTransfers ? 'partition' : 'count' } = values
-  const hasOnlyWallets = values['wallets-only'] || hasTransfers
+  const {
+    minutes,
+    seed,
+    'transaction-version': version,
+    transfers: hasTransfers,
+    calls: hasCalls,
+    check,
+    help,
+  } = values
+  const { placement = hasTransfers || hasCalls ? 'partition' : 'count' } = values
+  const hasOnlyWallets = values['wallets-only'] || hasTransfers || hasCalls
   const lease = values['lease-ms'] ?? String(hasOnlyWallets ? walletsLeaseMs : longestLeaseMs)
   if (help) return 'help'
   if (check !== undefined) return { check }
@@ -63,6 +73,8 @@ export function readArguments(args: string[]): Request {
   if (placement !== 'count' && placement !== 'partition')
     throw new Error(`--placement takes count or partition, not "${placement}"`)
   if (hasTransfers && placement === 'count') throw new Error('--transfers needs --placement partition, not "count"')
+  if (hasCalls && placement === 'count') throw new Error('--calls needs --placement partition, not "count"')
+  if (hasCalls && hasTransfers) throw new Error('Give either --calls or --transfers, not both')
   return {
     minutes: Number(minutes),
     seed: Number(seed),
@@ -72,5 +84,6 @@ export function readArguments(args: string[]): Request {
     placement,
     hasOnlyWallets,
     hasTransfers,
+    hasCalls,
   }
 }

@@ -25,6 +25,7 @@ export interface Stage {
   /** The topics whose leaders move, besides those of the coordinators. */
   readonly topics: readonly string[]
   readonly hasGroups: boolean
+  readonly hasCalls: boolean
   readonly leaseMs: number
   /** These reach the brokers without a proxy, as an operator does. */
   readonly kafka: Kafka
@@ -45,6 +46,8 @@ const healingMs = 120_000
 const moveMs = 10_000
 /** A forced move waits 5 s, so what hangs returns on a member that has lost the partition and still has a valid token. */
 const hangMs = 7_000
+/** A definition has no `finish` that could hang, so a method has to begin before the move does. */
+const methodBeginsMs = 500
 const backlogMs = 3_000
 const answerMs = 30_000
 /** Others take over and answer in this time, so a frozen pod wakes with stale state. */
@@ -182,7 +185,12 @@ function forStreams(streams: readonly string[], call: (stream: string) => Promis
 }
 
 /** The fault counts only if the wallet's partition arrives at the chosen member. */
-function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: number, force: boolean): Injection {
+function moveOf(
+  { walletFleet: fleet, members, hasCalls }: Stage,
+  wallet: string,
+  choice: number,
+  force: boolean,
+): Injection {
   const shard = pick(partitionShards, keyPartition(Buffer.from(wallet), partitionShards.length))
   const run: Injection['run'] = async (aim) => {
     const { owner } = await fleet.describe(wallet)
@@ -191,6 +199,7 @@ function moveOf({ walletFleet: fleet, members }: Stage, wallet: string, choice: 
     if (others.length === 0) throw new Error('No other member is alive')
     const to = pick(others, choice).memberId
     if (force) members.find(({ memberId }) => memberId === owner)?.send({ do: 'hang', wallet, forMs: hangMs })
+    if (force && hasCalls) await delay(methodBeginsMs)
     await fleet.move(shard, { to, force })
     const hasArrived = await holdsWithin(moveMs, async () => (await fleet.describe(wallet)).owner === to)
     if (hasArrived) return

@@ -7,7 +7,7 @@ import { killedByMessage } from './transfers/workload.js'
 import { countProfile, idMs, type Profile } from './wallets/workload.js'
 
 export interface PodOptions {
-  readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod' | 'transfer-pod'
+  readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod' | 'transfer-pod' | 'method-pod'
   readonly name: string
   readonly proxy: FrameProxy
   readonly folder: string
@@ -18,6 +18,7 @@ export interface PodOptions {
   readonly profile?: Profile | undefined
   readonly port?: number
   readonly podPorts?: readonly number[]
+  readonly hasCalls?: boolean
 }
 
 /** `close` may take 15 s for the fleet and 10 s for the roles. */
@@ -91,6 +92,7 @@ export class Pod implements AsyncDisposable {
       profile,
       port,
       podPorts,
+      hasCalls: this.#options.hasCalls ?? false,
       version: String(this.#version),
       memberId: this.#memberId,
       process: `${name}.${this.#starts++}`,

@@ -90,7 +90,7 @@ export async function runChaos(options: RunOptions, folder: string): Promise<voi
 
 async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
   const { bootstrap } = cluster
-  const { leaseMs, hasEagerCleaner, hasOnlyWallets, hasTransfers, placement } = options
+  const { leaseMs, hasEagerCleaner, hasOnlyWallets, hasTransfers, hasCalls, placement } = options
   const isByPartition = placement === 'partition'
   const workload = { streams: hasOnlyWallets ? [] : streams, wallets: walletsOf(placement) }
   const kafka = kafkaAt(bootstrap)
@@ -126,11 +126,13 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
       leaseMs,
       idMs,
       podPorts,
+      hasCalls,
       ...own,
       proxy: await startFrameProxy(bootstrap),
     })
   }
-  const member = hasTransfers ? 'transfer-pod' : hasOnlyWallets ? 'wallet-pod' : 'member'
+  const walletPod = hasTransfers ? 'transfer-pod' : hasCalls ? 'method-pod' : 'wallet-pod'
+  const member = hasOnlyWallets ? walletPod : 'member'
   await using watcher = hasOnlyWallets ? undefined : await start('watcher', 'watcher')
   await using a = await start(member, 'a', 0)
   await using b = await start(member, 'b', 1)
@@ -143,6 +145,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
     watcher,
     topics: [...judged, ...(hasOnlyWallets ? [] : [topics.events, topics.results]), ...ofWallets],
     hasGroups: hasTransfers || !hasOnlyWallets,
+    hasCalls,
     leaseMs,
     members: [a, b, c],
     fleet: new Fleet({ client, name: fleetName }),

@@ -51,6 +51,12 @@ test('transfers run alone and by partition', () => {
   )
 })
 
+test('calls run alone and by partition', () => {
+  expect(readArguments(['--calls'])).toMatchObject({ hasCalls: true, hasOnlyWallets: true, placement: 'partition' })
+  expect(() => readArguments(['--calls', '--placement', 'count'])).toThrow('--calls needs --placement partition')
+  expect(() => readArguments(['--calls', '--transfers'])).toThrow('not both')
+})
+
 test.each([
   ['--minutes', '0'],
   ['--minutes', 'ten'],

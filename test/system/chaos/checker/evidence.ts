@@ -15,6 +15,8 @@ export interface RunOptions {
   readonly hasOnlyWallets: boolean
   /** Whether messages and timers change the wallets, instead of calls over HTTP. The wallets then run alone, by partition. */
   readonly hasTransfers: boolean
+  /** Whether callers use the methods and reads of a definition. The wallets then run alone, by partition. */
+  readonly hasCalls: boolean
 }
 
 export interface Evidence extends RunOptions {
@@ -99,6 +101,7 @@ export type Note =
   | ({ readonly event: 'answered' } & Pick<Attempt, 'id' | 'attempt' | 'wallet'> & Answer)
   | ({ readonly event: 'sampled' } & Sample)
   | { readonly event: 'cleaned'; readonly topic: string; readonly removed: number }
+  | { readonly event: 'outlived'; readonly id: string }
   | { readonly event: 'killed'; readonly member: string }
   | { readonly event: 'crashed'; readonly message: string }
   | { readonly event: 'logged'; readonly message: string }

@@ -6,6 +6,8 @@ import { isServed } from './wallet-history.js'
 
 /** A member writes these once, outside any term. */
 const layoutKeys: readonly string[] = ['/partitions', '/placement']
+/** Each partition of a definition has a mark, which stays true whoever writes it and however late. */
+const markKey = '/received'
 /** Longer than the `idleMs` of every pod. */
 const surelyIdleMs = 2 * Math.max(...partitionProfiles.map(({ idleMs }) => idleMs))
 const forcedEnd = /^The partition '.*' cannot wait any longer/
@@ -14,7 +16,9 @@ const place = ({ topic, partition, offset }: Followed): string => `${topic}-${pa
 const walletOf = ({ key }: Followed): string => key.replace(/^\/ids\/\d+\//, '')
 
 function stateRecordsOf({ followed }: History): readonly Followed[] {
-  return followed.filter(({ topic, key }) => topic === walletTopics.state && !layoutKeys.includes(key))
+  return followed.filter(
+    ({ topic, key }) => topic === walletTopics.state && key !== markKey && !layoutKeys.includes(key),
+  )
 }
 
 /**
@@ -59,12 +63,14 @@ export function partitionCoverage(history: History): Readonly<Record<string, num
   const idle = idleAnswersOf(history)
   const written = groupBy(states, ({ partition, term }) => `${partition} ${term}`)
   const partitions = new Set(states.map(({ partition }) => partition))
+  const forced = entriesOf(history.journal, 'logged').filter(({ message }) => forcedEnd.test(message))
   return {
     "state records that Java's consumer followed": states.length,
     'changes of term between state records': written.size - partitions.size,
-    'partitions that ended by force': entriesOf(history.journal, 'logged').filter(({ message }) =>
-      forcedEnd.test(message),
-    ).length,
+    // Only a `finish` holds a partition until it ends by force, and a definition has none.
+    ...(history.hasCalls
+      ? { 'methods that went on after they were given up': entriesOf(history.journal, 'outlived').length }
+      : { 'partitions that ended by force': forced.length }),
     ...Object.fromEntries(
       Object.keys(cacheBytes).map((cache) => [
         `answers of idle wallets with ${cache} cache`,

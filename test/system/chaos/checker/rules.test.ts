@@ -174,6 +174,7 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
   coverage: [
     ['"force wallet" never happened', alone],
     ['"deploy" never happened', alone],
+    ['there were no methods that went on after they were given up', { ...alone, hasCalls: true }],
     ['"kill broker" never happened', { ...alone, minutes: 10 }],
     ['"move wallet" never happened', { ...partitionRun, minutes: 10 }],
     ['there were no wallets moved by "freeze member"', alone],
@@ -195,6 +196,11 @@ test('the sample run is clean', () => {
   expect(violationsOf(historyOf({ ...sampleRun, hasEagerCleaner: true, ...cleaned(1, 1, 1) }))).toEqual([])
   expect(violationsOf(historyOf(partitionRun))).toEqual([])
   expect(violationsOf(historyOf({ ...alone, minutes: 1 }))).toEqual([])
+})
+
+test('the marks of two partitions are not taken for a wallet', () => {
+  const marks = [0, 1].map((partition) => ({ ...stored(73, tokens.walletsB, 70, '/received'), partition }))
+  expect(violationsOf(historyOf({ ...partitionRun, followed: [...partitionRun.followed, ...marks] }))).toEqual([])
 })
 
 test('five minutes of the wallets alone need no fault of a broker, and no write of a role', () => {

@@ -112,6 +112,7 @@ export const sampleRun: Evidence = {
   placement: 'count',
   hasOnlyWallets: false,
   hasTransfers: false,
+  hasCalls: false,
   followed: [],
   healedAt: 25,
   readAt: 100_000,

@@ -1,18 +1,25 @@
 /** The rules of the wallets, except Porcupine's. Each one yields a sentence for each of its violations. */
 import { type FaultKind, movingWallets } from '../schedule.js'
-import { initialWallet, type Wallet } from '../wallets/workload.js'
+import { type Booking, initialWallet, type Wallet } from '../wallets/workload.js'
 import { type Entry, type Evidence, entriesOf, groupBy, neighbours, type Sample } from './evidence.js'
-import { isServed, servedOf, type WalletHistory } from './wallet-history.js'
+import { type Exchange, isServed, servedOf, type WalletHistory } from './wallet-history.js'
 
 const shown = ({ balance, version }: Wallet): string => `balance ${balance} in version ${version}`
+
+/** The booking of a method names no attempt, so the answer has to tell. */
+function mayHaveMade(booking: Pick<Booking, 'attempt'>, { attempt, answer }: Exchange): boolean {
+  if (booking.attempt !== undefined) return booking.attempt === attempt
+  return answer.result === 'unknown' || (answer.result === 'done' && answer.hasRun)
+}
 
 export function* wrongBookings({ calls, bookings }: WalletHistory): Iterable<string> {
   const booked = groupBy([...bookings.values()].flat(), ({ id }) => id)
   for (const [id, copies] of booked) {
     if (copies.length > 1) yield `${id} is booked ${copies.length} times`
     for (const { attempt, wallet, change } of copies) {
-      const call = calls.get(id)?.find((one) => one.attempt === attempt)
-      if (call?.wallet !== wallet || change !== (call.kind === 'debit' ? -call.amount : call.amount))
+      const call = calls.get(id)?.find((one) => mayHaveMade({ attempt }, one))
+      if (call === undefined && calls.has(id)) yield `${id} is booked, but each attempt was said to have no effect`
+      else if (call?.wallet !== wallet || change !== (call.kind === 'debit' ? -call.amount : call.amount))
         yield `${id} is booked with ${change} in ${wallet}, which nobody asked for`
       else if (call.answer.result === 'failed')
         yield `attempt ${attempt} of ${id} failed with ${call.answer.reason}, but is booked`
@@ -27,7 +34,8 @@ export function* wrongBookings({ calls, bookings }: WalletHistory): Iterable<str
         yield `${id} was acknowledged with ${shown(answer)}, but is booked with ${shown(booking)}`
     } else if (booking !== undefined) {
       // No id remembers a throw, so an attempt that was held up may still succeed after it.
-      const isLater = answer.result === 'thrown' && booking.attempt !== attempt && booking.version > answer.version
+      const isOfAnother = calls.get(id)?.some((one) => one.attempt !== attempt && mayHaveMade(booking, one))
+      const isLater = answer.result === 'thrown' && isOfAnother && booking.version > answer.version
       if (!isLater) yield `${id} was refused, but is booked`
     }
   }
@@ -65,12 +73,30 @@ export function unservedWallets(wallets: readonly string[], journal: readonly En
   return wallets.filter((wallet) => !served.has(wallet))
 }
 
+/** A remembered result names the process that ran the method, so only fresh results show who owns a wallet. */
+function methodCoverage({ journal, calls, leaseMs }: Evidence & WalletHistory): Readonly<Record<string, number>> {
+  const owners = new Map<string, string>()
+  const afterMove = servedOf(journal).filter(({ wallet, hasRun, ownerProcess }) => {
+    if (hasRun) owners.set(wallet, ownerProcess)
+    return (owners.get(wallet) ?? ownerProcess) !== ownerProcess
+  })
+  const plain = [...calls.values()].flat().filter(({ isPlain, answer }) => isPlain && answer.result === 'done')
+  const msOf = ({ calledAt, answeredAt }: Exchange): number =>
+    (journal[answeredAt]?.at ?? 0) - (journal[calledAt]?.at ?? 0)
+  return {
+    'results that another owner remembered': afterMove.length,
+    'acknowledged calls without an id': plain.length,
+    'acknowledged calls without an id that outlasted a lease': plain.filter((one) => msOf(one) > leaseMs).length,
+  }
+}
+
 /** What a run has to meet for its verdict to mean something. */
 export function walletCoverage(history: Evidence & WalletHistory): Readonly<Record<string, number>> {
-  const { journal, calls, healedAt } = history
+  const { journal, calls, healedAt, hasCalls } = history
   const count = <T>(items: readonly T[], holds: (item: T) => boolean): number => items.filter(holds).length
   const served = servedOf(journal)
-  const moves = [...groupBy(served, ({ wallet }) => wallet).values()]
+  const ofOwners = served.filter(({ hasRun }) => hasRun || !hasCalls)
+  const moves = [...groupBy(ofOwners, ({ wallet }) => wallet).values()]
     .flatMap((answers) => [...neighbours(answers)])
     .filter(([earlier, later]) => earlier.ownerProcess !== later.ownerProcess)
   const faults = entriesOf(journal, 'fault').filter(({ failure }) => failure === undefined)
@@ -106,7 +132,11 @@ export function walletCoverage(history: Evidence & WalletHistory): Readonly<Reco
     'refusals by a throw': count(served, ({ result }) => result === 'thrown'),
     'unknown outcomes whose repeat ran': count(afterDoubt, ({ hasRun }) => hasRun),
     'unknown outcomes whose repeat was remembered': count(afterDoubt, ({ hasRun }) => !hasRun),
-    'repeats of an answered call on another owner': count(repeats, ([a, b]) => a.ownerProcess !== b.ownerProcess),
+    ...(hasCalls
+      ? methodCoverage(history)
+      : {
+          'repeats of an answered call on another owner': count(repeats, ([a, b]) => a.ownerProcess !== b.ownerProcess),
+        }),
     'id records written': sampled('idRecords'),
     'id records deleted': sampled('idTombstones'),
     'records removed by compaction': sampled('removed'),

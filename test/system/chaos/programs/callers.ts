@@ -1,20 +1,27 @@
 /** Calls the wallets on random pods, and repeats each call with its id. One process has all callers, so its journal orders all calls. */
 import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import { connect } from '../../../../src/entities/index.js'
 import { pick } from '../schedule.js'
-import { attemptCall } from '../wallets/call.js'
-import { type Call, hotWalletOf, repeatMs, walletsOf } from '../wallets/workload.js'
+import { attemptCall, type Route } from '../wallets/call.js'
+import { type Call, hotWalletOf, repeatMs, walletFleet, walletsOf } from '../wallets/workload.js'
+import { client } from './client.js'
+import { callerOf, type WalletDefinition } from './method-call.js'
 import { note, onCommand, task } from './setup.js'
 
 const hotCallers = 4
 const quietCallers = 10
 const retryMs = 400
 const repeatedShare = 0.1
+const plainShare = task.hasCalls ? 0.6 : 0
 /** Long enough for an owner to change. */
 const longestEchoMs = 30_000
 
 const wallets = walletsOf(task.profile.placement)
 const any = <T>(items: readonly T[]): T => pick(items, randomInt(items.length))
+const direct = task.hasCalls ? callerOf(connect<WalletDefinition>({ client, name: walletFleet })) : undefined
+/** A pod makes local calls too, and faults hit it while it calls. */
+const anyRoute = (): Route => (direct !== undefined && Math.random() < 0.5 ? direct : any(task.podPorts))
 const resting = new AbortController()
 const echoes = new Set<Promise<unknown>>()
 let count = 0
@@ -35,14 +42,15 @@ function callOf(wallet: string, kind: Call['kind']): Call {
     isAsync: Math.random() < 0.3,
     refusal: any(['refused', 'thrown'] as const),
     notAfter: Date.now() + repeatMs,
+    isPlain: kind !== 'read' && Math.random() < plainShare,
   }
 }
 
 /** Resolves with the number of the next attempt if the answer is one that the id remembers. */
 async function untilServed(call: Call, first: number): Promise<number | undefined> {
   for (let attempt = first; Date.now() < call.notAfter; attempt++) {
-    const { result } = await attemptCall(note, any(task.podPorts), { ...call, attempt })
-    if (result === 'thrown') return undefined
+    const { result } = await attemptCall(note, anyRoute(), { ...call, attempt })
+    if (result === 'thrown' || call.isPlain) return undefined
     if (result === 'done' || result === 'refused') return call.kind === 'read' ? undefined : attempt + 1
     await delay(retryMs)
   }

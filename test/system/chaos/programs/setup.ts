@@ -19,6 +19,8 @@ export interface Task {
   readonly port: number
   /** Where the callers find the pods. */
   readonly podPorts: readonly number[]
+  /** Whether the wallets are a definition with methods. */
+  readonly hasCalls: boolean
 }
 
 export type Command =

@@ -1,13 +1,16 @@
-/** One attempt of a call over HTTP, with its beginning and its answer in the journal. */
+/** One attempt of a call, with its beginning and its answer in the journal. */
 import type { Journal } from '../journal.js'
 import type { Answer, Attempt } from './workload.js'
 
 /** Shorter than most faults, so a repeat may overtake an attempt that still waits in a pod. */
 const patienceMs = 6_000
 
-export async function attemptCall(note: Journal, port: number, attempt: Attempt): Promise<Answer> {
+/** The port of a pod, or a function that calls from this process. */
+export type Route = number | ((attempt: Attempt) => Promise<Answer>)
+
+export async function attemptCall(note: Journal, route: Route, attempt: Attempt): Promise<Answer> {
   note({ event: 'called', ...attempt })
-  const answer = await answerOf(port, attempt).catch(
+  const answer = await (typeof route === 'number' ? answerOf(route, attempt) : route(attempt)).catch(
     (error: unknown): Answer => ({ result: 'unknown', reason: error instanceof Error ? error.name : String(error) }),
   )
   note({ event: 'answered', id: attempt.id, attempt: attempt.attempt, wallet: attempt.wallet, ...answer })

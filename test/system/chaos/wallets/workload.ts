@@ -79,6 +79,8 @@ export interface Call {
   readonly refusal: 'refused' | 'thrown'
   /** On the machine's true clock. */
   readonly notAfter: number
+  /** Such a call of a method has no id of the caller's, so only the library may repeat it. */
+  readonly isPlain?: boolean
 }
 
 export interface Attempt extends Call {
@@ -94,6 +96,7 @@ export interface Verdict extends Wallet {
 export interface Served extends Verdict {
   /** False if the answer was remembered. */
   readonly hasRun: boolean
+  /** Of a method's remembered answer, it is the member that ran the method. */
   readonly owner: string
   readonly ownerProcess: string
   readonly cache?: Profile['cache']
@@ -105,7 +108,8 @@ export type Answer = Served | { readonly result: 'failed' | 'unknown'; readonly 
 /** The JSON value of a record of the ledger, with the state that the change left. The key is the wallet. */
 export interface Booking extends Wallet {
   readonly id: string
-  readonly attempt: number
+  /** A method does not know it, because all attempts with one id must have one input. */
+  readonly attempt?: number | undefined
   /** Negative for a debit. */
   readonly change: number
 }
