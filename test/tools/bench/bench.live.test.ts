@@ -63,6 +63,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
       ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],
       ...['message-beside-bad', 'message-beside-bad-terms'],
+      ...['call-local', 'call-remote', 'call-remote-rate', 'call-remote-cpu', 'call-read'],
     ]
     // The first row of each measure runs too. In `idle-*` that is the one by partition.
     const subjects = [
@@ -71,6 +72,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       "mandate, a dead pod's",
       'four statements',
       'mandate, 20,000 throw',
+      'a method',
     ]
     const chosen = ['--measure', names.join(), ...subjects.flatMap((text) => ['--subject', text])]
     const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')

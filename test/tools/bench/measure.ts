@@ -77,6 +77,11 @@ export async function loadFleet(folder: string): Promise<typeof import('../../..
   return await import(pathToFileURL(join(folder, 'dist', 'fleet', 'index.js')).href)
 }
 
+/** As `loadLibrary`, for `mandate/entities`. */
+export async function loadEntities(folder: string): Promise<typeof import('../../../src/entities/index.js')> {
+  return await import(pathToFileURL(join(folder, 'dist', 'entities', 'index.js')).href)
+}
+
 /** As `loadLibrary`, for `mandate/metrics`. */
 export async function loadMetrics(folder: string): Promise<typeof import('../../../src/metrics/index.js')> {
   return await import(pathToFileURL(join(folder, 'dist', 'metrics', 'index.js')).href)

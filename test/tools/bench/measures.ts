@@ -1,5 +1,6 @@
 /** The measures of the benchmark, in the order in which they run. */
 import { ageMeasures } from './age.js'
+import { callMeasures } from './calls/measures.js'
 import { compressionMeasures } from './compression.js'
 import { backupMeasures } from './durable/backup.js'
 import { followingMeasure } from './durable/following.js'
@@ -33,6 +34,7 @@ export const measures: readonly Measure[] = [
   ...idleMeasures,
   ...httpMeasures,
   ...messageMeasures,
+  ...callMeasures,
   ...leaseMeasures,
   readBacklog,
   shardThroughput,

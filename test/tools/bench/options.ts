@@ -27,7 +27,7 @@ export function usageOf(measures: readonly Measure[]): string {
   --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
   --rounds N      how often each subject has its turn (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
-  --shrink N      divide the stored entities and the times of durable-*, idle-* and message-*, and the rates of age, by N, to try them out; the figures mean nothing
+  --shrink N      divide the stored entities and the times of call-*, durable-*, idle-* and message-*, and the rates of age, by N, to try them out; the figures mean nothing
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
   --beside REV    add a row for another commit below each row of the library; quicker than --against, and gives no verdict
