@@ -53,7 +53,10 @@ const waiting = [
 ]
 /** These need a large install of `test/config/installs`. */
 const withInstalls = ['test/project/docs/next.process.test.ts', 'test/system/runtimes/*.process.test.ts']
+/** These compute for too long to be quick. */
+const computing = ['test/entities/sustained-calls.test.ts']
 const deferred = [
+  ...computing,
   ...withInstalls,
   ...ofTools,
   ...waiting,
@@ -94,7 +97,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: 'quick',
           include: ['test/**/*.test.ts', 'examples/**/*.test.mjs'],
-          exclude: [withProcesses, withKafka, measures, '**/node_modules/**'],
+          exclude: [withProcesses, withKafka, measures, ...computing, '**/node_modules/**'],
           setupFiles: ['test/config/property-seed.ts'],
           // Loading the sources anew for each file would take half of the time.
           isolate: false,
