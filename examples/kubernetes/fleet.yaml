@@ -39,11 +39,20 @@ spec:
           command: [node, fleet.mjs]
           ports:
             - { name: http, containerPort: 3000 }
+            # The pods call each other's entities here. The Service leaves this port out.
+            - { name: http-calls, containerPort: 7070 }
           env:
             - { name: KAFKA_BROKERS, value: "kafka.invalid:9092" } # Your brokers.
             - { name: PORT, value: "3000" }
+            - { name: CALL_PORT, value: "7070" }
+            # It signs the calls. Create it: kubectl create secret generic counters --from-literal=secret=$(openssl rand -hex 32)
+            - name: SECRET
+              valueFrom:
+                secretKeyRef: { name: counters, key: secret }
             # The time until another pod takes over from one that does not come back.
             - { name: LEASE_MS, value: "15000" }
+            # How long a retry with the same Idempotency-Key counts once. It must be at least four leases.
+            - { name: ID_MS, value: "600000" }
             # A stopping pod serves on while others read its partitions, for up to half of this time. It exits when done.
             - { name: STOP_MS, value: "120000" }
             # The member id. A restarted container keeps it, and so does not wait for its old lease.

@@ -1,10 +1,20 @@
-// The provider that holds the client and the fleet.
-import { HttpException, Injectable, Logger, OnApplicationShutdown } from '@nestjs/common'
+// The entity, and the provider that serves it.
+import { Injectable, Logger, OnApplicationShutdown, ServiceUnavailableException } from '@nestjs/common'
 import { CoordinationClient } from 'mandate'
-import { Fleet } from 'mandate/fleet'
+import { defineEntity, type EntitiesOf } from 'mandate/entities'
 
-export const host = process.env.POD_IP ?? '127.0.0.1'
-export const port = Number(process.env.PORT ?? 3000)
+const Account = defineEntity({
+  name: 'accounts',
+  initial: () => ({ balance: 100 }),
+  methods: {
+    debit(state, { id, amount }: { id: string; amount: number }, turn) {
+      if (state.balance < amount) return { error: 'Not enough money' }
+      state.balance -= amount
+      turn.send({ topic: 'debits', messages: [{ key: turn.name, value: JSON.stringify({ id, amount }) }] })
+      return { balance: state.balance }
+    },
+  },
+})
 
 @Injectable()
 export class Accounts implements OnApplicationShutdown {
@@ -13,25 +23,20 @@ export class Accounts implements OnApplicationShutdown {
     memberId: process.env.POD_NAME,
     logger: new Logger('mandate'),
   })
-  readonly fleet = new Fleet({
-    client: this.client,
-    name: 'accounts',
-    address: `http://${host}:${port}`,
-    placement: 'partition',
-    durable: { initial: () => ({ balance: 100 }) },
-  })
+  entities?: EntitiesOf<typeof Account>
 
-  async debit(name: string, amount: number, id: string) {
-    await using account = await this.fleet.open(name)
-    return await account.update(
-      (state, turn) => {
-        if (state.balance < amount) throw new HttpException('Not enough money', 402)
-        state.balance -= amount
-        turn.send({ topic: 'debits', messages: [{ key: name, value: JSON.stringify({ id, amount }) }] })
-        return { balance: state.balance }
-      },
-      { id, fingerprint: `debit ${amount}` },
-    )
+  // Pods on one host need neither variable.
+  async serve() {
+    this.entities = await Account.serve({
+      client: this.client,
+      address: process.env.ADDRESS,
+      secret: process.env.SECRET,
+    })
+  }
+
+  debit(name: string, amount: number, id: string) {
+    if (!this.entities) throw new ServiceUnavailableException()
+    return this.entities.get(name).debit({ id, amount }, { id })
   }
 
   // For an `app.close()` without a signal, as in a test.

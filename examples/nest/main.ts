@@ -5,7 +5,7 @@
 import { NestFactory } from '@nestjs/core'
 import type { NestExpressApplication } from '@nestjs/platform-express'
 import { gracefulShutdown } from 'mandate'
-import { Accounts, host, port } from './accounts.js'
+import { Accounts } from './accounts.js'
 import { WalletModule } from './wallet.module.js'
 
 async function bootstrap() {
@@ -13,13 +13,13 @@ async function bootstrap() {
   const app = await NestFactory.create<NestExpressApplication>(WalletModule, {
     logger: ['log', 'warn', 'error', 'fatal'],
   })
-  const { client, fleet } = app.get(Accounts)
+  const { client } = app.get(Accounts)
   const server = app.getHttpServer()
   server.keepAliveTimeout = 65_000
   // This replaces `enableShutdownHooks`. `app.close` runs Nest's hooks, after the last request.
   gracefulShutdown({ client, server, timeoutMs: Number(process.env.STOP_MS ?? 20_000), cleanup: () => app.close() })
-  await app.listen(port, host)
-  // `onApplicationBootstrap` would be too early: Nest calls it before the server listens.
-  await fleet.join()
+  await app.listen(Number(process.env.PORT ?? 3000), process.env.POD_IP ?? '127.0.0.1')
+  // The server listens first, so that probes get a response while `serve` waits for Kafka.
+  await app.get(Accounts).serve()
 }
 void bootstrap()

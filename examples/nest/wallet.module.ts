@@ -6,7 +6,7 @@ import { httpErrorOf, isCoordinationError } from 'mandate'
 import { Accounts } from './accounts.js'
 import { WalletController } from './wallet.controller.js'
 
-/** As from `forward`, 503 means "no effect" and 502 "unknown". After both the caller repeats with the same key. */
+/** 503 means "no effect" and 502 "unknown". After both the caller repeats with the same key. */
 @Catch()
 class CoordinationFilter extends BaseExceptionFilter {
   override catch(error: unknown, host: ArgumentsHost) {

@@ -13,10 +13,10 @@ test('debits once for a key, and never below zero', async () => {
   const app = await module.createNestApplication().init()
   try {
     const accounts = app.get(Accounts)
-    await accounts.fleet.join()
+    await accounts.serve()
     expect(await accounts.debit('ann', 70, 'first')).toEqual({ balance: 30 })
     expect(await accounts.debit('ann', 70, 'first')).toEqual({ balance: 30 })
-    await expect(accounts.debit('ann', 70, 'second')).rejects.toThrow('Not enough money')
+    expect(await accounts.debit('ann', 70, 'second')).toEqual({ error: 'Not enough money' })
     expect(cluster.committed('debits')).toHaveLength(1)
   } finally {
     await app.close()

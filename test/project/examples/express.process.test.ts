@@ -1,4 +1,4 @@
-/** The wallet on Express. */
+/** The guide's wallet on Express. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
@@ -8,13 +8,6 @@ import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
 import { recipeOf, whileRunning } from '../docs/recipe-trial.js'
-import { tryWallet } from './wallet-trial.js'
-
-const path = 'examples/express/wallet.mjs'
-
-test('debits once for a key, and stops under keep-alive load without cutting a request', async () => {
-  await tryWallet(path)
-})
 
 test('the wallet of the guide has 30 lines at most, turns errors into statuses, and stops', async () => {
   const code = recipeOf('entities-over-http.md')

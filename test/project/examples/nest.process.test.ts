@@ -38,7 +38,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-/** At each pod: one of no account, one of an account of its own, and one that is tunnelled to the other pod. */
+/** At each pod: one of no room, one of a room of its own, and one that is tunnelled to the other pod. */
 async function openWebSockets({ host, port }: Pod): Promise<void> {
   const open = async (name: string): Promise<string> =>
     String(await once(new WebSocket(`ws://${host}:${port}/${name}`), 'message').then(([greeting]) => greeting))

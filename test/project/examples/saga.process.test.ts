@@ -1,12 +1,9 @@
 /** The saga, through faults of its outside API and a crash. The ledger of that API is the judge. */
 import { expect, onTestFinished, test } from 'vitest'
-import { freePorts } from '../../support/free-ports.js'
-import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 
 test('each order is charged once or refunded, and a slow call holds up no other order', async () => {
-  const [port = 0] = await freePorts(1)
-  const run = new Program('examples/saga/run.mjs', undefined, [], { POD_IP: ownLoopback(), PORT: String(port) })
+  const run = new Program('examples/saga/run.mjs', undefined)
   onTestFinished(async () => {
     run.signal('SIGTERM') // SIGKILL would leave its service running.
     await run.ended

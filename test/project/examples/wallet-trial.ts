@@ -148,8 +148,8 @@ class Load {
   }
 }
 
-/** What "Stop" and "What callers see" in the guide allow while a pod leaves in order. */
-const allowedFailure = /^(?:503 |502 at the other pod|(?:ECONNREFUSED|ECONNRESET|EPIPE) at the stopping pod)/
+/** A call outlasts the move of its entity, so only a connection to the stopping pod may fail. */
+const allowedFailure = /^(?:ECONNREFUSED|ECONNRESET|EPIPE) at the stopping pod/
 
 /** Resolves with what both pods have printed. What `connectTo` opens at a pod must not hold up its stop. */
 export async function tryWallet(path: string, connectTo?: (pod: Pod) => Promise<void>): Promise<string> {

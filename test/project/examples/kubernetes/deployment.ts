@@ -154,16 +154,16 @@ export class Deployment implements AsyncDisposable {
     const number = this.#created++
     const name = `${template.metadata.labels.app}-${number}`
     const ip = hasIPv6 && number % 2 === 1 ? '::1' : ownLoopback()
-    const port = String((await freePorts(1))[0])
+    const [port = '', callPort = ''] = (await freePorts(2)).map(String)
     const fields = new Map([
       ['metadata.name', name],
       ['status.podIP', ip],
     ])
     for (const [label, value] of Object.entries({ ...template.metadata.labels, ...labels }))
       fields.set(`metadata.labels['${label}']`, value)
-    const values: Variables = { ...this.#values, PORT: port }
+    const values: Variables = { ...this.#values, PORT: port, CALL_PORT: callPort }
     const variables = template.spec.containers[0].env.map(({ name: variable, value, valueFrom }) => {
-      const text = values[variable] ?? value ?? fields.get(valueFrom?.fieldRef.fieldPath ?? '')
+      const text = values[variable] ?? value ?? fields.get(valueFrom?.fieldRef?.fieldPath ?? '')
       if (text === undefined) throw new Error(`The manifest gives ${variable} no value`)
       return [variable, text]
     })

@@ -20,7 +20,7 @@ export interface Container {
   readonly env: readonly {
     readonly name: string
     readonly value?: string
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } }
+    readonly valueFrom?: { readonly fieldRef?: { readonly fieldPath: string } }
   }[]
   readonly startupProbe: Probe
   readonly livenessProbe: Probe

@@ -2,6 +2,7 @@
  * The manifests' variables, probes and hooks on real processes and real Kafka. The callers' responses judge the fleet,
  * and the raw log of copies judges the role.
  */
+import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { eventually } from '../../../support/eventually.js'
@@ -84,7 +85,8 @@ describeWithKafka('the manifests', { nodes: 1, transactionVersion: 2 }, (cluster
   }
 
   function fleetAt(brokers: readonly string[], values: Record<string, string>): Deployment {
-    return new Deployment('fleet', { KAFKA_BROKERS: brokers.join(), FLEET: freshName('counters'), ...values })
+    const own = { FLEET: freshName('counters'), SECRET: randomUUID() }
+    return new Deployment('fleet', { KAFKA_BROKERS: brokers.join(), ...own, ...values })
   }
 
   /** The role's pods, and a producer that feeds their input. */
@@ -125,7 +127,7 @@ describeWithKafka('the manifests', { nodes: 1, transactionVersion: 2 }, (cluster
   }
 
   test.concurrent('a fleet is replaced under load, and a killed container does not wait for its lease', async () => {
-    await using deployment = fleetAt(cluster().bootstrap, endlessLease)
+    await using deployment = fleetAt(cluster().bootstrap, { ...endlessLease, ID_MS: '3600000' })
     await deployment.start()
     await using callers = new Callers(deployment)
     await callers.untilAllServed()
@@ -134,7 +136,7 @@ describeWithKafka('the manifests', { nodes: 1, transactionVersion: 2 }, (cluster
     await deployment.roll({ version: 'v2' })
     await callers.untilAllServed()
     tell(`responses during the rollout, by status: ${JSON.stringify(Object.fromEntries(callers.statuses))}`)
-    expect([...callers.statuses.keys()].filter((status) => ![200, 502, 503].includes(status))).toEqual([])
+    expect([...callers.statuses.keys()]).toEqual([200])
     for (const { url } of deployment.endpoints)
       expect(await (await fetch(`${url}/version`)).json()).toEqual({ version: 'v2' })
 
