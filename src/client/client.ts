@@ -109,6 +109,7 @@ export class CoordinationClient implements AsyncDisposable {
       ask: (options, what, question) => this.#ask(options, what, question),
       acquire: (role, signal) => this.#campaigns.acquire(role, { signal }),
       onClose: (closer) => addUntilUndone(this.#closers, closer),
+      busyCallers: new Set(),
       registerFleet: (stats, leave) => addUntilUndone(fleets, { stats, leave }),
       fleets: () => [...fleets].map(({ stats }) => stats()),
       leaveFleets: async (timeoutMs) => {

@@ -57,6 +57,8 @@ export interface ClientInternals {
   ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
   onClose(closer: Closer): () => void
+  /** Those with calls to entities that have no outcome yet. A shutdown awaits these calls before it closes the client. */
+  readonly busyCallers: Set<{ untilCallsEnd(): Promise<unknown> }>
   registerFleet(stats: () => FleetStats, leave: Closer): () => void
   /** Leaves all fleets for good, as the first step of a shutdown. */
   leaveFleets(timeoutMs: number): Promise<void>

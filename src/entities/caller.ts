@@ -35,6 +35,7 @@ interface WaitingCall extends Flight {
   /** Why the last attempt did not end the call. */
   why: string
   unlink: (() => void) | undefined
+  onEnd: (() => void)[] | undefined
   resolve(outcome: FinalOutcome): void
   reject(error: unknown): void
 }
@@ -93,6 +94,15 @@ export class Caller {
     return traced(diagnostics, 'call', fields, () => this.#call(entity, method, input, options, headers))
   }
 
+  /** Later calls do not count, because a loop of calls would never let it resolve. */
+  untilCallsEnd(): Promise<unknown> {
+    const endOf = (call: WaitingCall): Promise<void> =>
+      new Promise((resolve) => {
+        call.onEnd = [...(call.onEnd ?? []), resolve]
+      })
+    return Promise.all([...this.#waiting].map(endOf))
+  }
+
   async #call(
     entity: EntityName,
     method: string | null,
@@ -124,6 +134,7 @@ export class Caller {
         isSent: false,
         why: 'its owner has not responded',
         cancel: undefined,
+        onEnd: undefined,
         unlink: signal && whenAborted(signal, () => this.#abort(call, signal)),
         resolve,
         reject,
@@ -213,6 +224,7 @@ export class Caller {
 
   #add(call: WaitingCall): void {
     const { closing } = this.#client
+    this.#client.busyCallers.add(this)
     this.#waiting.add(call)
     this.#deadlines.add(call)
     this.#unlinkClosing ??= whenAborted(closing, () => {
@@ -226,7 +238,9 @@ export class Caller {
     this.#deadlines.delete(call)
     call.unlink?.()
     call.cancel?.()
+    if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
     if (this.#waiting.size > 0) return call
+    this.#client.busyCallers.delete(this)
     this.#unlinkClosing?.()
     this.#unlinkClosing = undefined
     return call
