@@ -1,0 +1,96 @@
+/** Real processes with the default options. Each counter counts the calls of each caller, so a lost or doubled call shows. */
+import { expect, onTestFinished, test } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient } from '../../src/index.js'
+import { Child } from '../support/child.js'
+import { eventually } from '../support/eventually.js'
+import { tell } from '../support/form.js'
+import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
+import type { Task } from './programs/counting.js'
+
+const entities = Array.from({ length: 24 }, (_, index) => `counter-${index}`)
+
+class Processes {
+  readonly all: Child[] = []
+  readonly #task: Pick<Task, 'brokers' | 'fleet'>
+  readonly #told = new Map<Child, number>()
+
+  constructor(task: Pick<Task, 'brokers' | 'fleet'>) {
+    this.#task = task
+  }
+
+  async start(isMember: boolean): Promise<Child> {
+    const task: Task = { ...this.#task, entities, isMember }
+    const child = Child.start('test/entities/programs/counting.js', { arguments: [JSON.stringify(task)] })
+    onTestFinished(async () => void (await child.kill()))
+    this.all.push(child)
+    await child.nextWhere(() => true, 'outcome of a call')
+    return child
+  }
+
+  async stop(child: Child): Promise<void> {
+    expect(await child.kill('SIGTERM'), child.stderr).toEqual({ code: 0, signal: null })
+    expect(this.#failures()).toEqual([])
+  }
+
+  /** Resolves when each process has a new result of every counter from these members, and one from each of them. */
+  async untilServed(outsider: Child, members: readonly Child[]): Promise<void> {
+    const marks = [outsider, ...members].map(({ events }) => ({ events, from: events.length }))
+    const isServed = ({ events, from }: (typeof marks)[number]): boolean => {
+      const results = events.slice(from).filter(({ owner }) => members.some(({ pid }) => pid === owner))
+      const distinct = (field: string): number => new Set(results.map((result) => result[field])).size
+      return distinct('entity') === entities.length && distinct('owner') === members.length
+    }
+    await eventually(() => this.#failures().length > 0 || marks.every(isServed))
+    expect(this.#failures()).toEqual([])
+  }
+
+  /** Reports the calls that have ended since the last report. */
+  report(phase: string): void {
+    const calls = this.all.flatMap((child) => child.events.slice(this.#told.get(child)))
+    for (const child of this.all) this.#told.set(child, child.events.length)
+    const slowestMs = calls.reduce((most, { ms }) => Math.max(most, Number(ms)), 0)
+    tell(`${phase}: the slowest of ${calls.length} calls took ${slowestMs} ms`)
+  }
+
+  #failures(): readonly object[] {
+    return this.all.flatMap(({ events }) => events.filter(({ event }) => event === 'failed'))
+  }
+}
+
+describeWithKafka('calls without pause', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+  test('none fails in a rolling deploy or across a kill -9, and each takes effect once', async () => {
+    const [brokers, fleet] = [cluster().bootstrap.join(), freshName('counters')]
+    const processes = new Processes({ brokers, fleet })
+    const [first, second] = await Promise.all([processes.start(true), processes.start(true)])
+    const outsider = await processes.start(false)
+    await processes.untilServed(outsider, [first, second])
+    processes.report('start')
+
+    const killed = await processes.start(true)
+    await processes.stop(first)
+    const survivor = await processes.start(true)
+    await processes.stop(second)
+    await processes.untilServed(outsider, [killed, survivor])
+    processes.report('rolling deploy')
+
+    await killed.kill('SIGKILL')
+    await processes.untilServed(outsider, [survivor])
+    processes.report('kill -9')
+    await processes.stop(outsider)
+    await processes.stop(survivor)
+
+    await using client = new CoordinationClient({ kafka: { brokers } })
+    const stored = new Map<string, unknown>()
+    for await (const { name, state } of new Fleet({ client, name: fleet }).stored()) stored.set(name, state)
+    for (const caller of processes.all) {
+      for (const entity of entities) {
+        const counts = caller.events.filter((event) => event.entity === entity).map(({ count }) => count)
+        expect(counts).toEqual(counts.map((_, index) => index + 1))
+        // The killed process has not learnt the outcome of its last call.
+        const unreported = Object(stored.get(entity))[caller.pid] - counts.length
+        expect(caller === killed ? [0, 1] : [0]).toContain(unreported)
+      }
+    }
+  })
+})
