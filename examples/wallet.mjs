@@ -1,4 +1,5 @@
 // Start `npm run dev-broker`, `node examples/wallet.mjs ann bob` and `node examples/wallet.mjs bob ann`, each in a terminal.
+import { setInterval } from 'node:timers/promises'
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { defineEntity } from 'mandate/entities'
 
@@ -26,4 +27,4 @@ const [name = 'ann', to = 'bob'] = process.argv.slice(2)
 const wallet = wallets.get(name) // Either process may own it.
 await wallet.deposit(100)
 await wallet.transfer({ to, amount: 30 })
-setInterval(() => void wallet.balance().then((balance) => console.log(`${name} has ${balance}`), console.error), 1_000)
+for await (const _ of setInterval(1_000)) console.log(`${name} has ${await wallet.balance()}`)

@@ -29,7 +29,7 @@ test('two processes deposit, transfer and pay a fee, and one goes on without the
   const printed = bob.lines.length
   await eventually(() => bob.lines.length >= printed + 2)
   expect(bob.lines.at(-1)).toBe('bob has 99')
-  expect(bob.stderr).toBe('')
   bob.signal('SIGTERM')
   expect(await bob.ended, bob.output).toBe(0)
+  expect(ann.stderr + bob.stderr).toBe('')
 })
