@@ -39,7 +39,7 @@ export class ServingLife extends FleetLife {
     while (!this.isRetired) {
       const tenants = await this.call('serve', tenant.serve({ client, address, secret, idleMs }))
       if (!(tenants instanceof Error)) {
-        this.fleet = tenants.fleet
+        this.fleet = tenants.fleet as FleetLife['fleet']
         return this.#world.calling.addUser(this, tenants)
       }
       await sleep(process, 200)
