@@ -44,6 +44,7 @@ export class Owner {
   readonly #participation: Participation<unknown>
   readonly #callMs: number
   readonly #alertedAt = new Map<string | null, number>()
+  #hasWarnedOfOptions = false
   #waiting = 0
 
   constructor(services: Services, behaviour: Behaviour, participation: Participation<unknown>) {
@@ -142,6 +143,7 @@ export class Owner {
     if (sealed !== undefined) throw new Ended({ outcome: 'failed', error: JSON.parse(sealed) })
     if (!this.#isInTime(request)) throw new Ended(late)
     if (method === undefined) throw new Ended(this.#unknown(request))
+    if (method.length < 2 && request.input?.startsWith('{"id":') === true) this.#warnOfOptions(request)
     const threw = (error: unknown): never => {
       // A method that was given up passes the reason of its signal on.
       throw UpdateTurn.updateOf(turn).isSettled ? error : this.#thrown(request, error)
@@ -177,11 +179,23 @@ export class Owner {
   #thrown(request: CallRequest, thrown: unknown): Ended {
     const { diagnostics, runtime } = this.#services
     const [names, error, now] = [this.#namesOf(request), thrownByMethod(thrown), runtime.monotonicNow()]
-    const isNews = now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
+    // An error with a code is meant for its caller.
+    const isNews =
+      error.code === undefined &&
+      now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
     if (isNews) this.#alertedAt.set(request.method, now)
     const message = `${request.method ?? 'forget'} of ${named(names)} has thrown, and its caller gets the error: ${error.message}`
     diagnostics[isNews ? 'alert' : 'warn']({ ...names, err: thrown }, message)
     return new Ended({ outcome: 'failed', error })
+  }
+
+  /** It cannot refuse the call, because a parameter with a default does not count in a function's `length`. */
+  #warnOfOptions({ method }: CallRequest): void {
+    if (this.#hasWarnedOfOptions) return
+    this.#hasWarnedOfOptions = true
+    const { fleet } = this.#behaviour
+    const message = `${method} of '${fleet}' seems to take no input, and has got { id } as one; to pass an idempotency key, call ${method}(undefined, { id })`
+    this.#services.diagnostics.alert({ fleet }, message)
   }
 
   #unknown({ method }: CallRequest): CallOutcome {

@@ -126,7 +126,7 @@ export async function countForMessages(cluster: Cluster, found: FoundTopic, dead
 }
 
 export function unjoinedError(topic: string, cause?: Error): Error {
-  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and let a member with placement: 'partition' join first`
+  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and serve its definition or give it to testEntities, or let a member with placement: 'partition' join first`
   return coordinationError(
     'TOPIC',
     message,

@@ -146,3 +146,15 @@ describe.each(['local', 'remote'])('a %s call', (place) => {
     expect(await written()).toHaveLength(1)
   })
 })
+
+test('an id in the place of the input gets one warning', async () => {
+  const owner = processOf('a')
+  const carol = (await served(owner, {}, defineAccount({ methods: { echo: () => 1 } }))).get('carol')
+  await clock.settle(Promise.all([carol.echo({ id: 'x' }), carol.echo({ id: 'x' })]))
+  expect(owner.warnings.filter((text) => text.includes('call echo(undefined, { id })'))).toHaveLength(1)
+})
+
+test('a timer with an undefined delay names that delay', async () => {
+  const set = script((_, turn) => turn.setTimer('t', Account.timer.deposit(1), { afterMs: undefined as never }))
+  expect(String(await failure((await served()).get('carol').run(set)))).toContain('afterMs is undefined')
+})

@@ -30,6 +30,9 @@ export function checkTimerName(name: unknown): void {
 export function dueAtOf(when: TimerOptions, now: number): number {
   const { at, afterMs } = Object(when) as TimerOptions
   if ((at === undefined) === (afterMs === undefined)) {
+    const unset = at === undefined ? ['at', 'afterMs'].find((field) => field in Object(when)) : undefined
+    if (unset !== undefined)
+      throw badValueError(unset, undefined, 'a number of ms in the third argument of turn.setTimer()')
     throw badValueError('when', when, 'either { at } or { afterMs } as the third argument of turn.setTimer()')
   }
   checkWhen(when)
