@@ -36,6 +36,8 @@ export interface MessageStats {
   /** The number of entities whose next message keeps failing, and the names of the first ten. */
   readonly stuck: number
   readonly stuckEntities: readonly string[]
+  /** The number of entities whose next message waits by the retry policy. */
+  readonly paused: number
   /** The number of entities whose next message waits or runs as a suspect of having ended a process. */
   readonly suspects: number
   /** The number of messages that have come back below the mark. */

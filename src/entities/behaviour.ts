@@ -3,7 +3,13 @@ import { badValueError, nameHint } from '../base/config-errors.js'
 import { coordinationError, retriableError } from '../base/errors.js'
 import { defaultTopic } from '../client/internals.js'
 import { isThenable } from '../fleet/durable/encoding.js'
-import { type DurableOptions, type DurableSettings, durableSettingsOf, type Turn } from '../fleet/durable/options.js'
+import {
+  type DurableOptions,
+  type DurableSettings,
+  durableSettingsOf,
+  type FailedMessage,
+  type Turn,
+} from '../fleet/durable/options.js'
 import { UpdateTurn } from '../fleet/durable/turn.js'
 import type { MethodRules } from '../fleet/durable/update.js'
 import { instructionIn } from '../format/fleet/method-body.js'
@@ -20,6 +26,7 @@ export interface Behaviour extends MethodRules {
   readonly fleet: FleetName
   readonly methods: ReadonlyMap<string, Method>
   readonly reads: ReadonlyMap<string, Read>
+  readonly receive: Method | undefined
   /** The option of the fleet, and its checked form. */
   readonly durable: DurableOptions<unknown>
   readonly settings: DurableSettings
@@ -28,17 +35,26 @@ export interface Behaviour extends MethodRules {
 /** @throws `CONFIG` */
 export function behaviourOf(options: AnyEntityOptions): Behaviour {
   checkOptionsOf.define(options)
-  const { name, methods: givenMethods, reads: givenReads = {}, receive: givenReceive, ...stored } = options
+  const { name, methods: givenMethods, reads: givenReads = {}, receive: givenReceive, retry, ...stored } = options
   const fleet = parseFleetName(name)
   stateTopic(defaultTopic, fleet)
   const [methods, reads] = [functionsOf<Method>('methods', givenMethods), functionsOf<Read>('reads', givenReads)]
   const twice = [...reads.keys()].find((read) => methods.has(read))
   if (twice !== undefined) throw badValueError('reads', twice, 'a name that no method has')
   const receive = givenReceive as Method | undefined
-  const durable = {
+  const giveUp = retry?.giveUp as Method | undefined
+  const durable: DurableOptions<unknown> = {
     ...stored,
-    receive: (state: unknown, body: unknown, turn: Turn) =>
-      deliver(behaviour, receive, state, body, turn as UpdateTurn),
+    receive: (state: unknown, body: unknown, turn: Turn) => deliver(behaviour, state, body, turn as UpdateTurn),
+    retry: retry && {
+      ...retry,
+      // The fleet refuses what is no function.
+      giveUp:
+        typeof giveUp === 'function'
+          ? (state: unknown, { body, ...failure }: FailedMessage, turn: Turn) =>
+              deliver(behaviour, state, body, turn as UpdateTurn, { giveUp, failure })
+          : giveUp,
+    },
   }
   const checkTimerBody = (body: unknown): void => {
     const instruction = instructionIn(body)
@@ -50,6 +66,7 @@ export function behaviourOf(options: AnyEntityOptions): Behaviour {
     fleet,
     methods,
     reads,
+    receive,
     durable,
     settings: durableSettingsOf(durable, true),
     checkTimerBody,
@@ -67,7 +84,10 @@ export function run(behaviour: Behaviour, method: Method, state: unknown, input:
   update.methodRules = behaviour
   keepEntity(turn)
   const result = method(state, input, turn)
-  return isThenable(result) ? Promise.resolve(result).then(end) : end(result)
+  if (!isThenable(result)) return end(result)
+  // An async method may have outside effects, and a crash must repeat only the last of them.
+  update.holdsMessages = method !== behaviour.receive
+  return Promise.resolve(result).then(end)
 }
 
 export function unknownMethodError(fleet: string, method: string, known: Iterable<string>): Error {
@@ -75,21 +95,26 @@ export function unknownMethodError(fleet: string, method: string, known: Iterabl
   return coordinationError('CONFIG', message, { option: 'method' })
 }
 
-function deliver(
-  behaviour: Behaviour,
-  receive: Method | undefined,
-  state: unknown,
-  body: unknown,
-  turn: UpdateTurn,
-): unknown {
+interface LastResort {
+  readonly giveUp: Method
+  readonly failure: Omit<FailedMessage, 'body'>
+}
+
+/** With `last`, the message is given up in place of being received. */
+function deliver(behaviour: Behaviour, state: unknown, body: unknown, turn: UpdateTurn, last?: LastResort): unknown {
   const instruction = instructionIn(body)
-  if (instruction === undefined && receive !== undefined) return run(behaviour, receive, state, body, turn)
   if (instruction?.kind === 'erase') return eraseIfUnused(turn, instruction.digest)
-  if (instruction?.kind !== 'method')
-    throw notDeployedError(behaviour, instruction ? 'code for this body' : '`receive` for a body that names no method')
-  const method = behaviour.methods.get(instruction.method)
-  if (method === undefined) throw notDeployedError(behaviour, `method ${JSON.stringify(instruction.method)}`)
-  return run(behaviour, method, state, instruction.input, turn)
+  if (instruction?.kind === 'unknown') throw notDeployedError(behaviour, 'code for this body')
+  const handler = instruction ? behaviour.methods.get(instruction.method) : behaviour.receive
+  if (handler === undefined) {
+    const missing = instruction
+      ? `method ${JSON.stringify(instruction.method)}`
+      : '`receive` for a body that names no method'
+    throw notDeployedError(behaviour, missing)
+  }
+  if (last === undefined) return run(behaviour, handler, state, instruction ? instruction.input : body, turn)
+  const message = instruction ? { method: instruction.method, input: instruction.input } : { body }
+  return run(behaviour, last.giveUp, state, { ...message, ...last.failure }, turn)
 }
 
 /** The sender may be ahead in a deploy. A retriable error does not count against the message, so nothing gives it up. */

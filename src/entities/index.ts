@@ -16,6 +16,7 @@ export type {
   EntityDefinition,
   EntityInbox,
   EntityOptions,
+  FailedMethod,
   InputOf,
   InputWithoutType,
   JsonPart,

@@ -1,6 +1,14 @@
 /** The public types of `mandate/entities`. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { DurableOptions, Fleet, FleetOptions, MessageOptions, ReceiveTurn } from '../fleet/index.js'
+import type {
+  DurableOptions,
+  FailedMessage,
+  Fleet,
+  FleetOptions,
+  MessageOptions,
+  ReceiveTurn,
+  RetryPolicy,
+} from '../fleet/index.js'
 import type { CoordinationClient, GuardedRecord } from '../index.js'
 
 /** The body of a timer that runs a method, as `Account.timer.charge()` returns it. */
@@ -85,8 +93,16 @@ export type Checked<F, State, Third> = F &
           : 'Write a function of the state and one input: put several values into one object'
   }
 
+/** A message or a timer whose method has failed in all attempts. */
+export interface FailedMethod extends Omit<FailedMessage, 'body'> {
+  /** The name of the method. */
+  readonly method: string
+  /** The input of the method. */
+  readonly input: unknown
+}
+
 /** The argument of `defineEntity`. */
-export interface EntityOptions<State, M, R, Body = never> extends Omit<DurableOptions<State>, 'receive'> {
+export interface EntityOptions<State, M, R, Body = never> extends Omit<DurableOptions<State>, 'receive' | 'retry'> {
   /** The name of the fleet, which is part of its topic's name. */
   readonly name: string
   /** Functions `(state, input, turn)` that change the state in place. Each runs by a call, a message or a timer. */
@@ -95,6 +111,10 @@ export interface EntityOptions<State, M, R, Body = never> extends Omit<DurableOp
   readonly reads?: Checked<R, Readonly<State>, EntityInbox> | undefined
   /** Handles the messages and timers that name no method, such as those of `Fleet.message`. */
   readonly receive?: ((state: State, body: Body, turn: MethodTurn<Body>) => unknown) | undefined
+  /** The policy for a message or a timer whose method throws. It does not apply to calls. Default: pauses from 0.1 to 30 s, for ever. */
+  readonly retry?:
+    | RetryPolicy<State, FailedMethod | ([Body] extends [never] ? never : FailedMessage<Body>), MethodTurn<Body>>
+    | undefined
 }
 
 /** The last argument of a call. */

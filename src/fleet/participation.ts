@@ -73,6 +73,8 @@ export interface FleetHealth {
   readonly unservedMs: number
   /** Why the fleet is not healthy. It may hold addresses and the messages of your own errors. */
   readonly problem?: string
+  /** States that an operator should know, and that are no fault of this process. Absent if there is none. */
+  readonly notices?: readonly string[]
   /**
    * The topics that this process is still reading from their start, such as the fleet's state topic. Such a read is not
    * a fault.
@@ -85,6 +87,7 @@ export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
   /** A reason to report the member as unhealthy, other than a long wait. */
   readonly problem?: string | undefined
+  readonly notice?: string | undefined
   terms?(): Iterable<TermControl>
   /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
   endAll(signal: AbortSignal, graceMs: number, last: LeaveDeadline): Promise<void>
@@ -337,7 +340,12 @@ export class Participation<State> {
       member?.failingSends ??
       this.calls.problem
     const reading = this.#client.services.firstReads.slow
-    const details = { ...(problem !== undefined && { problem }), ...(reading.length > 0 && { reading }) }
+    const notices = workloads.flatMap(({ notice }) => notice ?? [])
+    const details = {
+      ...(problem !== undefined && { problem }),
+      ...(notices.length > 0 && { notices }),
+      ...(reading.length > 0 && { reading }),
+    }
     const hasJoined = member !== undefined && !isOusted(member.ended)
     return { hasJoined, isReady, isHealthy: problem === undefined, unservedMs, ...details }
   }

@@ -103,7 +103,7 @@ export async function testEntities(
       await time.until(() => internals.closing.aborted || isIdle())
       internals.closing.throwIfAborted()
       if (time.now >= end) return
-      let next = partitions().reduce((at, { inbox }) => Math.min(at, inbox.nextTimerAt), end)
+      let next = partitions().reduce((at, { nextWakeAt }) => Math.min(at, nextWakeAt), end)
       for (const mailbox of mailboxes()) {
         const { attempts, retryAt = end } = mailbox.status
         const excess = attempts - (attemptsBefore.get(mailbox) ?? 0) - punctualAttempts

@@ -87,6 +87,8 @@ export class Cell implements WritesOwner {
   #isWritingAlone = false
   /** The call whose function has neither returned nor been given up. Its update may have been rejected already. */
   #current: Call | undefined
+  /** The last update that `holdsMessages`, until its write has settled. */
+  #holder: Update | undefined
   #pending: PendingFunction | undefined
   /** The update whose place in the window the current one uses. */
   #lender: Update | undefined
@@ -244,6 +246,7 @@ export class Cell implements WritesOwner {
   }
 
   written(failure?: Parameters<WritesOwner['written']>[0]): void {
+    if (this.#holder?.isSettled === true) this.#holder = undefined
     if (failure === undefined) this.#context.failures.succeeded(() => this.#subject)
     else this.#noteFailure(failure.error)
     if (failure !== undefined && !this.#isWritingAlone) this.#failUnreturned(failure.behind)
@@ -348,6 +351,9 @@ export class Cell implements WritesOwner {
       return nextTurnOf(this.#context.runtime)
     }
     if (update.caller.delivery?.commitsAlone === true ? writes.isWriting : writes.isFull) return writes.progress()
+    // The holder's own batch receives no further message, so its other updates need not wait.
+    const isHeld = update.caller.delivery !== undefined && (this.#holder?.caller ?? update.caller) !== update.caller
+    if (isHeld && writes.isWriting) return writes.progress()
     return writes.committed === undefined ? this.#load(update.calledAt) : undefined
   }
 
@@ -462,6 +468,7 @@ export class Cell implements WritesOwner {
     if (!update.isSettled) this.#writes.add(update, outcome)
     update.isApplied = !update.isSettled && outcome.kind === 'wrote'
     if (update.isApplied) this.#isWritingAlone = delivery?.commitsAlone === true
+    if (update.isApplied && update.holdsMessages) this.#holder = update
     if (!update.isSettled) delivery?.returned()
   }
 
@@ -505,8 +512,9 @@ export class Cell implements WritesOwner {
     const { runtime, settings } = this.#context
     const { names } = this.storage
     const overdue = this.#current?.update
-    const error = overdueError(names, settings.timeoutMs, overdue?.caller.delivery !== undefined)
-    this.#noteFailure(error, deadline - settings.timeoutMs)
+    const isMessage = overdue?.caller.delivery !== undefined
+    const error = overdueError(names, settings.timeoutMs, isMessage)
+    if (!isMessage || settings.retry === undefined) this.#noteFailure(error, deadline - settings.timeoutMs)
     this.#cancelRing(this, new Set())
     if (overdue !== undefined) overdue.fault = { error }
     overdue?.fail(error)

@@ -18,6 +18,8 @@ const none: readonly never[] = []
 export class DueMessages {
   /** The requests to discard a message that were not carried out yet. */
   discards: readonly MessageKey[] = none
+  /** The end of the last pause by the retry policy. Until then no message was overdue. */
+  pausedUntil = 0
   readonly #index: MessageIndex
   /** The messages that are lent, or the first one that has come. */
   #front: readonly PendingMessage[] = none
@@ -37,7 +39,7 @@ export class DueMessages {
   /** Infinite if there is no message. */
   get earliestDueAt(): number {
     const dueAt = this.#front[0]?.ref.dueAt ?? Number.POSITIVE_INFINITY
-    return this.#queue === undefined ? dueAt : Math.min(dueAt, this.#queue.earliest.firstDueAt)
+    return Math.max(Math.min(dueAt, this.#queue?.earliest.firstDueAt ?? dueAt), this.pausedUntil)
   }
 
   /** As `size`, but without received messages and stale references to named timers. */

@@ -89,6 +89,8 @@ export class Inbox {
   /** The messages that are held back, by `laneOf`. */
   readonly #held = new Map<string, Hold>()
   readonly #due = new Map<EntityName, DueMessages>()
+  /** Those of `#due` that do not pause. A figure that is read often must not cost more for each entity that does. */
+  readonly #unpaused = new Set<DueMessages>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
   /** Spares each reading of the metrics a walk over thousands of failing entities. */
   #oldest: { readonly due?: DueMessages; readonly dueAt: number } = noneDue
@@ -107,7 +109,7 @@ export class Inbox {
   get earliestDueAt(): number {
     if (this.#oldest.due?.earliestDueAt !== this.#oldest.dueAt) {
       this.#oldest = noneDue
-      for (const due of this.#due.values()) {
+      for (const due of this.#unpaused) {
         if (due.earliestDueAt < this.#oldest.dueAt) this.#oldest = { due, dueAt: due.earliestDueAt }
       }
     }
@@ -290,13 +292,24 @@ export class Inbox {
     if (known !== undefined) return known
     const due = new DueMessages(this)
     this.#due.set(entity, due)
+    this.#unpaused.add(due)
     return due
+  }
+
+  /** Call it when the entity's pause by the retry policy begins or ends. */
+  setPaused(entity: EntityName, isPaused: boolean, now: number): void {
+    const due = this.dueOf(entity)
+    due.pausedUntil = now
+    if (isPaused) this.#unpaused.delete(due)
+    else this.#unpaused.add(due)
+    if (due === this.#oldest.due) this.#oldest = noneDue
   }
 
   /** All that is left for the entity waits again, because this member may own the partition again. */
   release(entity: EntityName): void {
     const due = this.#due.get(entity)
     this.#due.delete(entity)
+    if (due !== undefined) this.#unpaused.delete(due)
     if (due === this.#oldest.due) this.#oldest = noneDue
     for (const discard of due?.discards ?? []) this.#discards.set(discard.id, discard)
     due?.walk((ref) => {

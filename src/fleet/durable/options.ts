@@ -23,6 +23,33 @@ export type Migration =
   // The second signature keeps TypeScript from using this member to type a parameter, which would cancel the one above.
   | { (state: never): object; <_Unused>(state: never): object }
 
+/** A message whose attempts have all failed. */
+export interface FailedMessage<Body = unknown> {
+  /** The body of the message. */
+  readonly body: Body
+  /** How many attempts have failed. */
+  readonly attempts: number
+  /** The first 300 characters of the last error's message. */
+  readonly error: string
+}
+
+/** When a failed message or timer is tried again, and what happens after its last attempt. */
+export interface RetryPolicy<Stored, Failed = FailedMessage, GivenTurn = ReceiveTurn> {
+  /**
+   * The pause after each failure, in ms. With n pauses there are n + 1 attempts. The entity's later messages wait. An
+   * outage of Kafka does not count as a failure.
+   */
+  readonly pausesMs: readonly number[]
+  /**
+   * Runs after the last attempt, as a turn that also deletes the message. If it throws, the message stays. Without it,
+   * the last pause repeats for ever.
+   */
+  readonly giveUp?:
+    | ((state: Stored, failed: Failed, turn: GivenTurn) => void)
+    | ((state: Stored, failed: Failed, turn: GivenTurn) => void | PromiseLike<void>)
+    | undefined
+}
+
 /** Options that give each entity of a fleet a state that is stored in Kafka. Use the same values in all processes. */
 export interface DurableOptions<Stored, Body = unknown> {
   /**
@@ -51,6 +78,8 @@ export interface DurableOptions<Stored, Body = unknown> {
     | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void)
     | ((state: Stored, body: Body, turn: ReceiveTurn<Body>) => void | PromiseLike<void>)
     | undefined
+  /** The policy for a message whose `receive` throws. Default: pauses from 0.1 to 30 s, for ever. */
+  readonly retry?: RetryPolicy<Stored, FailedMessage<Body>, ReceiveTurn<Body>> | undefined
   /**
    * How the state is turned into bytes. Default: JSON. The default refuses values that JSON would not restore
    * unchanged.
@@ -200,6 +229,7 @@ export interface DurableSettings {
   /** Its length is the shape in which this process stores state. */
   readonly migrations: readonly Migration[]
   readonly receive: ((state: never, body: never, turn: ReceiveTurn<never>) => unknown) | undefined
+  readonly retry: RetryPolicy<never, FailedMessage<never>, never> | undefined
   readonly codec: StateCodec<unknown> | undefined
   readonly idMs: number
   readonly maxIds: number
@@ -222,6 +252,7 @@ export const durableTable: OptionTable<DurableOptions<unknown>> = {
     (value) => Array.isArray(value) && [...value].every((one) => typeof one === 'function'),
   ),
   receive: ofType('function', 'a function, such as (state, body, turn) => {}'),
+  retry: ofType('object', 'an object, such as { pausesMs: [60_000, 600_000] }'),
   codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
   idMs: someMs,
   maxIds: wholeNumber(1, 5_000_000),
@@ -231,6 +262,23 @@ export const durableTable: OptionTable<DurableOptions<unknown>> = {
 }
 
 const checkDurable = optionChecker('durable', durableTable, { isNested: true })
+
+const longestPauseMs = 366 * 86_400_000
+const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= longestPauseMs
+
+const checkRetry = optionChecker<RetryPolicy<unknown>>(
+  'retry',
+  {
+    pausesMs: required(
+      rule(
+        'a list of pauses in ms, each from 0 to a year',
+        (value) => Array.isArray(value) && [...value].every(isPause),
+      ),
+    ),
+    giveUp: ofType('function', 'a function, such as (state, failed, turn) => {}'),
+  },
+  { isNested: true },
+)
 
 const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
   id: rule(anId, (value) => typeof value === 'string'),
@@ -250,7 +298,19 @@ export function durableSettingsOf<Stored, Body>(
   const { idMs = durableDefaults.idMs, timeoutMs = durableDefaults.timeoutMs } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
   const migrations = [...(options.migrations ?? [])]
-  return { initial, migrations, receive, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+  const retry = retryOf(options)
+  return { initial, migrations, receive, retry, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+}
+
+function retryOf<Stored, Body>({ retry, receive }: DurableOptions<Stored, Body>): DurableSettings['retry'] {
+  if (retry === undefined) return undefined
+  checkRetry(retry)
+  const { pausesMs, giveUp } = retry
+  if (receive === undefined) throw badValueError('durable.receive', receive, 'a function, because retry is set')
+  if (pausesMs.length === 0 && giveUp === undefined) {
+    throw badValueError('retry.pausesMs', pausesMs, 'at least one pause, or a function in retry.giveUp')
+  }
+  return { pausesMs: [...pausesMs], giveUp }
 }
 
 /** @throws `CONFIG` */

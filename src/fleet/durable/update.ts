@@ -47,6 +47,8 @@ export class Update {
   methodRules: MethodRules | undefined
   /** If set, it is stored in place of the state that the function has left. */
   resetsTo: ShapedState | undefined
+  /** Set if the entity's next message has to wait for this update's commit. */
+  holdsMessages = false
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false

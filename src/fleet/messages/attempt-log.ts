@@ -12,12 +12,15 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { GuardedMessage, Sendable } from '../../index.js'
 import type { PendingMessage } from '../durable/due-messages.js'
 import type { Inbox } from '../durable/inbox.js'
+import type { DurableSettings } from '../durable/options.js'
 import { mailboxRecords } from '../durable/state-records.js'
 import { afterDeath, announced, type Company } from './attempt-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
+import { withPolicy } from './retry-policy.js'
 
 export interface AttemptLogOptions extends PartitionTerm {
   readonly inbox: Inbox
+  readonly retry: DurableSettings['retry']
   /** The random name that tells this member's own announcements from those of a process that has died. */
   readonly process: { readonly name: string; rename(): void }
   /** The brokers' time at the start of this term, if the term before it had no clean end. */
@@ -127,11 +130,14 @@ export class AttemptLog {
   }
 
   async #read(message: MessageKey): Promise<void> {
-    const { store, partition, process, uncleanAt, membership } = this.#options
+    const { store, partition, process, uncleanAt, membership, retry } = this.#options
     const record = await store.newest(partition, utf8(encodeAttemptsKey(message)), store.loadDeadline())
-    const { aloneIn, ...attempts } = attemptsIn(record?.value)
+    const { aloneIn, policy, ...counts } = attemptsIn(record?.value)
+    // A deploy that removes the policy ends its pauses.
+    const attempts = retry === undefined ? counts : { ...counts, policy }
+    const now = membership.brokerNow()
     const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
-    if (hasDied) await this.store(message, afterDeath(attempts, membership.brokerNow()))
+    if (hasDied) await this.store(message, withPolicy(retry, attempts, afterDeath(attempts, now), now))
     // The message may wait long for its turn, and a death meanwhile must not count against it.
     else if (aloneIn !== undefined) await this.store(message, { ...attempts, isBesideSlow: undefined })
     else this.note(message, attempts)

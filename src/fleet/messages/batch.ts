@@ -6,22 +6,24 @@
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { utf8 } from '../../format/bytes.js'
-import { type Attempts, encodeAttemptsKey } from '../../format/fleet/attempts.js'
+import { type Attempts, encodeAttemptsKey, type PolicyProgress } from '../../format/fleet/attempts.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
 import { isThenable } from '../durable/encoding.js'
-import type { DurableSettings, ReceiveTurn, Turn } from '../durable/options.js'
+import type { DurableSettings, Turn } from '../durable/options.js'
 import { mailboxTombstone } from '../durable/state-records.js'
 import { UpdateTurn } from '../durable/turn.js'
 import type { Delivery, Update } from '../durable/update.js'
 import type { Handle } from '../entities/handle.js'
 import { isOfOutage, isOfRecords } from './attempt-rules.js'
 import type { LoadedMessage, LoadingContext } from './message-loading.js'
+import { isExhausted } from './retry-policy.js'
 import type { Trial } from './search.js'
 import type { SlotHolder, Slots } from './slots.js'
 
 export interface BatchContext extends LoadingContext {
   readonly runtime: Runtime
   readonly receive: DurableSettings['receive']
+  readonly retry: DurableSettings['retry']
   readonly slots: Slots
 }
 
@@ -56,6 +58,8 @@ export class Batch implements Delivery {
   readonly #context: BatchContext
   readonly #owner: BatchOwner
   readonly #messages: readonly LoadedMessage[]
+  /** Set if the batch gives its one message up. */
+  readonly #exhausted: PolicyProgress | undefined
   /** How many updates have called `receive`, and the last of them. */
   #calls = 0
   #last: Update | undefined
@@ -69,6 +73,7 @@ export class Batch implements Delivery {
     this.#context = context
     this.#owner = owner
     this.#messages = messages
+    this.#exhausted = isExhausted(context.retry, before) ? before.policy : undefined
   }
 
   /** Ends the handle when all updates have settled. Never rejects. */
@@ -102,6 +107,7 @@ export class Batch implements Delivery {
 
   #mayReceive(index: number): boolean {
     if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
+    if (this.#last?.holdsMessages === true) return false
     if (this.#messages.length === 1) return true
     const now = this.#context.runtime.monotonicNow()
     this.#endsAt = Math.min(this.#endsAt, now + batchMs)
@@ -110,7 +116,7 @@ export class Batch implements Delivery {
 
   /** The result of `receive` is passed on, because an update warns of a returned state. */
   #receive(message: LoadedMessage, state: never, turn: Turn): unknown {
-    const { runtime, receive, slots } = this.#context
+    const { runtime, receive, retry, slots } = this.#context
     const update = UpdateTurn.updateOf(turn)
     this.#calls += 1
     this.#last = update
@@ -120,7 +126,14 @@ export class Batch implements Delivery {
     // An earlier update has cancelled or replaced the named timer.
     if (stored === undefined) return undefined
     const body: unknown = typeof stored === 'string' ? JSON.parse(stored) : decodeMessageValue(stored)
-    const result = receive?.(state, body as never, turn as ReceiveTurn<never>)
+    const failed = this.#exhausted && {
+      body: body as never,
+      attempts: this.#exhausted.step,
+      error: this.#exhausted.error,
+    }
+    const result: unknown = failed
+      ? retry?.giveUp?.(state, failed, turn as never)
+      : receive?.(state, body as never, turn as never)
     const { trial } = this.#owner
     if (trial === undefined || !isThenable(result)) return result
     const timer = runtime.setTimer(quickMs, trial.noteSlow)

@@ -1,6 +1,6 @@
 /** Receives the due messages of one entity in order, and tries a failed one again before any later one. It only borrows them. */
 import type { Timer } from '../../base/runtime.js'
-import { type Attempts, isStuck, noAttempts } from '../../format/fleet/attempts.js'
+import { type Attempts, isStuck, nextAttemptAt, noAttempts, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
@@ -12,6 +12,7 @@ import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type Batc
 import { discardMessage, type Recipients } from './discarding.js'
 import type { MessageFailure, MessageHealth } from './message-health.js'
 import { type LoadedMessage, loadMessages } from './message-loading.js'
+import { withPolicy } from './retry-policy.js'
 import type { Search, Trial } from './search.js'
 import type { SlotQueue } from './slots.js'
 
@@ -20,6 +21,8 @@ export interface MailboxContext extends BatchContext, Recipients, AnnouncingCont
   readonly search: Search
   readonly health: MessageHealth
   emptied(mailbox: Mailbox): void
+  /** The mailbox does nothing until `retry` or `resume` is called. */
+  paused(mailbox: Mailbox, until: number): void
 }
 
 /** The due messages of an entity, and the failures of the first. */
@@ -34,6 +37,8 @@ export interface InboxStatus {
 interface Wait {
   readonly queue: SlotQueue
   readonly pauseMs?: number
+  /** Set in place of `pauseMs` for a pause by the retry policy: its end, on the brokers' clock. */
+  readonly until?: number
 }
 
 const firstBatchSize = 16
@@ -74,8 +79,9 @@ export class Mailbox implements BatchOwner {
   }
 
   get status(): InboxStatus {
-    const { failures, error, retryAt = this.#retryAt } = this.#failure?.attempts ?? noAttempts
-    return { due: this.#due.count(), attempts: failures, error, retryAt }
+    const attempts = this.#failure?.attempts ?? noAttempts
+    const retryAt = this.#isRunning ? undefined : (nextAttemptAt(attempts) ?? this.#retryAt)
+    return { due: this.#due.count(), attempts: attempts.failures, error: attempts.error, retryAt }
   }
 
   /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */
@@ -94,6 +100,11 @@ export class Mailbox implements BatchOwner {
     this.resume()
   }
 
+  /** Call it when the pause by the retry policy is over. */
+  retry(): void {
+    this.#beginWait({ queue: 'retry' })
+  }
+
   resume(): void {
     if (!this.#isRunning) void this.#run()
   }
@@ -105,7 +116,7 @@ export class Mailbox implements BatchOwner {
   }
 
   async #run(): Promise<void> {
-    const { slots, emptied } = this.#context
+    const { slots, emptied, paused } = this.#context
     const due = this.#due
     this.#isRunning = true
     this.#wait?.cancel()
@@ -125,10 +136,11 @@ export class Mailbox implements BatchOwner {
     }
     this.#isRunning = false
     if (this.isClosed) return
-    if (wait === undefined || wait.pauseMs !== undefined) this.#endTrial()
+    if (wait === undefined || (wait.pauseMs ?? wait.until) !== undefined) this.#endTrial()
     if (wait === undefined) return emptied(this)
     slots.release(this)
-    this.#beginWait(wait)
+    if (wait.until === undefined) this.#beginWait(wait)
+    else paused(this, wait.until)
   }
 
   #beginWait({ queue, pauseMs }: Wait): void {
@@ -206,6 +218,8 @@ export class Mailbox implements BatchOwner {
     if (attempts.failures > 0 && this.#failure?.id !== id) this.#setFailure({ entity, id, attempts })
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - membership.brokerNow()
     if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
+    const until = attempts.policy?.nextAt
+    if (until !== undefined && until > membership.brokerNow()) return { queue: 'retry', until }
     if (this.#suspect?.id !== id || !isSuspect(attempts)) this.#endTrial()
     if (isSuspect(attempts) && this.#suspect === undefined) {
       const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait({ queue: 'turn' }))
@@ -252,7 +266,7 @@ export class Mailbox implements BatchOwner {
     failure: BatchFailure,
     size: number,
   ): Promise<Wait | undefined> {
-    const { attempts: log } = this.#context
+    const { attempts: log, retry, membership } = this.#context
     if (message === undefined || this.isClosed) return undefined
     if (!failure.isOfFirst && size > 1) {
       // Any message of a failed write may be at fault. Those before it must not wait for it.
@@ -263,7 +277,7 @@ export class Mailbox implements BatchOwner {
     // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
     const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
     const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
-    const attempts = afterFailure(before, error, isCaused)
+    const attempts = withPolicy(retry, before, afterFailure(before, error, isCaused), membership.latestBrokerNow())
     const wait = this.#pauseAfter(message, attempts, error)
     if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
     else if (isLoaded) log.note(message, attempts)
@@ -272,7 +286,9 @@ export class Mailbox implements BatchOwner {
 
   #pauseAfter({ entity, id }: MessageKey, attempts: Attempts, error: unknown): Wait {
     this.#setFailure({ entity, id, attempts }, error)
-    const pauseMs = backoffMs(this.#context.runtime, attempts.failures - 1, pauses)
+    const until = attempts.policy?.nextAt
+    if (until !== undefined) return { queue: 'retry', until }
+    const pauseMs = backoffMs(this.#context.runtime, unplannedFailures(attempts) - 1, pauses)
     this.#retryAt = Math.ceil(this.#context.membership.brokerNow() + pauseMs)
     return { queue: isStuck(attempts) ? 'stuck' : 'retry', pauseMs }
   }

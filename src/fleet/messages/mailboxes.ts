@@ -5,8 +5,11 @@ import type { Inbox } from '../durable/inbox.js'
 import { AttemptLog, type AttemptLogOptions } from './attempt-log.js'
 import { type InboxStatus, Mailbox, type MailboxContext } from './mailbox.js'
 import { MarkWriter, type MarkWriterOptions } from './mark-writer.js'
+import { Pauses } from './pauses.js'
 
-export type MailboxesOptions = Omit<MailboxContext, 'attempts' | 'emptied'> & AttemptLogOptions & MarkWriterOptions
+export type MailboxesOptions = Omit<MailboxContext, 'attempts' | 'emptied' | 'paused'> &
+  AttemptLogOptions &
+  MarkWriterOptions
 
 export class Mailboxes {
   readonly partition: number
@@ -14,13 +17,29 @@ export class Mailboxes {
   /** A fleet without `receive` writes no marks. */
   readonly marks: MarkWriter | undefined
   readonly #context: MailboxContext
+  readonly #pauses = new Pauses()
+  /** The mailboxes that do not pause. */
   readonly #byEntity = new Map<EntityName, Mailbox>()
 
   constructor(options: MailboxesOptions) {
     this.partition = options.partition
     this.inbox = options.inbox
     this.marks = options.receive && new MarkWriter(options)
-    this.#context = { ...options, attempts: new AttemptLog(options), emptied: (mailbox) => this.#remove(mailbox) }
+    this.#context = {
+      ...options,
+      attempts: new AttemptLog(options),
+      emptied: (mailbox) => this.#remove(mailbox),
+      paused: (mailbox, until) => this.#pause(mailbox, until),
+    }
+  }
+
+  get pausedCount(): number {
+    return this.#pauses.size
+  }
+
+  /** When the next timer is due, or the next pause ends. */
+  get nextWakeAt(): number {
+    return Math.min(this.inbox.nextTimerAt, this.#pauses.nextEndAt)
   }
 
   get all(): Iterable<Mailbox> {
@@ -34,17 +53,26 @@ export class Mailboxes {
   }
 
   statusOf(entity: EntityName): InboxStatus | undefined {
-    return this.#byEntity.get(entity)?.status
+    return (this.#byEntity.get(entity) ?? this.#pauses.get(entity))?.status
   }
 
   /** Wakes the mailboxes of due messages while there is room. Returns the number of steps that it took. */
   wakeDue(now: number, mostSteps: number): number {
     let steps = 0
     for (const entity of this.inbox.admitDue(now)) {
-      if (entity !== undefined) this.#of(entity).wake()
+      if (entity !== undefined && this.#pauses.get(entity) === undefined) this.#of(entity).wake()
       if (++steps === mostSteps || !this.#context.slots.hasRoom) break
     }
     return steps
+  }
+
+  /** Lets the mailboxes whose pauses are over queue for a slot. False if some are left for the next round. */
+  endPauses(now: number, most: number): boolean {
+    for (let count = 0; count < most && this.#pauses.nextEndAt <= now; count++) {
+      const entity = this.#pauses.takeNextEnd()
+      if (entity !== undefined) this.#of(entity).retry()
+    }
+    return this.#pauses.nextEndAt > now
   }
 
   /** Passes on the requests to discard a message, and the records of attempts that have outlasted theirs. */
@@ -60,12 +88,13 @@ export class Mailboxes {
 
   /** Ends the pause of the entity's mailbox, whose failing message may be gone. */
   resume(entity: EntityName): void {
-    this.#byEntity.get(entity)?.resume()
+    if (this.#byEntity.has(entity) || this.#pauses.get(entity) !== undefined) this.#of(entity).resume()
   }
 
   /** No further `receive` begins. A running one ends with its handle. */
   close(): void {
     this.#context.attempts.stop()
+    for (const { entity } of this.#pauses.all()) this.#of(entity)
     // All close first, because a slot that is freed may go to one of them.
     for (const mailbox of this.#byEntity.values()) mailbox.close()
     for (const mailbox of this.#byEntity.values()) this.#remove(mailbox)
@@ -77,12 +106,24 @@ export class Mailboxes {
     return withdrawn?.then(() => marked) ?? marked
   }
 
+  /** Ends the pause of a mailbox, so the caller must let that go on. */
   #of(entity: EntityName): Mailbox {
     const known = this.#byEntity.get(entity)
     if (known !== undefined) return known
-    const mailbox = new Mailbox(this.#context, entity)
+    const paused = this.#pauses.get(entity)
+    if (paused !== undefined) {
+      this.#pauses.delete(entity)
+      this.inbox.setPaused(entity, false, this.#context.membership.brokerNow())
+    }
+    const mailbox = paused ?? new Mailbox(this.#context, entity)
     this.#byEntity.set(entity, mailbox)
     return mailbox
+  }
+
+  #pause(mailbox: Mailbox, until: number): void {
+    this.#byEntity.delete(mailbox.entity)
+    this.#pauses.add(mailbox, until)
+    this.inbox.setPaused(mailbox.entity, true, this.#context.membership.brokerNow())
   }
 
   #remove(mailbox: Mailbox): void {

@@ -18,6 +18,13 @@ export const markEveryMs = 10_000
 const longestPauseMs = 300_000
 const longestUncoveredMs = shortestRetentionMs / 4
 
+/** `health` reports a delay sooner than the log does. */
+const lapseMs = 6 * markEveryMs
+
+export function lapseText(topic: string, partitions: readonly number[]): string {
+  return `The protection against stale replicas has lapsed for the newest received messages of ${topic}, in the partitions ${partitions.join(', ')}. That is usual while over 500 older messages wait there; see docs/reference/messages.md#messages-that-come-back`
+}
+
 export class MarkWriter {
   readonly #options: MarkWriterOptions
   /** The index may lack this mark yet. */
@@ -26,9 +33,17 @@ export class MarkWriter {
   #failure: { readonly error: unknown; readonly pauseMs: number; readonly at: number } | undefined
   /** Deletions that the mark has not reached, and since when, in monotonic ms. */
   #uncovered: (MarkBounds & { readonly since: number; isReported?: true }) | undefined
+  /** The end of the partition when it last needed no mark. Only a further record can change that. */
+  #idleAt: number | undefined
 
   constructor(options: MarkWriterOptions) {
     this.#options = options
+  }
+
+  get hasLapsed(): boolean {
+    const uncovered = this.#uncovered
+    if (uncovered === undefined || isBeyond(this.#stored, uncovered)) return false
+    return this.#options.runtime.monotonicNow() - uncovered.since >= lapseMs
   }
 
   /** Call it every `markEveryMs`. */
@@ -42,6 +57,7 @@ export class MarkWriter {
   /** Writes the term's last mark. Call it when all other writes have settled. Undefined if there is nothing to await. */
   finish(): Promise<void> | undefined {
     if (this.#writing !== undefined) return this.#writing.then(() => this.finish())
+    this.#idleAt = undefined
     if (this.#failure === undefined) this.#write()
     return this.#writing
   }
@@ -75,7 +91,8 @@ export class MarkWriter {
     if (store.topicId === undefined || index === undefined) return undefined
     // The index may be incomplete, or lack a newer mark, which the next one must not fall behind.
     if (!index.isCurrent(markKeyBytes)) return void index.catchUp()
-    return nextMark({
+    if (this.#idleAt === index.settledBelow) return undefined
+    const mark = nextMark({
       topicId: store.topicId,
       stored: this.#stored,
       settledBelow: index.settledBelow,
@@ -84,6 +101,8 @@ export class MarkWriter {
       walk: (visit) => inbox.walk(visit),
       isPending: (ref) => inbox.isUndeleted(ref),
     })
+    if (mark === undefined && inbox.deleted.dueAt < membership.brokerNow()) this.#idleAt = index.settledBelow
+    return mark
   }
 
   #watchDelay(now: number): void {

@@ -2,7 +2,7 @@
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
-import { type Attempts, isStuck } from '../../format/fleet/attempts.js'
+import { type Attempts, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import { type MessageReport, stoppedText } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -20,6 +20,7 @@ export interface MessageHealthOptions extends Pick<PartitionTerm, 'membership' |
 interface IndexedPartition {
   readonly partition: number
   readonly inbox: Inbox
+  readonly pausedCount: number
   lagMsAt(now: number): number
 }
 
@@ -66,6 +67,7 @@ export class MessageHealth {
       pending: this.#sum('count'),
       overdueMs: this.#indexed().reduce((ms, { inbox }) => Math.max(ms, now - inbox.earliestDueAt), 0),
       stopped: this.#sum('stoppedCount'),
+      paused: this.#indexed().reduce((sum, { pausedCount }) => sum + pausedCount, 0),
       suspects: this.suspects,
       stuck: this.#stuck.size,
       stuckEntities: this.#firstStuck.map(({ entity }) => entity),
@@ -91,12 +93,19 @@ export class MessageHealth {
     if (failure !== undefined && isStuck(failure.attempts)) this.#stuck.set(mailbox, failure)
     else this.#stuck.delete(mailbox)
     if (failure === undefined) return void this.#failing.delete(mailbox)
-    this.#failing.add(mailbox)
-    const { failures, deaths } = failure.attempts
-    const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failing.size <= maxNamed)
-    if (!isNews) return
     const { diagnostics, membership } = this.#options
     const fields = { fleet: membership.fleet, entity: failure.entity, err: error }
+    const { deaths, policy } = failure.attempts
+    if (deaths === 0 && policy?.nextAt !== undefined) {
+      this.#failing.delete(mailbox)
+      const message = `Attempt ${policy.step} of the message ${failure.id} to '${failure.entity}' has failed, and the retry policy goes on: ${policy.error}`
+      if (error !== undefined) diagnostics.warn(fields, message)
+      return
+    }
+    this.#failing.add(mailbox)
+    const failures = unplannedFailures(failure.attempts)
+    const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failing.size <= maxNamed)
+    if (!isNews) return
     diagnostics[failures === 1 && deaths === 0 ? 'warn' : 'alert'](fields, this.#explain(failure))
   }
 
@@ -155,7 +164,9 @@ export class MessageHealth {
     return undefined
   }
 
-  #explain({ entity, id, attempts: { failures, retryAt, error } }: MessageFailure): string {
+  #explain({ entity, id, attempts }: MessageFailure): string {
+    const { failures, error } = attempts
+    const retryAt = nextAttemptAt(attempts)
     const times = failures === 1 ? 'once' : `${failures} times`
     const restMs = retryAt === undefined ? 0 : retryAt - this.#options.membership.brokerNow()
     const when = restMs > 0 ? ` in ${Math.ceil(restMs / 1_000)} s` : ''

@@ -7,7 +7,7 @@ import type { EntityTerm, Membership } from '../member/membership.js'
 export interface PartitionTerm {
   readonly membership: Pick<
     Membership,
-    'fleet' | 'leaseMs' | 'brokerNow' | 'testTime' | 'termOf' | 'prepare' | 'sendOnce'
+    'fleet' | 'leaseMs' | 'brokerNow' | 'latestBrokerNow' | 'testTime' | 'termOf' | 'prepare' | 'sendOnce'
   >
   readonly store: StateStore
   readonly partition: number

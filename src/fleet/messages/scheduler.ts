@@ -5,12 +5,13 @@ import type { LoopBudget } from '../durable/loop-budget.js'
 import type { AttemptLogOptions } from './attempt-log.js'
 import type { Recipients } from './discarding.js'
 import { Mailboxes, type MailboxesOptions } from './mailboxes.js'
-import { markEveryMs } from './mark-writer.js'
+import { lapseText, markEveryMs } from './mark-writer.js'
 import { MessageHealth, type MessageHealthOptions } from './message-health.js'
 import type { Search } from './search.js'
 import { Slots } from './slots.js'
 
 export interface SchedulerOptions extends Recipients, MessageHealthOptions {
+  readonly retry: AttemptLogOptions['retry']
   readonly search: Search
   readonly budget: LoopBudget
 }
@@ -48,6 +49,11 @@ export class Scheduler {
 
   get mailboxes(): readonly Mailboxes[] {
     return this.#indexed
+  }
+
+  get notice(): string | undefined {
+    const lapsed = this.#indexed.filter(({ marks }) => marks?.hasLapsed).map(({ partition }) => partition)
+    return lapsed.length === 0 ? undefined : lapseText(this.#options.store.topic, lapsed)
   }
 
   /** Call it when the entities of the partition can be opened. */
@@ -114,13 +120,14 @@ export class Scheduler {
     for (const mailboxes of indexed) {
       // The next slot that is freed begins another round.
       if (!this.#slots.hasRoom) return
+      if (!mailboxes.endPauses(now, stepsPerPartition)) this.wake()
       const taken = mailboxes.wakeDue(now, stepsPerPartition)
       if (taken > 0 && this.#queue.delete(mailboxes)) this.#queue.add(mailboxes)
       steps += taken
       if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
       if (steps >= stepsPerTurn) return
     }
-    const nextAt = indexed.reduce((at, { inbox }) => Math.min(at, inbox.nextTimerAt), Number.POSITIVE_INFINITY)
+    const nextAt = indexed.reduce((at, { nextWakeAt }) => Math.min(at, nextWakeAt), Number.POSITIVE_INFINITY)
     if (nextAt === Number.POSITIVE_INFINITY || nextAt <= now) return
     const clock = membership.testTime ?? runtime
     this.#timer = clock.setTimer(Math.min(nextAt - now, longestSleepMs), () => this.#round())

@@ -1,7 +1,7 @@
 /** Reads the pending messages of durable entities, for a process that need not be a member. It writes nothing. */
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
-import { type Attempts, attemptsIn, noAttempts } from '../../format/fleet/attempts.js'
+import { type Attempts, attemptsIn, nextAttemptAt, noAttempts } from '../../format/fleet/attempts.js'
 import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
 import { covers } from '../../format/fleet/mark.js'
 import {
@@ -53,7 +53,7 @@ export interface MessageStatus<Body = unknown> {
   readonly attempts?: number
   /** The first 300 characters of the last error's message. It may hold your users' data. Absent if no attempt has failed. */
   readonly error?: string
-  /** If the message has ended a process, the time before which it is not tried again, in ms since 1970. */
+  /** If the message pauses by the retry policy, or has ended a process: when it is tried again, in ms since 1970. */
   readonly retryAt?: number
 }
 
@@ -199,7 +199,9 @@ function addAttempts(earliest: KeptMessage[], { key, record }: MessageEntry): vo
   if (message !== undefined) earliest[index] = withAttempts(message, attemptsIn(record.message.value))
 }
 
-function withAttempts(message: KeptMessage, { failures, error = '', retryAt }: Attempts = noAttempts): KeptMessage {
+function withAttempts(message: KeptMessage, attempts: Attempts = noAttempts): KeptMessage {
+  const { failures, error = '' } = attempts
+  const retryAt = nextAttemptAt(attempts)
   return failures > 0 ? { ...message, attempts: failures, error, ...(retryAt !== undefined && { retryAt }) } : message
 }
 

@@ -42,7 +42,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const { membership, runtime, durables, isBare, warn, diagnostics, firstReads } = options
     const { store, settings } = durables
     const scheduler = new Scheduler({
-      ...{ membership, runtime, store, diagnostics, receive: settings.receive },
+      ...{ membership, runtime, store, diagnostics, receive: settings.receive, retry: settings.retry },
       budget: durables.budget,
       search: searchOf(durables.processRuntime),
       open: (entity) => this.openAs(entity, 'mailbox') as Handle<State> | Promise<Handle<State>>,
@@ -79,6 +79,10 @@ export class PartitionedEntities<State> extends Entities<State> {
   override get problem(): string | undefined {
     const ended = this.options.durables?.store.ended?.message
     return ended ?? this.partitions.problem ?? this.#scheduler.problem ?? super.problem
+  }
+
+  get notice(): string | undefined {
+    return this.#scheduler.notice
   }
 
   override get stats(): Entities<State>['stats'] {

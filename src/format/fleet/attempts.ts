@@ -4,7 +4,7 @@
  * It has a key of its own, because writing the message again would change its order and its due time.
  */
 import { formatVersion } from '../version.js'
-import { documentIn, integerIn } from './document.js'
+import { type Document, documentIn, integerIn } from './document.js'
 import { keyKind } from './key-kind.js'
 import { type MessageKey, messageNamedBy, messagePath } from './message.js'
 import type { FleetName } from './names.js'
@@ -28,6 +28,18 @@ export interface Attempts {
   readonly retryAt?: number | undefined
   /** The start of the message of the last failure's error. It may hold users' data. */
   readonly error?: string | undefined
+  /** Release 0.5.0 drops this field, and the policy then starts anew. */
+  readonly policy?: PolicyProgress | undefined
+}
+
+/** How far a message has come in its fleet's retry policy. */
+export interface PolicyProgress {
+  /** The failures that have advanced the policy. */
+  readonly step: number
+  /** As `error`, for the last of them. */
+  readonly error: string
+  /** When its pause ends, on the brokers' clock. Absent after a later failure that has not advanced the policy. */
+  readonly nextAt?: number | undefined
 }
 
 export const noAttempts: Attempts = { failures: 0, caused: 0, deaths: 0, unfinished: 0 }
@@ -37,8 +49,20 @@ const maxErrorCharacters = 300
 const failuresUntilStuck = 3
 
 /** Whether health, `doctor` and the console report the message. */
-export function isStuck({ failures, deaths }: Attempts): boolean {
-  return failures >= failuresUntilStuck || deaths > 0
+export function isStuck(attempts: Attempts): boolean {
+  return (
+    attempts.deaths > 0 || (attempts.policy?.nextAt === undefined && unplannedFailures(attempts) >= failuresUntilStuck)
+  )
+}
+
+/** The failures that no retry policy accounts for. */
+export function unplannedFailures({ failures, policy }: Attempts): number {
+  return failures - (policy?.step ?? 0)
+}
+
+/** The time before which no attempt begins, on the brokers' clock. */
+export function nextAttemptAt({ retryAt, policy }: Attempts): number | undefined {
+  return policy?.nextAt === undefined ? retryAt : Math.max(policy.nextAt, retryAt ?? 0)
 }
 
 /** Cuts a text to the length that a record holds, between two characters. */
@@ -56,9 +80,19 @@ export function parseAttemptsKey(fleet: FleetName, key: Uint8Array): MessageKey 
 }
 
 export function encodeAttempts(attempts: Attempts): string {
-  const { failures, caused, deaths, unfinished, isSoleSuspect, aloneIn, isBesideSlow, retryAt, error } = attempts
+  const { failures, caused, deaths, unfinished, isSoleSuspect, aloneIn, isBesideSlow, retryAt, error, policy } =
+    attempts
   const counts = { failures, caused, deaths, unfinished }
-  return JSON.stringify({ version: formatVersion, ...counts, isSoleSuspect, aloneIn, isBesideSlow, retryAt, error })
+  return JSON.stringify({
+    version: formatVersion,
+    ...counts,
+    isSoleSuspect,
+    aloneIn,
+    isBesideSlow,
+    retryAt,
+    error,
+    policy,
+  })
 }
 
 /** @throws `FORMAT` */
@@ -82,6 +116,17 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
     ...(fields.isBesideSlow === true && { isBesideSlow: true }),
     retryAt: fields.retryAt === undefined ? undefined : count('retryAt'),
     error: error && errorTextOf(error),
+    ...(fields.policy !== undefined && { policy: policyIn({ fields: Object(fields.policy), refusal }) }),
+  }
+}
+
+function policyIn(document: Document): PolicyProgress {
+  const { error, nextAt } = document.fields
+  if (typeof error !== 'string') throw document.refusal('policy', 'its error is no text')
+  return {
+    step: integerIn(document, 'step', 1, Number.MAX_SAFE_INTEGER),
+    error: errorTextOf(error),
+    nextAt: nextAt === undefined ? undefined : integerIn(document, 'nextAt', 0, Number.MAX_SAFE_INTEGER),
   }
 }
 
