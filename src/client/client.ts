@@ -110,6 +110,7 @@ export class CoordinationClient implements AsyncDisposable {
       acquire: (role, signal) => this.#campaigns.acquire(role, { signal }),
       onClose: (closer) => addUntilUndone(this.#closers, closer),
       busyCallers: new Set(),
+      refusesCalls: false,
       registerFleet: (stats, leave) => addUntilUndone(fleets, { stats, leave }),
       fleets: () => [...fleets].map(({ stats }) => stats()),
       leaveFleets: async (timeoutMs) => {

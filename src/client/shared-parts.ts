@@ -61,6 +61,8 @@ export interface ClientInternals {
   onClose(closer: Closer): () => void
   /** Those with calls to entities that have no outcome yet. A shutdown awaits these calls before it closes the client. */
   readonly busyCallers: Set<{ untilCallsEnd(): Promise<unknown> }>
+  /** Set when the shutdown begins that wait. A later call would be cut off with an unknown outcome. */
+  refusesCalls: boolean
   registerFleet(stats: () => FleetStats, leave: Closer): () => void
   /** Leaves all fleets for good, as the first step of a shutdown. */
   leaveFleets(timeoutMs: number): Promise<void>

@@ -1,9 +1,8 @@
 /** Makes the calls of one process to one fleet. It retries each under one id, until the call has an outcome or its deadline. */
-import { Deadlines } from '../base/deadlines.js'
 import { coordinationError, isRetriableTransport, retriableError, thrownMessage } from '../base/errors.js'
 import { noteNoEffect, noteUnknownEffect } from '../base/http-errors.js'
 import { whenAborted } from '../base/linked-signal.js'
-import { sleep } from '../base/runtime.js'
+import { nextTurnOf, sleep } from '../base/runtime.js'
 import type { ClientInternals } from '../client/internals.js'
 import { encodeInput, named } from '../fleet/durable/encoding.js'
 import { checkId, durableDefaults } from '../fleet/durable/options.js'
@@ -20,17 +19,16 @@ import { callMsOf, errorFrom, maxWaitingCalls } from './call-rules.js'
 import { type Endpoint, endpointOf } from './endpoint.js'
 import type { Flight } from './network.js'
 import { checkOptionsOf } from './options.js'
+import type { Owner } from './owner.js'
 import { callMember } from './remote-call.js'
 import type { CallOptions } from './types.js'
+import { type Waiting, WaitingCalls } from './waiting-calls.js'
 
 type Invocation = Pick<CallRequest, 'method' | 'input' | 'id'> & { readonly entity: EntityName }
 type FinalOutcome = Extract<CallOutcome, { outcome: 'returned' | 'failed' }>
 
-interface WaitingCall extends Flight {
+interface WaitingCall extends Flight, Waiting<WaitingCall> {
   readonly invocation: Invocation
-  /** Both are in monotonic ms. */
-  readonly beganAt: number
-  deadline: number
   isInDoubt: boolean
   /** Why the last attempt did not end the call. */
   why: string
@@ -52,11 +50,9 @@ export class Caller {
   readonly #secrets: readonly string[]
   readonly #behaviour: Behaviour | undefined
   readonly #endpoint: Endpoint
-  readonly #waiting = new Set<WaitingCall>()
-  readonly #deadlines: Deadlines<WaitingCall>
+  readonly #waiting: WaitingCalls<WaitingCall>
   #unlinkClosing: (() => void) | undefined
-  /** Each response corrects these two. */
-  #callMs: number
+  /** Each response corrects this, and the time limit of the waiting calls. */
   #brokerAheadMs: number
   /** Set until a caller without the definition has had a response. A deadline from its guess could lie beyond `idMs`. */
   #isGuessing: boolean
@@ -71,8 +67,8 @@ export class Caller {
     this.#behaviour = behaviour
     this.#isGuessing = behaviour === undefined
     this.#endpoint = endpointOf(client)
-    this.#deadlines = new Deadlines(runtime, (call) => this.#expire(call))
-    this.#callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
+    const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
+    this.#waiting = new WaitingCalls(runtime, callMs, (call) => this.#expire(call))
     this.#brokerAheadMs = (this.#endpoint.ownerOf(this.#fleet)?.now ?? runtime.wallNow()) - runtime.monotonicNow()
   }
 
@@ -94,13 +90,12 @@ export class Caller {
     return traced(diagnostics, 'call', fields, () => this.#call(entity, method, input, options, headers))
   }
 
-  /** Later calls do not count, because a loop of calls would never let it resolve. */
   untilCallsEnd(): Promise<unknown> {
     const endOf = (call: WaitingCall): Promise<void> =>
       new Promise((resolve) => {
         call.onEnd = [...(call.onEnd ?? []), resolve]
       })
-    return Promise.all([...this.#waiting].map(endOf))
+    return Promise.all(this.#waiting.all().map(endOf))
   }
 
   async #call(
@@ -117,19 +112,14 @@ export class Caller {
     noteNoEffect(signal)
     signal?.throwIfAborted()
     this.#client.closing.throwIfAborted()
-    if (this.#waiting.size >= maxWaitingCalls) {
-      // A caller that repeats at once then does not block the event loop.
-      await sleep(this.#client.services.runtime, 0)
-      throw retriableError(
-        `${maxWaitingCalls} calls of this process to '${this.#fleet}' wait already; await some first`,
-      )
-    }
+    if (this.#client.refusesCalls || this.#waiting.size >= maxWaitingCalls) return await this.#refuse()
     const ended = await new Promise<FinalOutcome>((resolve, reject) => {
-      const beganAt = this.#client.services.runtime.monotonicNow()
       const call: WaitingCall = {
         invocation: { entity, method, input, id },
-        beganAt,
-        deadline: beganAt + this.#callMs,
+        beganAt: this.#client.services.runtime.monotonicNow(),
+        isOver: false,
+        older: undefined,
+        newer: undefined,
         isInDoubt: false,
         isSent: false,
         why: 'its owner has not responded',
@@ -147,6 +137,14 @@ export class Caller {
     throw errorFrom(ended.error)
   }
 
+  async #refuse(): Promise<never> {
+    // A caller that repeats at once then does not block the event loop.
+    await nextTurnOf(this.#client.services.runtime)
+    if (this.#client.refusesCalls)
+      throw coordinationError('CLOSED', `A call to '${this.#fleet}' was not made, because this process is stopping`, {})
+    throw retriableError(`${maxWaitingCalls} calls of this process to '${this.#fleet}' wait already; await some first`)
+  }
+
   /** Never rejects. */
   async #pursue(call: WaitingCall, trace: CallRequest['trace']): Promise<void> {
     const { runtime } = this.#client.services
@@ -154,41 +152,47 @@ export class Caller {
     const callId = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
     let deadline = expired
     try {
-      for (let attempt = 0; this.#waiting.has(call); attempt++) {
+      for (let attempt = 0; !call.isOver; attempt++) {
         const { isInDoubt } = call
         // All attempts that may run must share their deadline. A later one could outlast the id of an earlier one.
-        if (!isInDoubt && !this.#isGuessing) deadline = this.#setDeadline(call)
+        if (!isInDoubt && !this.#isGuessing) deadline = this.#deadlineOf(call)
         const ended = await this.#attempt(call, { entity, method, input, call: callId, id, deadline, isInDoubt, trace })
         call.isSent = false
         if (ended.outcome === 'returned' || ended.outcome === 'failed') return this.#remove(call)?.resolve(ended)
         call.isInDoubt ||= ended.outcome === 'unknown' && deadline !== expired
         call.why = ended.why
-        if (this.#waiting.has(call)) await sleep(runtime, backoffMs(runtime, attempt, pauses), this.#client.closing)
+        if (!call.isOver) await sleep(runtime, backoffMs(runtime, attempt, pauses), this.#client.closing)
       }
     } catch (error) {
       this.#fail(call, error)
     }
   }
 
-  async #attempt(call: WaitingCall, request: CallRequest): Promise<CallOutcome> {
-    const { runtime } = this.#client.services
-    const { router, participation } = this.#internals
-    const { entity } = call.invocation
+  #attempt(call: WaitingCall, request: CallRequest): Promise<CallOutcome> {
     const owner = this.#endpoint.ownerOf(this.#fleet)
-    const sentAt = runtime.monotonicNow()
-    if (owner !== undefined && participation.serves(entity)) {
-      call.isSent = true
-      return this.#learnFrom(await owner.respond(request), sentAt)
-    }
+    const sentAt = this.#client.services.runtime.monotonicNow()
+    if (owner?.serves(call.invocation.entity) !== true) return this.#route(call, request, owner, sentAt)
+    call.isSent = true
+    return owner.respond(request).then((response) => this.#learnFrom(response, sentAt))
+  }
+
+  async #route(
+    call: WaitingCall,
+    request: CallRequest,
+    owner: Owner | undefined,
+    sentAt: number,
+  ): Promise<CallOutcome> {
+    const { router } = this.#internals
+    const { entity } = call.invocation
     const target = { fleet: this.#fleet, network: this.#endpoint.network, secrets: this.#secrets }
     const gone: CallOutcome = { outcome: 'retry', why: 'its caller has stopped waiting' }
     const carrier: Carrier<CallResponse | CallOutcome> = {
       here: async () => {
-        if (!this.#waiting.has(call)) return gone
+        if (call.isOver) return gone
         call.isSent = owner !== undefined
         return await owner?.respond(request)
       },
-      there: async (hop) => (this.#waiting.has(call) ? await callMember(target, hop, request, call) : gone),
+      there: async (hop) => (call.isOver ? gone : await callMember(target, hop, request, call)),
     }
     try {
       const delivery = await router.deliver(entity, noTrail, owner ? carrier : { there: carrier.there })
@@ -206,36 +210,30 @@ export class Caller {
     // The owner has read its clock at some time between the request and the response.
     const least = now - this.#client.services.runtime.monotonicNow()
     this.#brokerAheadMs = Math.min(Math.max(this.#brokerAheadMs, least), now - sentAt)
-    this.#callMs = callMs
+    this.#waiting.limitMs = callMs
     this.#isGuessing = false
     return ended
   }
 
-  /** Returns the deadline in the brokers' time. */
-  #setDeadline(call: WaitingCall): number {
-    if (call.deadline !== call.beganAt + this.#callMs) {
-      this.#deadlines.delete(call)
-      call.deadline = call.beganAt + this.#callMs
-      this.#deadlines.add(call)
-    }
-    if (this.#client.testTime !== undefined) return this.#client.testTime.now + this.#callMs
-    return Math.max(0, Math.floor(call.deadline + this.#brokerAheadMs))
+  /** In the brokers' time. */
+  #deadlineOf({ beganAt }: WaitingCall): number {
+    const began = this.#client.testTime?.now ?? beganAt + this.#brokerAheadMs
+    return Math.max(0, Math.floor(began + this.#waiting.limitMs))
   }
 
   #add(call: WaitingCall): void {
     const { closing } = this.#client
     this.#client.busyCallers.add(this)
     this.#waiting.add(call)
-    this.#deadlines.add(call)
-    this.#unlinkClosing ??= whenAborted(closing, () => {
-      for (const waiting of this.#waiting) this.#fail(waiting, closing.reason)
+    if (this.#waiting.size > 1) return
+    this.#unlinkClosing = whenAborted(closing, () => {
+      for (const waiting of this.#waiting.all()) this.#fail(waiting, closing.reason)
     })
   }
 
   /** Undefined if the call has ended before. */
   #remove(call: WaitingCall): WaitingCall | undefined {
     if (!this.#waiting.delete(call)) return undefined
-    this.#deadlines.delete(call)
     call.unlink?.()
     call.cancel?.()
     if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
@@ -257,7 +255,7 @@ export class Caller {
   }
 
   #expire(call: WaitingCall): void {
-    const why = `its deadline passed after ${Math.round(call.deadline - call.beganAt)} ms: ${call.why}`
+    const why = `its deadline passed after ${this.#waiting.limitMs} ms: ${call.why}`
     const error = retriableError(`${this.#subjectOf(call)} had no effect, because ${why}`)
     this.#internals.participation.calls.noteExpired(call.invocation.entity, why, call.beganAt)
     this.#remove(call)?.reject(this.#mayHaveEffect(call) ? this.#doubt(call, why) : error)
@@ -269,8 +267,7 @@ export class Caller {
 
   #doubt(call: WaitingCall, why: string, cause?: unknown): Error {
     const { entity, id } = call.invocation
-    const remedy =
-      id === undefined ? 'Read the entity before you call again, or give calls an id' : 'Retry it with the same id'
+    const remedy = id === undefined ? 'Give calls an id, so that you can retry them' : 'Retry it with the same id'
     const message = `${this.#subjectOf(call)} may have taken effect; ${why}. ${remedy}`
     return coordinationError('COMMIT_UNKNOWN', message, { role: `${this.#fleet}/${entity}` }, { cause })
   }

@@ -17,6 +17,7 @@ import {
   failureIdOf,
   fingerprintOf,
 } from '../format/fleet/call.js'
+import type { EntityName } from '../format/fleet/names.js'
 import { type Behaviour, type Method, type Read, run, unknownMethodError } from './behaviour.js'
 import { callMsOf, isInTime, maxWaitingCalls, raisedByLibrary, thrownByMethod } from './call-rules.js'
 
@@ -62,6 +63,10 @@ export class Owner {
   /** The brokers' time, or the best guess of a process that is no member. */
   get now(): number {
     return Math.ceil(this.#participation.parts?.member.latestBrokerNow() ?? this.#services.runtime.wallNow())
+  }
+
+  serves(entity: EntityName): boolean {
+    return this.#participation.serves(entity)
   }
 
   /** Never rejects. */

@@ -170,7 +170,7 @@ export class Participation<State> {
   /** Whether this member serves the entity's partition now. */
   serves(entity: EntityName): boolean {
     const entities = this.#parts?.entities
-    return entities instanceof PartitionedEntities && entities.servedPartitionOf(entity) !== undefined
+    return entities instanceof PartitionedEntities && entities.serves(entity)
   }
 
   /** Whether this member serves every partition now. */

@@ -67,7 +67,6 @@ async function shutDown(
   const { runtime, diagnostics, userWork } = client.services
   const beganAt = runtime.monotonicNow()
   const describeCutWork = userWork.watch()
-  const calls = [...client.busyCallers].map((caller) => caller.untilCallsEnd())
   const msUntil = (share: number): number => Math.max(0, beganAt + share * timeoutMs - runtime.monotonicNow())
 
   // Requests keep arriving while the entities move, so the server listens until the fleets are left.
@@ -83,7 +82,10 @@ async function shutDown(
       `The shutdown cut off ${cutRequests} ${cutRequests === 1 ? 'request that was' : 'requests that were'} still running after ${Math.round(shares.drain * timeoutMs)} ms; end long responses at the signal, or raise timeoutMs of gracefulShutdown`,
     )
   }
-  await waitAtMost(runtime, msUntil(shares.drain), Promise.all([...(drainsOf.get(client) ?? []), ...calls]))
+  await waitAtMost(runtime, msUntil(shares.drain), Promise.all(drainsOf.get(client) ?? []))
+  client.refusesCalls = true
+  const calls = [...client.busyCallers].map((caller) => caller.untilCallsEnd())
+  if (calls.length > 0) await waitAtMost(runtime, msUntil(shares.drain), Promise.all(calls))
 
   await waitAtMost(runtime, msUntil(1), client.closeWithin(msUntil(shares.close)))
   const cutWork = describeCutWork()

@@ -8,8 +8,8 @@ import { connected, processOf, script, served, useAccounts } from './accounts.js
 useAccounts()
 
 test.each([
-  [3_000, ['done', 'COMMIT_UNKNOWN']],
-  [9_000, ['COMMIT_UNKNOWN', 'COMMIT_UNKNOWN']],
+  [3_000, ['done', 'CLOSED']],
+  [9_000, ['COMMIT_UNKNOWN', 'CLOSED']],
 ])('with an earlier call of %i ms and a later one, a shutdown of 10 s gives %j', async (ms, outcomes) => {
   await served()
   const caller = processOf('caller')
@@ -23,6 +23,7 @@ test.each([
   }
   const earlier = callFor('carol', ms)
   const stopped = gracefulShutdown({ client: caller.client, signals: [], timeoutMs: 10_000 })()
+  await clock.advance(100)
   const later = callFor('dave', ms + 3_000)
   await clock.settle(stopped)
   expect(await Promise.all([earlier, later])).toEqual(outcomes)
