@@ -126,6 +126,12 @@ const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
     read: ({ messages }) => messages?.stuck,
   },
   {
+    name: 'mandate_fleet_paused_entities',
+    help: 'Entities of this process whose next message waits by the retry policy.',
+    aggregator: 'sum',
+    read: ({ messages }) => messages?.paused,
+  },
+  {
     name: 'mandate_fleet_suspect_entities',
     help: 'Entities of this process whose next message is suspected of having ended a process.',
     aggregator: 'sum',

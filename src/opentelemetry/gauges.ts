@@ -61,6 +61,12 @@ const gauges: readonly GaugeDefinition[] = [
     read: ({ stuck }) => stuck,
   },
   {
+    name: 'mandate.fleet.paused_entities',
+    description: 'Entities of this process whose next message waits by the retry policy.',
+    unit: '{entity}',
+    read: ({ paused }) => paused,
+  },
+  {
     name: 'mandate.fleet.suspect_entities',
     description: 'Entities of this process whose next message is suspected of having ended a process.',
     unit: '{entity}',

@@ -36,6 +36,7 @@ function series(pending: number, seconds: unknown, stuck: number): readonly unkn
     ['mandate.fleet.pending_messages', pending, attributes],
     ['mandate.fleet.oldest_due_message', seconds, attributes],
     ['mandate.fleet.stuck_entities', stuck, attributes],
+    ['mandate.fleet.paused_entities', 0, attributes],
     ['mandate.fleet.suspect_entities', 0, attributes],
     ['mandate.fleet.stopped_messages', 0, attributes],
   ]

@@ -52,10 +52,13 @@ function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatu
 
 function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
   if (messages === undefined || messages.pending + messages.stopped === 0) return []
-  const { pending, overdueMs, stuck, stuckMessages, stopped } = messages
+  const { pending, overdueMs, stuck, stuckMessages, stopped, paused = 0, mostDue = [] } = messages
+  const named = mostDue.map(({ entity, due }) => `'${entity}' (${due})`).join(', ')
   const unnamed = stuck - stuckMessages.length
   return [
     `Pending messages of ${memberId}: ${pending}, overdue by up to ${Math.round(overdueMs / 1_000)} s.`,
+    ...(named === '' ? [] : [`Most due messages of ${memberId}: ${named}.`]),
+    ...(paused > 0 ? [`Entities of ${memberId} that wait by the retry policy: ${paused}.`] : []),
     ...stuckMessages.map(stuckText),
     ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
     ...(stopped > 0 ? [`${stoppedText(stopped)} to ${memberId}; use \`mandate fleet messages\`.`] : []),

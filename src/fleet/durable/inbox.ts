@@ -10,6 +10,7 @@ import { parseAttemptsKey } from '../../format/fleet/attempts.js'
 import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
 import { covers, type Mark } from '../../format/fleet/mark.js'
 import { encodeMessageKey, entityBytesOf, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import type { DueEntity } from '../../format/fleet/message-report.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
   entityBytesOfTimers,
@@ -64,6 +65,8 @@ interface Hold {
 
 /** References to deleted messages stay in the queue until they outnumber the pending ones by so many. */
 const maxSpareRefs = 1_024
+/** Reports name no entity with fewer due messages, and so look at few entities. */
+const longQueue = 100
 const noneDue = { dueAt: Number.POSITIVE_INFINITY }
 
 export class Inbox {
@@ -91,6 +94,10 @@ export class Inbox {
   readonly #due = new Map<EntityName, DueMessages>()
   /** Those of `#due` that do not pause. A figure that is read often must not cost more for each entity that does. */
   readonly #unpaused = new Set<DueMessages>()
+  /** How many messages the others have. */
+  #pausedMessages = 0
+  /** Those of `#due` that have had a long queue. */
+  readonly #long = new Map<EntityName, DueMessages>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
   /** Spares each reading of the metrics a walk over thousands of failing entities. */
   #oldest: { readonly due?: DueMessages; readonly dueAt: number } = noneDue
@@ -124,6 +131,18 @@ export class Inbox {
       (at, held) => Math.min(at, held.queue.earliest.firstDueAt),
       queue.earliest.firstDueAt,
     )
+  }
+
+  get longQueues(): readonly DueEntity[] {
+    return [...this.#long].flatMap(([entity, { size }]) => (size < longQueue ? [] : { entity, due: size }))
+  }
+
+  /** It may be too high, by references to deleted messages that have not had their turn. */
+  dueCountAt(now: number): number {
+    let count = this.#pausedMessages + this.#waiting.undelayed.size + this.#waiting.timers.countDue(now)
+    for (const { queue } of this.#held.values()) count += queue.size
+    for (const { size } of this.#unpaused) count += size
+    return Math.max(0, Math.min(count, this.count))
   }
 
   get stoppedCount(): number {
@@ -280,7 +299,7 @@ export class Inbox {
     for (let ref = this.#takeDue(now); ref !== undefined; ref = this.#takeDue(now)) {
       const message = this.find(ref)
       const isAdmitted = message !== undefined && !this.#holdBack(message, open)
-      if (isAdmitted) this.dueOf(message.entity).add(message)
+      if (isAdmitted) this.#admit(message)
       if (ref.dueAt < this.#oldest.dueAt) this.#oldest = noneDue
       yield isAdmitted ? message.entity : undefined
     }
@@ -300,6 +319,7 @@ export class Inbox {
   setPaused(entity: EntityName, isPaused: boolean, now: number): void {
     const due = this.dueOf(entity)
     due.pausedUntil = now
+    if (isPaused === this.#unpaused.has(due)) this.#pausedMessages += isPaused ? due.size : -due.size
     if (isPaused) this.#unpaused.delete(due)
     else this.#unpaused.add(due)
     if (due === this.#oldest.due) this.#oldest = noneDue
@@ -309,7 +329,8 @@ export class Inbox {
   release(entity: EntityName): void {
     const due = this.#due.get(entity)
     this.#due.delete(entity)
-    if (due !== undefined) this.#unpaused.delete(due)
+    this.#long.delete(entity)
+    if (due !== undefined && !this.#unpaused.delete(due)) this.#pausedMessages -= due.size
     if (due === this.#oldest.due) this.#oldest = noneDue
     for (const discard of due?.discards ?? []) this.#discards.set(discard.id, discard)
     due?.walk((ref) => {
@@ -336,6 +357,14 @@ export class Inbox {
     const discards = [...this.#discards.values()]
     this.#discards.clear()
     return discards
+  }
+
+  #admit(message: PendingMessage): void {
+    const due = this.dueOf(message.entity)
+    const before = due.size
+    due.add(message)
+    if (!this.#unpaused.has(due)) this.#pausedMessages += due.size - before
+    if (due.size === longQueue) this.#long.set(message.entity, due)
   }
 
   #takeTombstone(key: Uint8Array, record: SettledRecord): void {

@@ -109,6 +109,12 @@ export class MessageHeap {
     }
   }
 
+  /** For a heap of timers. It visits only those that are due, from the place `at` down. */
+  countDue(now: number, at = 0): number {
+    if (at >= this.size || (this.#items[3 * at] ?? 0) > now) return 0
+    return 1 + this.countDue(now, 2 * at + 1) + this.countDue(now, 2 * at + 2)
+  }
+
   keepOnly(isWanted: (ref: MessageRef) => boolean): void {
     for (const ref of this.drain()) if (isWanted(ref)) this.add(ref)
   }

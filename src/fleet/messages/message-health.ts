@@ -4,7 +4,7 @@ import type { Runtime } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
 import { type Attempts, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
-import { type MessageReport, stoppedText } from '../../format/fleet/message-report.js'
+import { type MessageReport, mostDueOf, stoppedText } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Inbox } from '../durable/inbox.js'
@@ -76,7 +76,7 @@ export class MessageHealth {
 
   /** The figures of pending and stuck messages that this member publishes for other processes. */
   get report(): MessageReport {
-    const { pending, overdueMs, stuck, stopped } = this.stats
+    const { pending, overdueMs, stuck, stopped, paused } = this.stats
     const [now, indexed] = [this.#options.membership.brokerNow(), this.#indexed()]
     const lagMs = indexed.reduce((ms, partition) => Math.max(ms, partition.lagMsAt(now)), 0)
     const stuckMessages = this.#firstStuck.map(({ entity, id, attempts }) => ({
@@ -85,7 +85,20 @@ export class MessageHealth {
       attempts: attempts.failures,
       error: attempts.error ?? '',
     }))
-    return { pending, overdueMs, lagMs, stuck, stuckMessages, stopped, partitions: indexed.length }
+    const due = indexed.reduce((sum, { inbox }) => sum + inbox.dueCountAt(now), 0)
+    const mostDue = mostDueOf(indexed.flatMap(({ inbox }) => inbox.longQueues))
+    return {
+      pending,
+      overdueMs,
+      lagMs,
+      stuck,
+      stuckMessages,
+      stopped,
+      partitions: indexed.length,
+      due,
+      mostDue,
+      paused,
+    }
   }
 
   /** `error` is set if an attempt has just failed in this process. */

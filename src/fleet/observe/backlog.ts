@@ -1,5 +1,5 @@
 /** Implements `Fleet.backlog`: adds up what the live members have published about their messages. */
-import type { MessageReport } from '../../format/fleet/message-report.js'
+import { type MessageReport, mostDueOf } from '../../format/fleet/message-report.js'
 import type { MemberStatus } from './status.js'
 
 /** The result of `Fleet.backlog`. */
@@ -24,6 +24,9 @@ export function backlogOf(members: readonly MemberStatus[], partitionCount: numb
     stuck: reports.reduce((sum, { stuck }) => sum + stuck, 0),
     stuckMessages: reports.flatMap(({ stuckMessages }) => stuckMessages),
     stopped: reports.reduce((sum, { stopped }) => sum + stopped, 0),
+    due: reports.reduce((sum, { due = 0 }) => sum + due, 0),
+    mostDue: mostDueOf(reports.flatMap(({ mostDue = [] }) => mostDue)),
+    paused: reports.reduce((sum, { paused = 0 }) => sum + paused, 0),
     partitions,
     isComplete: partitions === partitionCount,
   }

@@ -20,7 +20,13 @@ import {
 } from '../bytes.js'
 import { maxNameBytes, nameBytes, readName } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
-import { encodeMessageReport, type MessageReport, readMessageReport } from './message-report.js'
+import {
+  encodeDueReport,
+  encodeMessageReport,
+  type MessageReport,
+  readDueReport,
+  readMessageReport,
+} from './message-report.js'
 import {
   atLeast,
   checkedInteger,
@@ -68,7 +74,7 @@ export function utilisationOf(row: Pick<LoadRow, 'axes'> | undefined): number {
 const steps = 1000
 const entitySteps = 1_000_000
 /** The golden vectors use the tag 2 as one that no reader knows. */
-const tags = ['stranded', 'hottest', undefined, 'messages'] as const
+const tags = ['stranded', 'hottest', undefined, 'messages', 'due'] as const
 
 /** The bytes of a load row. Throws `CONFIG` for a field that does not fit. */
 export function encodeLoadRow(row: LoadRow): Uint8Array {
@@ -77,6 +83,7 @@ export function encodeLoadRow(row: LoadRow): Uint8Array {
     hottestField(row.hottest),
     undefined,
     row.messages && encodeMessageReport(row.messages),
+    row.messages && encodeDueReport(row.messages),
   ])
   const writer = byteWriter(34 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -110,7 +117,8 @@ export function decodeLoadRow(bytes: Uint8Array): LoadRow {
   const stranded = textOf(fields, 'stranded')
   const hottest = contentOf(fields, 'hottest', readHottest) ?? []
   const messages = contentOf(fields, 'messages', readMessageReport)
-  return { ...row, stranded, hottest, ...(messages !== undefined && { messages }) }
+  const due = contentOf(fields, 'due', readDueReport)
+  return { ...row, stranded, hottest, ...(messages !== undefined && { messages: { ...messages, ...due } }) }
 }
 
 function writeRate(writer: ByteWriter, field: string, rate: number): void {

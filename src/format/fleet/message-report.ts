@@ -16,6 +16,14 @@ export interface StuckMessage {
   readonly error: string
 }
 
+/** An entity that has many due messages. */
+export interface DueEntity {
+  /** The name of the entity. */
+  readonly entity: string
+  /** How many messages are due for it. */
+  readonly due: number
+}
+
 /** The pending messages in the partitions of one member, or of a whole fleet. */
 export interface MessageReport {
   /** The number of pending messages, including timers that are not due. */
@@ -35,8 +43,17 @@ export interface MessageReport {
   readonly stopped: number
   /** The number of partitions that were counted. A member does not count a partition that it is still reading. */
   readonly partitions: number
+  /** About how many of the pending messages are due, including those behind a failing one. Release 0.5.0 does not report it. */
+  readonly due?: number
+  /** The five entities with the most due messages, among those that have at least 100. Set if `due` is. */
+  readonly mostDue?: readonly DueEntity[]
+  /** The number of entities that wait by the retry policy. Set if `due` is. */
+  readonly paused?: number
 }
 
+type DueReport = Pick<MessageReport, 'due' | 'mostDue' | 'paused'>
+
+const maxMostDue = 5
 const counts = ['pending', 'overdueMs', 'lagMs', 'stuck', 'stopped', 'partitions'] as const
 /** `errorTextOf` leaves 300 characters, of up to four bytes each. */
 const maxErrorBytes = 1_200
@@ -74,6 +91,35 @@ export function readMessageReport(reader: ByteReader, field: string): MessageRep
     stuckMessages.push({ entity, id, attempts, error: readText(reader, field, maxErrorBytes) })
   }
   return { ...numbers, stuckMessages }
+}
+
+/** These figures have a field of their own, because the stuck messages reach to the end of theirs. */
+export function encodeDueReport({ due, paused = 0, mostDue = [] }: DueReport): Uint8Array | undefined {
+  if (due === undefined) return undefined
+  const entries = mostDue.map((one) => ({ count: one.due, name: utf8(one.entity) }))
+  const writer = byteWriter(entries.reduce((size, { name }) => size + 10 + name.byteLength, 16))
+  writeInt64(writer, 'due', BigInt(due))
+  writeInt64(writer, 'paused', BigInt(paused))
+  for (const { count, name } of entries) {
+    writeInt64(writer, 'due', BigInt(count))
+    writeString(writer, name)
+  }
+  return writer.bytes
+}
+
+/** Uses up the reader. @throws `FORMAT` */
+export function readDueReport(reader: ByteReader, field: string): DueReport {
+  const count = (): number => Number(atLeast(0n, readInt64)(reader, field))
+  const [due, paused] = [count(), count()]
+  const mostDue: DueEntity[] = []
+  while (reader.offset < reader.end) mostDue.push({ due: count(), entity: readName(reader, field) })
+  return { due, mostDue, paused }
+}
+
+export function mostDueOf(entities: readonly DueEntity[]): readonly DueEntity[] {
+  return entities
+    .toSorted((one, next) => next.due - one.due || (one.entity < next.entity ? -1 : 1))
+    .slice(0, maxMostDue)
 }
 
 /** A sentence without its full stop, for people. */

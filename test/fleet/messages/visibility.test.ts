@@ -96,6 +96,9 @@ describe('the backlog', () => {
       stopped: 0,
       stuck: 0,
       stuckMessages: [],
+      due: 0,
+      mostDue: [],
+      paused: 0,
       partitions,
       isComplete: true,
     }

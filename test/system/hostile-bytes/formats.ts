@@ -49,6 +49,7 @@ const loadWithMessages = encodeLoadRow({
   ...{ session: 7n, axes: { event_loop: 0, cpu: 0, sends: 0, custom: 0 }, bytes: 0, records: 0, hottest: [] },
   messages: {
     ...{ pending: 3, overdueMs: 900, lagMs: 20, stuck: 1, stopped: 2, partitions: 4 },
+    ...{ due: 120, paused: 1, mostDue: [{ entity: 'bob', due: 110 }] },
     stuckMessages: [{ entity: 'ann', id: '7Zk2pQ0aLx9RtB4w', attempts: 3, error: 'Broken' }],
   },
 })

@@ -32,6 +32,7 @@ export function messagesIn(members) {
     pending: reports.reduce((sum, { pending }) => sum + pending, 0),
     overdueMs: Math.max(0, ...reports.map(({ overdueMs }) => overdueMs)),
     stuck: reports.reduce((sum, { stuck }) => sum + stuck, 0),
+    paused: reports.reduce((sum, { paused = 0 }) => sum + paused, 0),
     stopped: reports.reduce((sum, { stopped }) => sum + stopped, 0),
     stuckMessages: reports.flatMap(({ stuckMessages }) => stuckMessages),
   }
@@ -60,7 +61,7 @@ export function sumsOf(members) {
   const owned = members.reduce((sum, member) => sum + member.owned, 0)
   const partitions = members.reduce((sum, member) => sum + (member.partitions ?? 0), 0)
   const isByPartition = members.some((member) => member.partitions !== undefined)
-  const { pending, overdueMs, stuck } = messagesIn(members)
+  const { pending, overdueMs, stuck, paused } = messagesIn(members)
   const overdue = overdueMs < 1_000 ? '' : `, overdue by up to ${Math.round(overdueMs / 1_000).toLocaleString()} s`
   return [
     `Members: ${counts.join(', ')}.`,
@@ -69,6 +70,7 @@ export function sumsOf(members) {
       ? []
       : [`Entities and shards: ${(owned - partitions).toLocaleString()}.`]),
     ...(pending === 0 ? [] : [`Pending messages: ${pending.toLocaleString()}${overdue}.`]),
+    ...(paused === 0 ? [] : [`Entities that wait by the retry policy: ${paused.toLocaleString()}.`]),
     ...(stuck === 0 ? [] : [`Stuck entities: ${stuck.toLocaleString()}.`]),
   ].join(' ')
 }
