@@ -1,5 +1,5 @@
 // Moves money as another team's topic asks. Each command gets one result, however these processes crash. They need the
-// topics `transfers` (12 partitions) and `transfer-results`. The steps: docs/guides/entity-examples.md#transfer-money
+// topics `transfers` and `transfer-results`. The steps: docs/guides/entity-examples.md#transfer-money
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { defineEntity } from 'mandate/entities'
 
@@ -23,8 +23,9 @@ const Account = defineEntity({
   },
 })
 
-// A command is { "from": "ann", "to": "bob", "amount": 30 }. A throw would stop the shard at this command for ever.
-function recordFor(id, value) {
+// A command is { "from": "ann", "to": "bob", "amount": 30 }. An invalid one gets a result too, and no dead letter.
+function recordFor({ partition, offset, value }) {
+  const id = `${partition}-${offset}`
   try {
     const { from, to, amount } = JSON.parse(String(value))
     if (!Number.isSafeInteger(amount) || amount <= 0) throw new Error('The amount must be a whole number above 0')
@@ -40,9 +41,4 @@ const logger = { ...console, debug() {} } // It gets the errors of methods.
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
 gracefulShutdown({ client })
 const accounts = await Account.serve({ client })
-await accounts.fleet.lead('transfers', 12, async (shard) => {
-  for await (const { messages, offsets } of shard.read('transfers', { groupId: 'accounts', from: 'earliest' })) {
-    const records = messages.map(({ offset, value }) => recordFor(`${shard.number}-${offset}`, value))
-    await shard.send(records, { offsets })
-  }
-})
+await accounts.feed('transfers', recordFor, { groupId: 'accounts' })

@@ -23,7 +23,13 @@ export { bytesOfSends, Call, type Caller, checkNoNote, type Positions, plainCall
 export { encodedValue, prepareRecords } from '../producer/codec.js'
 export { checkNotOwn, ownTopics } from '../producer/own-topics.js'
 export { Producer } from '../producer/producer.js'
-export { isMessageRecord, type MessageRecord, type PreparedSend, prepareSend } from '../producer/records.js'
+export {
+  checkTopicName,
+  isMessageRecord,
+  type MessageRecord,
+  type PreparedSend,
+  prepareSend,
+} from '../producer/records.js'
 export { tracedSend } from '../producer/traced-send.js'
 export { TransactionSize } from '../producer/transaction-size.js'
 export { type LeadTools, leadForEver } from '../roles/campaign/lead.js'

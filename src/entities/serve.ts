@@ -59,6 +59,7 @@ export function entitiesOf(
     behaviour?.methods.has(name) === true || behaviour?.reads.has(name) === true
   return {
     fleet,
+    feed: (topic, toMessages, feedOptions) => fleet.feed(topic, toMessages, feedOptions),
     get(name) {
       const entity = parseEntityName(internals.settings.fleet, name)
       const callOf =

@@ -3,11 +3,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type {
   DurableOptions,
   FailedMessage,
+  FeedOptions,
   Fleet,
   FleetOptions,
   MessageOptions,
   ReceiveTurn,
   RetryPolicy,
+  ToMessages,
 } from '../fleet/index.js'
 import type { CoordinationClient, GuardedRecord } from '../index.js'
 
@@ -180,6 +182,8 @@ export interface Entities<State, M, R> {
   get(name: string): Stub<M> & Stub<R>
   /** Does what `turn.forget()` does, as a call. */
   forget(name: string, options?: CallOptions): Promise<void>
+  /** Turns each record of a topic into messages, exactly once, as `Fleet.feed` does. Resolves when the feed is stopped. */
+  feed(topic: string, toMessages: ToMessages, options?: FeedOptions): Promise<void>
   /** The fleet that holds the entities, for health, listings and operations. */
   readonly fleet: Fleet<undefined, State>
 }

@@ -15,9 +15,10 @@ import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { Leftover } from './cleanup/leftover-rows.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity, WithUpdate } from './entities/handle.js'
+import { type FeedOptions, feedPlanOf, type ToMessages } from './feeds/options.js'
 import { type FleetInternals, lendFleet } from './internals.js'
 import { type LogSource, logSourceOf } from './log/log-source.js'
-import { type MessageOptions, messageRecord } from './messages/message-record.js'
+import { checkTakesMessages, type MessageOptions, messageRecord } from './messages/message-record.js'
 import { type Backlog, backlogOf } from './observe/backlog.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
 import { ownersOverTime, type PastOwner } from './observe/history.js'
@@ -377,6 +378,29 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   ): Promise<void> {
     checkOptionsOf.lead(options, this.#client.services.diagnostics)
     await this.#participation.lead(defineSet(this.#settings.fleet, set, shards, work), options.signal)
+  }
+
+  /**
+   * Turns each record of a topic into messages to entities, exactly once. The processes that make this call share the
+   * topic's partitions, also those that are added later. The feed pauses while a member has 500,000 due messages.
+   *
+   * If `toMessages` throws, the record goes to `deadLetters`. Without that option, or if the error tells of an outage,
+   * the partition waits and the record is tried again. The call resolves once `signal` has aborted, or this process has
+   * left the fleet.
+   *
+   * @example
+   * ```ts
+   * await fleet.feed('deposits', ({ key, value }) => fleet.message(String(key), JSON.parse(String(value))), {
+   *   deadLetters: 'bad-deposits',
+   * })
+   * ```
+   * @throws what `lead` throws; `REFUSED` if one of the topics does not exist, or may not be described.
+   */
+  async feed(topic: string, toMessages: ToMessages, options: FeedOptions = {}): Promise<void> {
+    const { fleet, durable } = this.#settings
+    checkOptionsOf.feed(options, this.#client.services.diagnostics)
+    checkTakesMessages(fleet, durable)
+    await this.#participation.feed(feedPlanOf(fleet, topic, toMessages, options), options.signal)
   }
 
   /**

@@ -8,7 +8,7 @@
  */
 
 export type { EntityReason } from '../format/fleet/entity.js'
-export type { MessageReport, StuckMessage } from '../format/fleet/message-report.js'
+export type { DueEntity, MessageReport, StuckMessage } from '../format/fleet/message-report.js'
 export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
 export type { Leftover } from './cleanup/leftover-rows.js'
@@ -31,6 +31,7 @@ export type {
 } from './durable/options.js'
 export type { OpenOptions } from './entities/entities.js'
 export type { DurableEntity, OwnedEntity, Ownership, Updatable, WithUpdate } from './entities/handle.js'
+export type { FedMessages, FedRecord, FeedOptions, ToMessages } from './feeds/options.js'
 export { Fleet } from './fleet.js'
 export type { LastTerm } from './log/last-term.js'
 export type { MessageOptions } from './messages/message-record.js'

@@ -5,6 +5,7 @@ import { askTable } from '../client/internals.js'
 import type { AskOptions } from '../index.js'
 import { isDelay } from './durable/named-timers.js'
 import type { OpenOptions } from './entities/entities.js'
+import type { FeedOptions } from './feeds/options.js'
 import type { MessageOptions } from './messages/message-record.js'
 import type { EntityFilter } from './observe/list.js'
 import type { DrainOptions } from './operate/admission.js'
@@ -25,6 +26,7 @@ interface FleetCalls {
   readonly discard: AskOptions
   readonly forget: AskOptions
   readonly lead: SignalAlone
+  readonly feed: FeedOptions
   readonly describe: AskOptions
   readonly history: AskOptions
   readonly entities: AskOptions & EntityFilter
@@ -86,6 +88,13 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
   discard: optionChecker('fleet.discard', askTable),
   forget: optionChecker('fleet.forget', askTable),
   lead: optionChecker('fleet.lead', { signal }),
+  feed: optionChecker('fleet.feed', {
+    groupId: unchecked,
+    from: unchecked,
+    maxMessages: unchecked,
+    deadLetters: aString,
+    signal: aSignal,
+  }),
   describe: optionChecker('fleet.describe', askTable),
   history: optionChecker('fleet.history', askTable),
   entities: optionChecker('fleet.entities', { ...askTable, owner: text, contains: text, after: text }),

@@ -23,6 +23,9 @@ import { ClaimedEntities } from './entities/claimed-entities.js'
 import type { Entities, EntitiesOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
+import { maxDueMessages } from './feeds/backpressure.js'
+import { Feeds } from './feeds/feeds.js'
+import type { FeedPlan } from './feeds/options.js'
 import { type FleetLog, staleView } from './log/fleet-log.js'
 import { loadOf } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
@@ -122,6 +125,8 @@ export class Participation<State> {
   readonly calls: CallHealth
   /** Set it before `join`, so that the member's first row has it. */
   callAccess: CallAccess | undefined
+  /** The bound at which feeds pause. Tests lower it before the first `feed`. */
+  maxDue: number = maxDueMessages
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
   readonly #source: LogSource
@@ -303,11 +308,23 @@ export class Participation<State> {
     return this.#leaving.done
   }
 
-  async lead(set: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
+  lead(set: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
+    return this.#untilStopped(signal, (parts) => this.#shardsOf(parts).lead(set, signal))
+  }
+
+  feed(plan: FeedPlan, signal: AbortSignal | undefined): Promise<void> {
+    return this.#untilStopped(signal, (parts) => this.#feedsOf(parts).run(plan, signal))
+  }
+
+  /** Runs `work` as a member. Resolves when the signal or the member's leaving has ended it. */
+  async #untilStopped(
+    signal: AbortSignal | undefined,
+    work: (parts: MemberParts<State>) => Promise<void>,
+  ): Promise<void> {
     if (this.#client.isShuttingDown()) return
     this.#client.closing.throwIfAborted()
     try {
-      await this.#shardsOf(await this.enter(signal)).lead(set, signal)
+      await work(await this.enter(signal))
     } catch (error) {
       if (error !== signal?.reason && !isCoordinationError(error, 'CLOSED')) throw error
     }
@@ -364,6 +381,14 @@ export class Participation<State> {
       [...workloads].find((workload) => workload instanceof Shards) ?? new Shards(member, this.#client.services)
     workloads.add(shards)
     return shards
+  }
+
+  #feedsOf(parts: MemberParts<State>): Feeds {
+    const feeds =
+      [...parts.workloads].find((workload) => workload instanceof Feeds) ??
+      new Feeds(parts.member, this.#client.services, this.#shardsOf(parts), this.maxDue)
+    parts.workloads.add(feeds)
+    return feeds
   }
 
   #takePartitions(parts: MemberParts<State>): void {

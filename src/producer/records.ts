@@ -138,10 +138,10 @@ let lastValidTopic = 'topic'
 const noHeaders: readonly FieldHeader[] = []
 
 /** @throws `CONFIG` */
-export function checkTopicName(topic: unknown): void {
+export function checkTopicName(topic: unknown, option = 'topic'): void {
   if (topic === lastValidTopic) return
   if (typeof topic !== 'string' || !topicName.test(topic))
-    throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+    throw badValueError(option, topic, '1 to 249 of a-z A-Z 0-9 . _ -')
   lastValidTopic = topic
 }
 

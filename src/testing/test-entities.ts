@@ -1,12 +1,14 @@
 /** Serves definitions on a cluster in memory, for tests that await calls and skip time. */
 import { badValueError } from '../base/config-errors.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'
+import { sleep } from '../base/runtime.js'
 import { CoordinationClient } from '../client/client.js'
 import { internalsOf } from '../client/internals.js'
 import type { Entities, EntitiesOf, ServeOptions } from '../entities/types.js'
 import { internalsOfFleet } from '../fleet/internals.js'
 import type { Mailbox } from '../fleet/messages/mailbox.js'
 import type { Mailboxes } from '../fleet/messages/mailboxes.js'
+import { coldStartMs } from '../fleet/shards/shard-set.js'
 import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import { MemoryNetwork } from './memory-network.js'
@@ -78,6 +80,7 @@ export async function testEntities(
 
   const served = new Map<string, AnyEntities>()
   let advancing: Promise<unknown> = Promise.resolve()
+  let feedsStarted: Promise<void> | undefined
   const partitions = (): readonly Mailboxes[] =>
     [...served.values()].flatMap(({ fleet }) => internalsOfFleet(fleet).participation.mailboxes)
   const mailboxes = (): readonly Mailbox[] => partitions().flatMap((partition) => [...partition.all])
@@ -92,11 +95,13 @@ export async function testEntities(
     try {
       return await time.settle(call)
     } finally {
+      await feedsStarted
       await time.until(() => receiving().every((mailbox) => earlier.has(mailbox)))
     }
   }
 
   async function advance(ms: number): Promise<void> {
+    await feedsStarted
     const end = time.now + ms
     const attemptsBefore = new Map(mailboxes().map((mailbox) => [mailbox, mailbox.status.attempts]))
     for (;;) {
@@ -120,7 +125,12 @@ export async function testEntities(
       const entities = (await time.settle(definition.serve({ client }))) as AnyEntities
       const { participation } = internalsOfFleet(entities.fleet)
       await time.until(() => participation.servesAll)
-      served.set(definition.name, withCallsThrough(entities, withMessages))
+      const feed: AnyEntities['feed'] = (...args) => {
+        // The shards are claimed in the first round after the cold start.
+        feedsStarted = time.settle(sleep(runtime, 3 * coldStartMs))
+        return entities.feed(...args)
+      }
+      served.set(definition.name, { ...withCallsThrough(entities, withMessages), feed })
     }
   } catch (error) {
     await close()

@@ -24,12 +24,17 @@ export function messageRecord(
   body: unknown,
   { afterMs = 0 }: MessageOptions,
 ): MessageRecord {
-  if (durable?.isByPartition === false) {
-    const message = `Only the entities of a fleet with placement: 'partition' take messages, and '${fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
-    throw coordinationError('CONFIG', message, { option: 'placement' })
-  }
+  checkTakesMessages(fleet, durable)
   const entity = parseEntityName(fleet, name)
   const key = encodeMessageKey({ afterMs: Math.ceil(afterMs), id: '', entity })
   const value = encodeMessageValue(encodeBody({ fleet, entity }, body))
   return { topic: stateTopic(coordinationTopic, fleet), messages: [{ key, value }], isMessage: true }
+}
+
+/** @throws `CONFIG` */
+export function checkTakesMessages(fleet: FleetName, durable: DurableSettings | undefined): void {
+  if (durable?.isByPartition === false) {
+    const message = `Only the entities of a fleet with placement: 'partition' take messages, and '${fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
+    throw coordinationError('CONFIG', message, { option: 'placement' })
+  }
 }

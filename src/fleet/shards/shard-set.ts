@@ -18,6 +18,8 @@ export interface SetDefinition {
   readonly shards: readonly EntityName[]
   /** Set for shards whose moves are prepared. They are claimed without the wait of a cold start. */
   readonly moves?: MoveRules
+  /** Set if each member changes the number of shards with that of a topic's partitions, so that a mismatch passes. */
+  readonly followsTopic?: boolean
   start(ownership: Ownership, shard: ShardStart): ShardWorker
 }
 
@@ -55,7 +57,13 @@ const maxShards = 10_000
 /** If no shard has an owner yet, a member waits this long to claim, so the first to start does not take them all. */
 export const coldStartMs = 1_000
 
-export function defineSet(fleet: FleetName, name: string, shards: number, work: ShardWork): SetDefinition {
+export function defineSet(
+  fleet: FleetName,
+  name: string,
+  shards: number,
+  work: ShardWork,
+  followsTopic = false,
+): SetDefinition {
   if (!Number.isInteger(shards) || shards < 1 || shards > maxShards) {
     throw badValueError('shards', shards, `a whole number from 1 to ${maxShards}`)
   }
@@ -64,9 +72,10 @@ export function defineSet(fleet: FleetName, name: string, shards: number, work: 
     throw badValueError('set', name, "another name, because placement: 'partition' uses this one")
   return {
     name,
+    followsTopic,
     shards: Array.from({ length: shards }, (_, number) => shardName(fleet, name, number)),
     start: (ownership, { number, reading, traffic, misused }) =>
-      new Worker({ ownership, number, shards, reading, traffic, misused }, work),
+      new Worker({ ownership, number, shards, followsTopic, reading, traffic, misused }, work),
   }
 }
 
@@ -154,7 +163,7 @@ export class ShardSet {
     if (session > this.#lastJoin.session) this.#lastJoin = { session, seenAt: now }
     const plan = planOf(membership.log.view, shards, participants, this.#context)
     const { inForce = shards.length } = plan
-    if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped) {
+    if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped && !this.definition.followsTopic) {
       const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It begins when they have left`
       this.#services.diagnostics.alert({ fleet: membership.fleet }, message)
     }

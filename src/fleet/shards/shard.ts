@@ -58,6 +58,8 @@ export interface ShardTerm {
   readonly ownership: Ownership
   readonly number: number
   readonly shards: number
+  /** As in `SetDefinition`. */
+  readonly followsTopic: boolean
   readonly reading: ShardReading
   readonly traffic: Traffic
   /** Aborts when a planned handoff of the shard begins. */
@@ -91,7 +93,9 @@ export function openShard(term: ShardTerm): OpenShard {
     trackStalls: (topic) => reading.stalls.track(name, topic),
     warn: reading.warn,
     sendsSettled: () => commits.settled(),
-    counted: (topic, partitions, isFirst) => reading.noteCount(topic, partitions, shards, isFirst, signal),
+    counted: (topic, partitions, isFirst) => {
+      if (!term.followsTopic) reading.noteCount(topic, partitions, shards, isFirst, signal)
+    },
     writer: {
       name,
       commits,

@@ -102,9 +102,13 @@ export class Shards {
   async lead(definition: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
     const { name, shards } = definition
     if (this.leads(name)) {
-      throw coordinationError('CONFIG', `This process leads the set '${name}' already; call lead() once for each set`, {
-        option: 'set',
-      })
+      throw coordinationError(
+        'CONFIG',
+        `This process leads the set '${name}' already; call lead() once for each set, and feed() once for each topic`,
+        {
+          option: 'set',
+        },
+      )
     }
     const failure = deferred<never>()
     const set = new ShardSet(definition, this.#member, this.#services, failure.reject)

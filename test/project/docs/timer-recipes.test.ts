@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { runInThisContext } from 'node:vm'
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
+import { defineEntity } from '../../../src/entities/index.js'
 import * as fleet from '../../../src/fleet/index.js'
 import * as mandate from '../../../src/index.js'
 import * as testing from '../../../src/testing/index.js'
@@ -13,7 +14,7 @@ import { recipeOf } from './recipe-trial.js'
 useCluster(withDelays)
 
 function run(code: string, client?: mandate.CoordinationClient): Promise<void> {
-  const known = { ...mandate, ...fleet, ...testing, assert, client }
+  const known = { ...mandate, ...fleet, ...testing, defineEntity, assert, client }
   const compilerOptions = { target: ts.ScriptTarget.ES2022 }
   // In a block of its own, a recipe may declare one of these names itself.
   const source = `async ({ ${Object.keys(known)} }) => {{${code.replace(/^import .*\n/gm, '')}}}`
@@ -22,6 +23,21 @@ function run(code: string, client?: mandate.CoordinationClient): Promise<void> {
 
 test.each(['## Call `receive` directly', '## Let a timer fire'])('the test below "%s" passes', async (heading) => {
   await run(recipeOf('testing-messages.md', heading))
+})
+
+test("the giveUp of the guide to feeds empties a dead customer's queue", async () => {
+  await run(`
+    const fetch = async () => ({ ok: false, status: 503 })
+    \n${recipeOf('feeds.md', '## When the entities fall behind').replace('export ', '')}
+    const send = (_state, n, turn) => turn.send(Customer.message('acme').deliver(n))
+    const Sender = defineEntity({ name: 'senders', initial: () => ({}), methods: { send } })
+    const world = await testEntities([Customer, Sender])
+    for (let n = 0; n < 20; n++) await world.of(Sender).get('a').send(n)
+    await world.advance(70 * 60_000)
+    assert.equal(world.sent('undelivered').length, 0)
+    await world.advance(2 * 60_000)
+    assert.equal(world.sent('undelivered').length, 20)
+    await world.close()`)
 })
 
 describe('a timeout on input from a feed', { timeout: 120_000 }, () => {

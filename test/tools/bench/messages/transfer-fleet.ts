@@ -9,7 +9,7 @@ import { bankOn, storedBalances } from './bank.js'
 import type { Feed, Ledger } from './feed.js'
 import type { Commands, Setup } from './transfer-member.js'
 
-export interface Variant extends Pick<Setup, 'isService'> {
+export interface Variant extends Pick<Setup, 'isService' | 'usesFeed'> {
   readonly members: number
   readonly state: Account
 }
@@ -23,7 +23,7 @@ const patienceMs = 120_000
 export async function inMandate(bench: Bench, feed: Feed, variant: Variant): Promise<Ledger> {
   const stage = await defaultStage(bench, 'partition')
   await fill({ stage, accounts: feed.accounts }, false, variant.state)
-  const setup: Setup = { stage, feed, isService: variant.isService }
+  const setup: Setup = { stage, feed, isService: variant.isService, usesFeed: variant.usesFeed }
   const members = Array.from({ length: variant.members }, () => new Remote<Commands>('messages/transfer-member', setup))
   await Promise.all(members.map((member) => member.ask('join')))
   await untilShared(members, stage.partitions)

@@ -15,9 +15,11 @@ export interface Setup {
   readonly feed: Feed
   /** Whether `receive` is async and metrics are on. */
   readonly isService: boolean
+  /** Whether `fleet.feed` takes the place of the loop over `shard.read`. */
+  readonly usesFeed?: boolean | undefined
 }
 
-const { stage, feed, isService }: Setup = JSON.parse(process.argv[2] ?? '')
+const { stage, feed, isService, usesFeed }: Setup = JSON.parse(process.argv[2] ?? '')
 let credits = 0
 const bank = await bankOn(stage, () => credits++, isService)
 const { client, fleet } = bank
@@ -32,6 +34,8 @@ const commands = {
 
   /** A failure ends the process, and so fails the row. */
   feed(): void {
+    if (usesFeed)
+      return void fleet.feed(feed.topic, ({ key, value }) => fleet.message(String(key), JSON.parse(String(value))))
     void fleet.lead('transfers', feed.partitions, async (shard) => {
       for await (const { messages, offsets } of shard.read(feed.topic, { groupId: feed.topic })) {
         const debits = messages.map(({ key, value }) => fleet.message(String(key), JSON.parse(String(value))))

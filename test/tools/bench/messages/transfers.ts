@@ -13,7 +13,8 @@ import { inMandate, type Variant } from './transfer-fleet.js'
 
 /** The row of the CPU time has the rounds of the row of the rate, if that ran before it. */
 function mandateRows(name: string, variant: Variant): Record<'rate' | 'cpu', Subject> {
-  const row = (open: Subject['open']): Subject => ({ name, usesLibrary: true, missing: missingJava, open })
+  // Release 0.5.0 has no `feed`, so that row gets no twin of another commit.
+  const row = (open: Subject['open']): Subject => ({ name, usesLibrary: !variant.usesFeed, missing: missingJava, open })
   const start = (bench: Bench) => withFeed(bench, (feed) => inMandate(bench, feed, variant))
   const keyOf = ({ library, pair }: Bench): string => `transfers ${name} ${library} ${pair}`
   return {
@@ -38,6 +39,7 @@ const serviceRow = 'mandate, a service: async receive, metrics on'
 
 const mandate = [
   mandateRows(serviceRow, service),
+  mandateRows('mandate, that service with fleet.feed in place of its loop', { ...service, usesFeed: true }),
   mandateRows('mandate, ten members of that service', { ...service, members: 10 }),
   mandateRows('mandate, synchronous, no metrics', { ...service, isService: false }),
   mandateRows('mandate, plain: synchronous, no metrics, 200 bytes', {

@@ -1,0 +1,92 @@
+/**
+ * Estimates how many messages are due on the fullest member: what it has reported, and all that this process has sent
+ * too recently to be in that report. No I/O.
+ */
+import type { DueEntity } from '../../format/fleet/message-report.js'
+import { loadOf } from '../log/fleet-view.js'
+import { partitionsOwnedBy } from '../log/partitions.js'
+import type { Membership } from '../member/membership.js'
+import { tickMs } from '../placement/saturation.js'
+
+interface Fullest {
+  readonly member: string
+  readonly due: number
+  readonly mostDue: readonly DueEntity[]
+}
+
+/** An idle member does not publish an unchanged report again, so only time tells that a report includes a message. */
+const reportedAfterMs = tickMs + 1_000
+/** A partition that nobody counts for longer, beside others that are served, no longer holds back the feeds. */
+const longestMoveMs = 60_000
+
+export class DueEstimate {
+  readonly #member: Pick<Membership, 'log' | 'isExpired'>
+  #fullest: Fullest | undefined
+  /** Messages in flight, and those of `#settled` and `#recent`. */
+  #unreported = 0
+  /** Messages whose sends have settled since the last `refresh`. */
+  #settled = 0
+  readonly #recent: { readonly at: number; readonly count: number }[] = []
+  #incompleteSince: number | undefined
+
+  constructor(member: Pick<Membership, 'log' | 'isExpired'>) {
+    this.#member = member
+  }
+
+  get count(): number {
+    return (this.#fullest?.due ?? 0) + this.#unreported
+  }
+
+  /** Sentences for people, without the last full stop. */
+  get text(): string {
+    const { member, due = 0, mostDue = [] } = this.#fullest ?? {}
+    const named = mostDue.map((one) => `'${one.entity}' (${one.due})`).join(', ')
+    return [
+      ...(due > 0 ? [`Due on '${member}': ${due}`] : []),
+      ...(named === '' ? [] : [`Most are for ${named}`]),
+      ...(this.#unreported > 0 ? [`Sent since the members' reports: ${this.#unreported}`] : []),
+      ...(this.#incompleteSince === undefined ? [] : ['Some partitions have no owner that reports on them']),
+    ].join('. ')
+  }
+
+  noteSending(count: number): void {
+    this.#unreported += count
+  }
+
+  noteSettled(count: number): void {
+    this.#settled += count
+  }
+
+  /** Takes back `noteSending` for messages that were not written. */
+  noteUnsent(count: number): void {
+    this.#unreported -= count
+  }
+
+  refresh(now: number): void {
+    if (this.#settled > 0) this.#recent.push({ at: now, count: this.#settled })
+    this.#settled = 0
+    const { fullest, counted } = this.#survey()
+    this.#incompleteSince = counted === this.#member.log.view.partitions ? undefined : (this.#incompleteSince ?? now)
+    // The messages of a partition that moves are in no report, and its next owner must hold them all.
+    const isBlind =
+      this.#incompleteSince !== undefined && (counted === 0 || now - this.#incompleteSince < longestMoveMs)
+    if (!isBlind || (fullest?.due ?? 0) > (this.#fullest?.due ?? 0)) this.#fullest = fullest
+    if (isBlind) return
+    while (now - (this.#recent[0]?.at ?? now) >= reportedAfterMs) this.#unreported -= this.#recent.shift()?.count ?? 0
+  }
+
+  #survey(): { readonly fullest: Fullest | undefined; readonly counted: number } {
+    const { view } = this.#member.log
+    let fullest: Fullest | undefined
+    let counted = 0
+    for (const member of view.members.newest.keys()) {
+      const report = loadOf(view, member)?.messages
+      if (report === undefined || this.#member.isExpired(member)) continue
+      // Release 0.5.0 reports no `due`. Its `pending` cannot stand in, because that includes timers.
+      const { due = 0, mostDue = [], partitions } = report
+      counted += Math.min(partitions, partitionsOwnedBy(view, member) ?? 0)
+      if (due > (fullest?.due ?? 0)) fullest = { member, due, mostDue }
+    }
+    return { fullest, counted }
+  }
+}
