@@ -12,13 +12,13 @@ export type { DueEntity, MessageReport, StuckMessage } from '../format/fleet/mes
 export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
 export type { Leftover } from './cleanup/leftover-rows.js'
+export type { Migration, ReversibleMigration } from './durable/migrations.js'
 export type {
   Change,
   DurableOptions,
   EntityChange,
   EntityTurn,
   FailedMessage,
-  Migration,
   NamedChange,
   NamedTimer,
   NamedTurn,

@@ -188,6 +188,7 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     throw badValueError('placement', placement, "'partition', because durable.receive is set")
   }
   if (address !== undefined) checkAddress(address)
+  const shapes = { shape: durable?.storedShape, readableShape: durable?.migrations.length }
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
   return {
     fleet,
@@ -201,7 +202,7 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     hasFinish: finish !== undefined,
     capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },
     cost,
-    facts: { ...flags, address, location, weight, programVersion: version, shape: durable?.migrations.length },
+    facts: { ...flags, address, location, weight, programVersion: version, ...shapes },
   }
 }
 

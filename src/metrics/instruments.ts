@@ -15,6 +15,7 @@ export interface Instruments {
   readonly entitySteps: Counter<'fleet' | 'step' | 'outcome'>
   readonly calls: Counter<'fleet' | 'method' | 'outcome'>
   readonly dormant: Counter<'fleet'>
+  readonly irreversible: Counter<'fleet'>
   readonly waitingReaders: Gauge<'fleet' | 'reason'>
   readonly renewalSeconds: Histogram<'role'>
   readonly handoverSeconds: Histogram<'role'>
@@ -46,6 +47,7 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     entitySteps: counter('mandate_entity_steps_total', ['fleet', 'step', 'outcome'], 'Steps of entities that ended.'),
     calls: counter('mandate_entity_calls_total', ['fleet', 'method', 'outcome'], 'Calls that this process made.'),
     dormant: counter('mandate_dormant_entities_total', ['fleet'], 'Entities that were found owned and not served.'),
+    irreversible: counter('mandate_irreversible_states_total', ['fleet'], 'Stored states that down could not undo.'),
     waitingReaders: new Gauge({
       name: 'mandate_shard_readers_waiting',
       help: 'Readers of shards that are held up.',
@@ -123,6 +125,7 @@ export function zeroMethod(instruments: Instruments, fleet: string, method: stri
 /** As `zeroRole`. It may be called again: no value changes. */
 export function zeroFleet(instruments: Instruments, fleet: string, isDurable: boolean): void {
   instruments.dormant.inc({ fleet }, 0)
+  if (isDurable) instruments.irreversible.inc({ fleet }, 0)
   for (const [step, outcomes] of Object.entries({ ...steps, ...(isDurable && durableSteps) }))
     for (const outcome of outcomes) instruments.entitySteps.inc({ fleet, step, outcome }, 0)
 }

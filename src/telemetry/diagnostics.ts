@@ -265,6 +265,8 @@ const channels = new Map(
 /** Sees the events and operations of one client. It must not throw. */
 export interface Observer extends TraceObserver {
   readonly events: { readonly [Name in DiagnosticName]?: (message: DiagnosticMessages[Name]) => void }
+  /** A state was committed in the newest shape in spite of `down`. */
+  storedIrreversible?(fleet: string): void
 }
 
 export interface Diagnostics {

@@ -89,7 +89,7 @@ export function fakeEntity<State = undefined, Stored = never>(
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const { alert: warn } = diagnosticsTo(undefined)
   const context = settings && cellContext({ runtime: systemRuntime, settings, warn }, leadership.remainingMs())
-  const updates = context && new Cell(context, new FakeStorage(fleet, name, leadership, settings.migrations.length))
+  const updates = context && new Cell(context, new FakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }

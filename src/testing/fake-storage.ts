@@ -5,6 +5,7 @@ import { noIds } from '../fleet/durable/remembered-ids.js'
 import { type StatePlace, stateSend } from '../fleet/durable/state-records.js'
 import type { EntityStorage, LoadedEntity, StateRecord } from '../fleet/durable/storage.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
+import { shapeIn, stateHeader } from '../format/fleet/state.js'
 import { decodeTimers, timersKey } from '../format/fleet/timers.js'
 import { stampHeaders } from '../format/stamp.js'
 import { type EncodedStamp, encodeStamp } from '../kafka/wire/bytes/record-buffer.js'
@@ -21,15 +22,13 @@ export const fakeStateTopic = '__state'
 export class FakeStorage implements EntityStorage {
   readonly names: EntityNames
   readonly #leadership: FakeLeadership
-  readonly #shape: number
   readonly #place: StatePlace
   readonly #stamp: EncodedStamp
 
-  constructor(fleet: FleetName, entity: EntityName, leadership: FakeLeadership, shape: number) {
+  constructor(fleet: FleetName, entity: EntityName, leadership: FakeLeadership) {
     const { role, number: term, token } = termOf(leadership)
     this.names = { fleet, entity }
     this.#leadership = leadership
-    this.#shape = shape
     this.#place = { topic: fakeStateTopic, partition: 0, entity, key: Buffer.from(entity) }
     this.#stamp = encodeStamp(stampHeaders({ role, term, token }))
   }
@@ -37,11 +36,12 @@ export class FakeStorage implements EntityStorage {
   /** A fake has one term, so it loads again only after `turn.forget`, or if its state cannot be decoded. */
   async load(): Promise<LoadedEntity> {
     const { committed } = this.#leadership
-    const newest = (wanted: string): Buffer | null | undefined =>
-      committed.findLast(({ topic, key }) => topic === fakeStateTopic && String(key) === wanted)?.value
-    const [value, timers] = [newest(this.#place.entity), newest(timersKey(this.#place.entity))]
+    const newest = (wanted: string) =>
+      committed.findLast(({ topic, key }) => topic === fakeStateTopic && String(key) === wanted)
+    const [record, timers] = [newest(this.#place.entity), newest(timersKey(this.#place.entity))?.value]
+    const shape = shapeIn([record?.headers[stateHeader]].flat().at(-1))
     return {
-      state: value ? { value, shape: this.#shape, ids: noIds } : undefined,
+      state: record?.value ? { value: record.value, shape, ids: noIds } : undefined,
       timers: timers ? decodeTimers(timers) : undefined,
     }
   }

@@ -43,3 +43,20 @@ test('a definition takes over the state, the ids and the timers of a fleet with 
   await clock.advance(31_000)
   expect(await clock.settle(carol.balance())).toBe(15)
 })
+
+test('with down, a forgotten entity is erased, unless an update has stored the same bytes in another shape', async () => {
+  const up = ({ balance }: Wallet) => ({ balance: balance * 10 })
+  const down = ({ balance }: Wallet) => ({ balance: Math.floor(balance / 10) })
+  const definition = defineAccount({ initial: () => ({ balance: 10 }), migrations: [{ up, down }] })
+  const accounts = await served(processOf('a'), {}, definition)
+  for (const name of ['gone', 'used']) {
+    expect(await clock.settle(accounts.get(name).deposit(10))).toBe(20)
+    await clock.settle(accounts.forget(name))
+    expect(await clock.settle(accounts.get(name).balance())).toBe(10)
+  }
+  const used = await clock.settle(accounts.fleet.open('used'))
+  await clock.settle(used.update((state) => (state.balance = 1)).then(() => used.close()))
+  await clock.advance(idMs + 10_000)
+  expect(cluster.committed(stateTopic).findLast(({ key }) => String(key) === 'gone')?.value).toBeNull()
+  expect(await clock.settle(accounts.get('used').balance())).toBe(1)
+})

@@ -111,3 +111,10 @@ describe('a state topic', () => {
     }
   })
 })
+
+test('a member publishes the shape that it can load only if that is above the one that it stores', () => {
+  const row = { ...decodeMemberRow(bytesOf(vectors.shapes[0]?.hex ?? '')), shape: 1 }
+  expect(encodeMemberRow({ ...row, readableShape: 1 })).toEqual(encodeMemberRow(row))
+  const bytes = encodeMemberRow({ ...row, readableShape: 258 })
+  expect([hexOf(bytes).slice(-16), decodeMemberRow(bytes).readableShape]).toEqual(['0011000400000102', 258])
+})

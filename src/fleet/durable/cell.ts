@@ -33,7 +33,7 @@ export interface CellContext extends OutcomeContext, WritesContext {
 }
 
 export function cellContext(
-  given: Pick<CellContext, 'runtime' | 'settings' | 'userWork' | 'warn'>,
+  given: Pick<CellContext, 'runtime' | 'settings' | 'userWork' | 'warn' | 'countIrreversible'>,
   leaseMs: number,
 ): CellContext {
   const { runtime } = given

@@ -24,7 +24,13 @@ export class Durables {
   constructor(membership: Membership, store: StateStore, services: Services, settings: DurableSettings) {
     const { diagnostics, userWork } = services
     const runtime = membership.testTime?.withSkippedTime(services.runtime) ?? services.runtime
-    const shared = cellContext({ runtime, settings, userWork, warn: diagnostics.alert }, membership.leaseMs)
+    const countIrreversible = (fleet: string): void => {
+      for (const observer of diagnostics.observers) observer.storedIrreversible?.(fleet)
+    }
+    const shared = cellContext(
+      { runtime, settings, userWork, warn: diagnostics.alert, countIrreversible },
+      membership.leaseMs,
+    )
     this.#context = { ...shared, membership, store }
     this.#services = services
     this.#roller = new SegmentRoller(this.#context, services)

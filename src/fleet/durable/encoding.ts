@@ -4,6 +4,8 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { encodedValue } from '../../client/internals.js'
 import { utf8Text } from '../../format/bytes.js'
 import { encodeTimers, type StoredTimer } from '../../format/fleet/timers.js'
+import { jsonFaultIn, maxPathLength, stateJson } from './json-faults.js'
+import { migrateDown } from './migrate-down.js'
 import type { DurableSettings } from './options.js'
 import { matches, snapshotOf } from './snapshot.js'
 
@@ -13,10 +15,12 @@ export type Encoded = string | Uint8Array
 /** Two of these may have the same bytes and mean different states, so compare them by identity. */
 export interface ShapedState {
   readonly encoded: Encoded
-  /** The number of migrations that its writer had. */
+  /** The number of migrations that `encoded` has been through. */
   readonly shape: number
   /** Set if the state was read from the topic, so another program may have encoded it. */
   readonly isLoaded: boolean
+  /** Why the state has the newest shape in spite of `down`. */
+  readonly whyIrreversible?: string
 }
 
 export interface EntityNames {
@@ -26,7 +30,6 @@ export interface EntityNames {
 
 /** With its key and headers, a record then fits into the 1 MiB that brokers take by default. */
 const maxBytes = 1_000_000
-const maxPathLength = 200
 
 /** The words of a refusal, for each kind of value. */
 const refusals = {
@@ -65,10 +68,7 @@ function encodeState({ codec }: DurableSettings, names: EntityNames, state: unkn
 
 /** Encodes a migrated state without a limit of size, so that an update can still shrink the state. @throws what the codec throws; `Error` */
 export function encodeMigrated({ codec }: Pick<DurableSettings, 'codec'>, state: object): Encoded {
-  if (codec !== undefined) return encodedValue(state, codec)
-  const fault = jsonFaultIn(state)
-  if (fault === undefined) return JSON.stringify(state)
-  throw new Error(`state${fault.path.slice(0, maxPathLength)} is ${fault.found}, which JSON would not give back`)
+  return codec === undefined ? stateJson(state) : encodedValue(state, codec)
 }
 
 /** @throws what `initial` throws; as `encodeState` */
@@ -79,8 +79,13 @@ export function encodeInitial(settings: DurableSettings, names: EntityNames): Sh
   throw badValueError('durable.initial()', state, `an object or a list, and no promise, for ${named(names)}`)
 }
 
-function inOwnShape({ migrations }: DurableSettings, encoded: Encoded): ShapedState {
-  return { encoded, shape: migrations.length, isLoaded: false }
+/** `encoded` has the newest shape. */
+function inOwnShape(settings: DurableSettings, encoded: Encoded): ShapedState {
+  const { migrations, storedShape } = settings
+  const newest = { encoded, shape: migrations.length, isLoaded: false }
+  if (storedShape === newest.shape || typeof encoded !== 'string') return newest
+  const older = migrateDown(settings, encoded, maxBytes)
+  return typeof older === 'string' ? { encoded: older, shape: storedShape, isLoaded: false } : { ...newest, ...older }
 }
 
 /** @throws `SCHEMA` if the timers do not fit into one record */
@@ -128,9 +133,9 @@ export function encoderOfChange(
   state: object,
   before: ShapedState,
 ): () => ShapedState {
-  const isStable = settings.codec === undefined && (!before.isLoaded || isOwnJson(settings, state, before))
-  const snapshot = isStable ? undefined : snapshotOf(state)
   const isMigrated = before.shape !== settings.migrations.length
+  const isStable = settings.codec === undefined && !isMigrated && (!before.isLoaded || isOwnJson(state, before))
+  const snapshot = isStable ? undefined : snapshotOf(state)
   let unchanged = isMigrated ? undefined : before.encoded
   try {
     if (!isStable && snapshot === undefined) unchanged = encodeState(settings, names, state)
@@ -140,14 +145,16 @@ export function encoderOfChange(
   return () => {
     if (snapshot !== undefined && matches(snapshot, state)) return before
     const after = encodeState(settings, names, state)
-    return unchanged !== undefined && isSame(after, unchanged) ? before : inOwnShape(settings, after)
+    if (unchanged !== undefined && isSame(after, unchanged)) return before
+    const stored = inOwnShape(settings, after)
+    return isMigrated && stored.shape === before.shape && stored.encoded === before.encoded ? before : stored
   }
 }
 
 /** Whether this process would have written the same text. Comparing texts then shows a change, and is cheaper than snapshots. */
-function isOwnJson({ migrations }: DurableSettings, state: object, { encoded, shape }: ShapedState): boolean {
+function isOwnJson(state: object, { encoded }: ShapedState): boolean {
   try {
-    return shape === migrations.length && 3 * encoded.length <= maxBytes && JSON.stringify(state) === encoded
+    return 3 * encoded.length <= maxBytes && JSON.stringify(state) === encoded
   } catch {
     return false
   }
@@ -213,55 +220,4 @@ function isObject(value: unknown): value is object {
 
 function bytesOf(encoded: Encoded): Uint8Array {
   return typeof encoded === 'string' ? Buffer.from(encoded) : encoded
-}
-
-interface JsonFault {
-  /** The path to the faulty value, such as `.orders[3].date`. It is empty for the whole value. */
-  readonly path: string
-  /** The kind of the faulty value, such as `a Date`. */
-  readonly found: string
-}
-
-/** Also ends the search in a value that contains itself. */
-const maxDepth = 200
-
-/**
- * Finds the first part of a value that `JSON.parse(JSON.stringify(value))` would not give back.
- * A property that is undefined passes, because it reads the same when it is missing. So does -0, which equals 0.
- */
-function jsonFaultIn(value: unknown, depth = 0): JsonFault | undefined {
-  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return undefined
-  if (typeof value === 'number') return Number.isFinite(value) ? undefined : { path: '', found: String(value) }
-  if (typeof value !== 'object') return { path: '', found: value === undefined ? 'undefined' : `a ${typeof value}` }
-  if (depth === maxDepth) return { path: '', found: `circular, or nested more than ${maxDepth} deep` }
-  return Array.isArray(value) ? faultInList(value, depth + 1) : faultInObject(value, depth + 1)
-}
-
-function faultInList(list: readonly unknown[], depth: number): JsonFault | undefined {
-  for (let index = 0; index < list.length; index++) {
-    const fault = jsonFaultIn(list[index], depth)
-    if (fault !== undefined) return { ...fault, path: `[${index}]${fault.path}` }
-  }
-  const named = Object.keys(list)[list.length]
-  return named === undefined ? undefined : { path: stepTo(named), found: 'a named property of a list' }
-}
-
-function faultInObject(object: object, depth: number): JsonFault | undefined {
-  const prototype: object | null = Object.getPrototypeOf(object)
-  // Not by identity alone: in a sandbox such as Jest's, `Object.prototype` is another object.
-  if (prototype !== Object.prototype && prototype !== null && !Object.hasOwn(prototype, 'isPrototypeOf')) {
-    const name = Object.hasOwn(prototype, 'constructor') ? prototype.constructor?.name : undefined
-    return { path: '', found: name ? `an instance of ${name}` : 'an object with a prototype' }
-  }
-  for (const name in object) {
-    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 makes this form free within `for in`
-    const value = Object.prototype.hasOwnProperty.call(object, name) ? object[name as keyof object] : undefined
-    const fault = value === undefined ? undefined : jsonFaultIn(value, depth)
-    if (fault !== undefined) return { ...fault, path: stepTo(name) + fault.path }
-  }
-  return undefined
-}
-
-function stepTo(name: string): string {
-  return /^[a-zA-Z_$][\w$]*$/.test(name) ? `.${name}` : `[${JSON.stringify(name)}]`
 }

@@ -7,11 +7,11 @@
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
-import type { Runtime } from '../../base/runtime.js'
 import { bytesOfSends, noStamp, type PreparedSend } from '../../client/internals.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
 import { type CommittedEntity, type PlannedWrite, planWrite } from './committed-entity.js'
 import { named, type ShapedState } from './encoding.js'
+import { type IrreversibleContext, reportIfIrreversible } from './irreversible-states.js'
 import type { LoopBudget } from './loop-budget.js'
 import { noTimers } from './named-timers.js'
 import { charactersOf, type NewId } from './remembered-ids.js'
@@ -19,8 +19,7 @@ import type { EntityStorage } from './storage.js'
 import { appended, type Update } from './update.js'
 import type { UpdateOutcome } from './update-outcome.js'
 
-export interface WritesContext {
-  readonly runtime: Runtime
+export interface WritesContext extends IrreversibleContext {
   readonly budget: LoopBudget
 }
 
@@ -190,6 +189,7 @@ export class EntityWrites {
       const write = this.#takeNext()
       if (write === undefined) break
       try {
+        const before = this.committed
         const { records, committed } = this.#plan(write)
         await this.#owner.storage.commit(records, sendsOf(write.parts))
         this.committed = committed(this.#context.runtime.monotonicNow())
@@ -199,6 +199,7 @@ export class EntityWrites {
           if (kind === 'threw') update.reject(result)
           else update.resolve(result)
         }
+        reportIfIrreversible(this.#context, this.#owner.storage.names, before, this.committed)
         this.#owner.written()
         write.deletion?.resolve()
       } catch (error) {

@@ -4,6 +4,13 @@ import { badInputError, badValueError } from '../../base/config-errors.js'
 import { type OptionTable, optionChecker } from '../../base/option-checks.js'
 import { aSignal, ofType, required, rule, wholeNumber, withMethods } from '../../base/option-rules.js'
 import type { Codec, Sendable } from '../../index.js'
+import {
+  type Migration,
+  type MigrationSettings,
+  migrationSettingsOf,
+  type ReversibleMigration,
+  someMigrations,
+} from './migrations.js'
 
 /** Turns an entity's state into bytes and back. The codecs of `mandate/schema-registry` fit this interface. */
 export interface StateCodec<Stored> extends Codec<Stored> {
@@ -13,15 +20,6 @@ export interface StateCodec<Stored> extends Codec<Stored> {
    */
   decode(bytes: Buffer): Stored | null | Promise<Stored | null>
 }
-
-/**
- * Takes the decoded state of one shape, and returns the state of the next shape. Its parameter may have any type. Without
- * one, the fields of the state are `unknown`.
- */
-export type Migration =
-  | ((state: Record<string, unknown>) => object)
-  // The second signature keeps TypeScript from using this member to type a parameter, which would cancel the one above.
-  | { (state: never): object; <_Unused>(state: never): object }
 
 /** A message whose attempts have all failed. */
 export interface FailedMessage<Body = unknown> {
@@ -62,9 +60,10 @@ export interface DurableOptions<Stored, Body = unknown> {
    * of the next. `initial` returns the newest shape. Add a function at the end for each change, and never remove one.
    *
    * A migration must be synchronous, and may run several times for one entity. Its result is stored with the entity's
-   * next change. A process with fewer migrations refuses that entity from then on. Default: none.
+   * next change. A process with fewer migrations refuses that entity from then on, unless you give `{ up, down }`.
+   * Default: none.
    */
-  readonly migrations?: readonly Migration[] | undefined
+  readonly migrations?: readonly (Migration | ReversibleMigration)[] | undefined
   // Against plain `void`, TypeScript does not infer the result. So an arrow function may use the fleet that it defines.
   /**
    * Handles a message that was created by `Fleet.message`, or a timer that was set by `turn.setTimer`. It runs as an
@@ -224,10 +223,8 @@ export interface UpdateOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-export interface DurableSettings {
+export interface DurableSettings extends MigrationSettings {
   readonly initial: (name: string) => unknown
-  /** Its length is the shape in which this process stores state. */
-  readonly migrations: readonly Migration[]
   readonly receive: ((state: never, body: never, turn: ReceiveTurn<never>) => unknown) | undefined
   readonly retry: RetryPolicy<never, FailedMessage<never>, never> | undefined
   readonly codec: StateCodec<unknown> | undefined
@@ -247,10 +244,7 @@ export const durableDefaults = { idMs: 600_000, timeoutMs: 30_000 }
 
 export const durableTable: OptionTable<DurableOptions<unknown>> = {
   initial: required(ofType('function', 'a function, such as () => ({ balance: 0 })')),
-  migrations: rule(
-    'a list of functions, such as [(state) => ({ ...state, plan: "basic" })]',
-    (value) => Array.isArray(value) && [...value].every((one) => typeof one === 'function'),
-  ),
+  migrations: someMigrations,
   receive: ofType('function', 'a function, such as (state, body, turn) => {}'),
   retry: ofType('object', 'an object, such as { pausesMs: [60_000, 600_000] }'),
   codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
@@ -297,9 +291,9 @@ export function durableSettingsOf<Stored, Body>(
   const { initial, receive, codec, maxIds = 500_000, partitions } = options
   const { idMs = durableDefaults.idMs, timeoutMs = durableDefaults.timeoutMs } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
-  const migrations = [...(options.migrations ?? [])]
+  const shapes = migrationSettingsOf(options.migrations ?? [], codec !== undefined)
   const retry = retryOf(options)
-  return { initial, migrations, receive, retry, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+  return { initial, ...shapes, receive, retry, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
 }
 
 function retryOf<Stored, Body>({ retry, receive }: DurableOptions<Stored, Body>): DurableSettings['retry'] {

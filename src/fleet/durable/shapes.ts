@@ -1,15 +1,8 @@
 /** Decodes stored state, and brings it to the shape that this process works on. */
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
-import {
-  decodeState,
-  type Encoded,
-  type EntityNames,
-  encodeMigrated,
-  isThenable,
-  named,
-  type ShapedState,
-} from './encoding.js'
+import { decodeState, type Encoded, type EntityNames, encodeMigrated, named, type ShapedState } from './encoding.js'
+import { checkedState } from './migrations.js'
 import type { DurableSettings } from './options.js'
 
 type ShapeSettings = Pick<DurableSettings, 'codec' | 'migrations'>
@@ -67,7 +60,7 @@ function migrated(settings: ShapeSettings, names: EntityNames, shape: number, st
     for (const [index, migration] of migrations.entries()) {
       if (index < shape) continue
       step = `durable.migrations[${index}] has failed`
-      state = checked(migration(state as never))
+      state = checkedState(migration(state as never))
     }
     step = 'the result of durable.migrations cannot be encoded'
     return encodeMigrated(settings, state)
@@ -75,15 +68,4 @@ function migrated(settings: ShapeSettings, names: EntityNames, shape: number, st
     const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because ${step}: ${thrownMessage(cause)}. Deploy a corrected migration; nothing is lost until then`
     throw coordinationError('SCHEMA', message, names, { cause })
   }
-}
-
-function checked(result: unknown): object {
-  if (isThenable(result)) {
-    Promise.resolve(result).catch(() => undefined)
-    throw new Error('it returned a promise, and must be synchronous')
-  }
-  if (typeof result === 'object' && result !== null) return result
-  throw new Error(
-    `it returned ${result === undefined ? 'nothing' : 'no object or list'}, and must return the new state`,
-  )
 }

@@ -3,7 +3,7 @@ import { type EntityName, isShard, parseEntityName } from '../../format/fleet/na
 import type { MemberId } from '../../format/names.js'
 import { isTurnedDown } from '../log/last-term.js'
 import type { Membership } from '../member/membership.js'
-import { leastShapeAfter, shapeOf } from '../placement/newest-shape.js'
+import { leastShapeAfter, readableShapeOf, shapeOf } from '../placement/newest-shape.js'
 import {
   type ClaimPolicy,
   joinedIn,
@@ -180,5 +180,5 @@ export class ClaimedEntities<State> extends Entities<State> {
  * vacant entity, and its rows look like those of shape 0.
  */
 function isVacancyUnsafe({ facts, log }: Membership): boolean {
-  return Boolean(facts.shape) && joinedIn(log.view, { isOut: () => false }).some(({ row }) => !row.shape)
+  return Boolean(facts.shape) && joinedIn(log.view, { isOut: () => false }).some(({ row }) => !readableShapeOf(row))
 }

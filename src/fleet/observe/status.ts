@@ -62,7 +62,8 @@ export interface MemberStatus {
   /** The version of the member's program, if it has set the option `version`. */
   readonly version?: string
   /**
-   * The shape in which the member stores durable state: the number of its `durable.migrations`. Absent if it has none.
+   * The shape in which the member stores durable state: the number of its `durable.migrations`, without the last ones
+   * that have a `down`. Absent for 0.
    */
   readonly shape?: number
   /**

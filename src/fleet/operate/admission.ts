@@ -57,7 +57,8 @@ export function admitMove(
     throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; ${next}`)
   }
   const targets = targetsIn(view).filter((member) => !isPartition || takesPartitions(view, member))
-  const newestShape = Math.max(0, ...targets.filter(isLive).map((member) => shapeOf(view, member)))
+  const storedShapes = targets.filter(isLive).map((member) => view.members.newest.get(member)?.row?.shape ?? 0)
+  const newestShape = Math.max(0, ...storedShapes)
   const isOlder = (member: MemberId): boolean => shapeOf(view, member) < newestShape
   let target = to
   if (to === undefined) {

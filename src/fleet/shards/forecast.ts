@@ -2,7 +2,7 @@
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
-import { newestShapeOf } from '../placement/newest-shape.js'
+import { newestShapeOf, readableShapeOf } from '../placement/newest-shape.js'
 import { type Participant, type PlanContext, planOf, type ShardPlan, takersOf, weightOf } from './plan.js'
 
 export interface ForecastContext extends PlanContext {
@@ -46,13 +46,16 @@ function replacedBy(
   taking: readonly Participant[],
   targets: ShardPlan['targets'],
 ): readonly Participant[] {
-  const { programVersion, shape = 0 } = self.row
-  if (shape < newestShapeOf(taking)) return []
+  const { programVersion } = self.row
+  const shape = newestShapeOf(taking)
+  if (readableShapeOf(self.row) < shape) return []
   const fair = (targets.length * weightOf(self)) / taking.reduce((sum, one) => sum + weightOf(one), 0)
   const hasRoom = targets.filter((target) => target === self.member).length < Math.max(1, Math.floor(fair))
   const isPreferred = hasRoom && programVersion === taking.at(-1)?.row.programVersion
   // The shards of an older shape go to the newest one, however many that has already.
-  return taking.filter(({ row }) => (row.shape ?? 0) < shape || (isPreferred && row.programVersion !== programVersion))
+  return taking.filter(
+    ({ row }) => readableShapeOf(row) < shape || (isPreferred && row.programVersion !== programVersion),
+  )
 }
 
 /** Nobody knows which old member stops next. Taking turns leaves equally little to read, whichever it is. */

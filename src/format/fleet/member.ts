@@ -68,6 +68,8 @@ export interface MemberRow {
   readonly readProgress?: number | undefined
   /** The shape in which the member stores durable state. Absent for 0. */
   readonly shape?: number | undefined
+  /** The newest shape that the member can load. It is stored only if it is above `shape`. */
+  readonly readableShape?: number | undefined
   /** Set if the member takes calls of methods at its address. */
   readonly calls?: CallAccess | undefined
 }
@@ -104,10 +106,12 @@ const tags = [
   'call_token',
   'call_host',
   'needs_secret',
+  'readable_shape',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
 export function encodeMemberRow(row: MemberRow): Uint8Array {
+  const { shape = 0, readableShape = 0 } = row
   const fields = encodeTaggedFields([
     textField('address', row.address),
     textField('location', row.location),
@@ -128,6 +132,7 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
     textField('token', row.calls?.token),
     textField('host', row.calls?.host),
     flagField(row.calls?.needsSecret === true),
+    readableShape > shape ? int32Field(checkedInteger('readableShape', readableShape, 1, maxInt32)) : undefined,
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -156,6 +161,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
   const readyPartitions = contentOf(fields, 'ready_partitions', readReadyPartitions) ?? []
   const readProgress = contentOf(fields, 'read_progress', atLeast(0, readInt32))
   const shape = contentOf(fields, 'shape', atLeast(0, readInt32)) ?? 0
+  const readableShape = contentOf(fields, 'readable_shape', atLeast(0, readInt32)) ?? 0
   const token = textOf(fields, 'call_token')
   return {
     session: session === noSession ? undefined : session,
@@ -173,6 +179,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     ...(readyPartitions.length > 0 && { readyPartitions }),
     ...(readProgress !== undefined && { readProgress }),
     ...(shape > 0 && { shape }),
+    ...(readableShape > shape && { readableShape }),
     ...(token !== undefined && {
       calls: { host: textOf(fields, 'call_host'), token, needsSecret: flagOf(fields, 'needs_secret') },
     }),

@@ -65,7 +65,7 @@ export interface StoredIds {
 export interface StateHeader extends StoredIds {
   readonly first: number
   readonly next: number
-  /** The number of migrations that the writer of the state had. Absent for 0. */
+  /** The number of migrations that the state has been through. Absent for 0. */
   readonly shape?: number | undefined
 }
 

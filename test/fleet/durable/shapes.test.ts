@@ -83,7 +83,7 @@ describe('a state that a member cannot bring to its shape', () => {
     ['throws in a migration', [broken, broken], /'acme'.*from shape 1 to shape 2.*\[1\].*No such field/],
     ['gets nothing from a migration', [broken, () => undefined as never], /returned nothing/],
     ['gets no JSON from a migration', [broken, () => ({ balance: Number.NaN })], /shape 1 to shape 2.*balance is NaN/],
-    ['gets a promise from a migration', [broken, async () => broken()], /must be synchronous/],
+    ['gets a promise from a migration', [broken, () => Promise.reject(new Error())], /must be synchronous/],
   ])('lets its timers wait if it %s', async (_, others, reason) => {
     const a = await receiving('a', { migrations: [broken] })
     const entity = await wallet(a)
@@ -126,9 +126,12 @@ describe('a state that a member cannot bring to its shape', () => {
     ])
   })
 
-  test.each([[broken], [[1]], [Array(1)]])('is never met with the migrations %o, which are refused', (given) => {
-    expect(() => pod('a', { migrations: given as never })).toThrow(
-      /durable.migrations is .*, wanted a list of functions/,
-    )
-  })
+  test.each([[broken], [[1]], [Array(1)], [[null]], [[{ down: broken }]], [[{ up: broken, dwon: broken }]]])(
+    'is never met with the migrations %o, which are refused',
+    (given) => {
+      expect(() => pod('a', { migrations: given as never })).toThrow(
+        /durable.migrations is .*, wanted a list of functions/,
+      )
+    },
+  )
 })

@@ -30,9 +30,10 @@ const leaseMs = 6_000
 const byPartition: Options = { placement: 'partition' }
 const entities = Array.from({ length: partitions }, (_, partition) => nameIn(partition))
 
-async function start(id: string, shape: number, fleet: Options = {}): Promise<Member> {
+async function start(id: string, shape: number, fleet: Options = {}, hasDown = false): Promise<Member> {
   const link = cluster.link()
-  const migrations = Array.from({ length: shape }, () => (state: Wallet) => ({ ...state }))
+  const copy = (state: Wallet) => ({ ...state })
+  const migrations = Array.from({ length: shape }, () => (hasDown ? { up: copy, down: copy } : copy))
   const pod = await joined(id, { partitions, migrations, fleet, client: { kafka: link, leaseMs } })
   return { ...pod, id, shape, crash: () => link.cut() }
 }
@@ -113,6 +114,29 @@ describe('a deploy to a newer shape', () => {
     })
     await fc.assert(property, { seed: 61, numRuns: rounds(4, 60), endOnFailure: true })
   })
+})
+
+describe.each([0, 1])('a member with down and one of shape %d', (shape) => {
+  test.each([true, false])('share the partitions (down joins first: %s)', async (isFirst) => {
+    const first = await start('first', isFirst ? 1 : shape, byPartition, isFirst)
+    await start('second', isFirst ? shape : 1, byPartition, !isFirst)
+    await clock.advance(5_000)
+    expect((await owners(first)).toSorted()).toEqual(['first', 'first', 'second', 'second'])
+  })
+
+  test.each<Options>([byPartition, { placement: 'here' }])(
+    'move an entity both ways, by $placement',
+    async (options) => {
+      const down = await start('down', 1, options, true)
+      await clock.settle(add(down, 'acme', 1))
+      const other = await start('other', shape, options)
+      for (const [index, member] of [other, down].entries()) {
+        await clock.advance(5_000)
+        await carryOut(down.fleet.move('acme', { to: member.id }), 3_000)
+        expect(await clock.settle(add(member, 'acme', 1))).toBe(102 + index)
+      }
+    },
+  )
 })
 
 describe('partitions', () => {
