@@ -60,6 +60,13 @@ def decode_value(data):
     return (None, fields["body"]) if "body" in fields else ("message.body", None)
 
 
+def is_policy(policy):
+    if type(policy) is not dict or type(policy.get("error")) is not str:
+        return False
+    numbers = ((policy.get("step"), 1), (policy.get("nextAt", 0), 0))
+    return all(type(number) is int and least <= number < 2**53 for number, least in numbers)
+
+
 def encode_mark(fields):
     return json.dumps({"version": 0, **fields}, separators=(",", ":"))
 
@@ -316,12 +323,46 @@ def attempts():
             {"retryAt": 1800000015000, "error": "ended"},
             '{"version":0,"failures":1,"caused":1,"deaths":1,"unfinished":2,"retryAt":1800000015000,"error":"ended"}',
         ),
+        (
+            "paused by a policy",
+            (3, 2, 0, 0),
+            {"error": "503", "policy": {"step": 2, "error": "503", "nextAt": 1800000600000}},
+            '{"version":0,"failures":3,"caused":2,"deaths":0,"unfinished":0,"error":"503",'
+            '"policy":{"step":2,"error":"503","nextAt":1800000600000}}',
+        ),
+        (
+            "failed without advancing its policy",
+            (4, 1, 0, 0),
+            {"error": "outage", "policy": {"step": 1, "error": ""}},
+            '{"version":0,"failures":4,"caused":1,"deaths":0,"unfinished":0,"error":"outage","policy":{"step":1,"error":""}}',
+        ),
+        (
+            "held back and paused",
+            (1, 1, 1, 2),
+            {"retryAt": 1800000015000, "error": "ended", "policy": {"step": 1, "error": "ended", "nextAt": 1800000060000}},
+            '{"version":0,"failures":1,"caused":1,"deaths":1,"unfinished":2,"retryAt":1800000015000,"error":"ended",'
+            '"policy":{"step":1,"error":"ended","nextAt":1800000060000}}',
+        ),
     ):
         fields = {**dict(zip(counts, given)), **more}
         expect(name, json.dumps({"version": 0, **fields}, separators=(",", ":"), ensure_ascii=False), text)
+        expect(name, "policy" not in fields or is_policy(fields["policy"]), True)
         key = encode_key("attempts", 600000, "a", "eu/acme")
         expect(name, (key, decode_key(key.encode())), ("/a/600000/a/eu/acme", None))
         yield {"name": name, "key": key, "fields": fields, "text": text}
+
+
+def invalidPolicies():
+    for name, policy in (
+        ("null", "null"),
+        ("no step", '{"error":"503"}'),
+        ("step 0", '{"step":0,"error":"503"}'),
+        ("no error", '{"step":1}'),
+        ("a time as a text", '{"step":1,"error":"503","nextAt":"5"}'),
+        ("a negative time", '{"step":1,"error":"503","nextAt":-1}'),
+    ):
+        expect(name, is_policy(json.loads(policy)), False)
+        yield {"name": name, "text": f'{{"version":0,"failures":1,"caused":1,"deaths":0,"unfinished":0,"policy":{policy}}}'}
 
 
 TOPIC_ID = "5f0c1d2e3a4b4c5d8e6f708192a3b4c5"
@@ -372,5 +413,5 @@ def stops():
 
 
 if __name__ == "__main__":
-    lists = (keys, ignored, values, accepted, invalid, requests, times, logs, attempts, marks, invalidMarks, stops)
+    lists = (keys, ignored, values, accepted, invalid, requests, times, logs, attempts, marks, invalidMarks, stops, invalidPolicies)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

@@ -43,6 +43,7 @@ const vectors: {
   invalid: Named<{ hex: string; part: string }>
   requests: Named<{ text: string }>
   attempts: Named<{ key: string; fields: Attempts; text: string }>
+  invalidPolicies: Named<{ text: string }>
   marks: Named<{ key: string; fields: Mark; text: string }>
   invalidMarks: Named<{ text: string; part: string }>
   stops: Named<{ text: string; markOffset: string; topicId: string; offset: string; dueAt: string; isStopped: boolean }>
@@ -161,4 +162,8 @@ test.each(vectors.attempts)('the attempts "$name"', ({ key, fields, text }) => {
   expect(parseMessageKey(fleet, Buffer.from(key))).toBeUndefined()
   expect([encodeAttempts(fields), decodeAttempts(Buffer.from(text))]).toEqual([text, fields])
   expect(attemptsIn(Buffer.from(text.replace('"caused":', '"caused":-1')))).toBe(noAttempts)
+})
+
+test.each(vectors.invalidPolicies)('attempts with the policy "$name" count as no record', ({ text }) => {
+  expect(attemptsIn(Buffer.from(text))).toBe(noAttempts)
 })
