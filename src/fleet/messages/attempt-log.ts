@@ -40,6 +40,8 @@ export class AttemptLog {
   readonly #known = new Map<string, Attempts>()
   /** By id, the messages whose newest record may be an announcement of this term. */
   readonly #announced = new Map<string, AnnouncedMessage>()
+  /** The ids of the messages whose last `store` has failed. */
+  readonly #unstored = new Set<string>()
   #isStopped = false
 
   constructor(options: AttemptLogOptions) {
@@ -100,9 +102,7 @@ export class AttemptLog {
    * have settled. Undefined if there is nothing to await. It never rejects, because a suspect only costs time.
    */
   withdraw(): Promise<unknown> | undefined {
-    const records = [...this.#announced.values()]
-      .filter(({ isNamed, ref }) => isNamed || this.#options.inbox.isUndeleted(ref))
-      .map((message) => recordOf(message, this.of(message)))
+    const records = this.#openAnnouncements().map((message) => recordOf(message, this.of(message)))
     if (records.length === 0 || !isOwnerOf(this.#options)) return undefined
     const writes: Promise<unknown>[] = []
     while (records.length > 0) writes.push(writeIfWritable(this.#options, records.splice(0, withdrawalsPerWrite)))
@@ -112,10 +112,16 @@ export class AttemptLog {
   /** Never rejects. If the write fails, only this term knows the counts, and the stored ones are still lower bounds. */
   async store(message: MessageKey, attempts: Attempts): Promise<void> {
     this.#known.set(message.id, attempts)
-    await this.#write([message], () => attempts).then(
-      () => this.#announced.delete(message.id),
-      () => undefined,
-    )
+    await this.#storeKnown(message).catch(() => this.#unstored.add(message.id))
+  }
+
+  isUnstored({ id }: MessageKey): boolean {
+    return this.#unstored.has(id)
+  }
+
+  /** Makes up for a `store` that has failed, if any. @throws the error of the write */
+  async storeAgain(message: MessageKey): Promise<void> {
+    if (this.isUnstored(message)) await this.#storeKnown(message)
   }
 
   /** Changes the counts without a write. */
@@ -127,6 +133,22 @@ export class AttemptLog {
   forget(id: string): void {
     this.#known.delete(id)
     this.#announced.delete(id)
+    this.#unstored.delete(id)
+  }
+
+  #openAnnouncements(of?: EntityName): readonly AnnouncedMessage[] {
+    return [...this.#announced.values()].filter(
+      ({ entity, isNamed, ref }) => entity === (of ?? entity) && (isNamed || this.#options.inbox.isUndeleted(ref)),
+    )
+  }
+
+  async #storeKnown(message: MessageKey): Promise<void> {
+    // The rest of the batch waits through the pause, and a crash meanwhile must not make suspects of it.
+    const waiting = this.of(message).policy?.nextAt === undefined ? [] : this.#openAnnouncements(message.entity)
+    const messages = [message, ...waiting.filter(({ id }) => id !== message.id)]
+    await this.#write(messages, (one) => this.of(one))
+    for (const { id } of messages) this.#announced.delete(id)
+    this.#unstored.delete(message.id)
   }
 
   async #read(message: MessageKey): Promise<void> {

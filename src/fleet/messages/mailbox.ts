@@ -12,7 +12,7 @@ import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type Batc
 import { discardMessage, type Recipients } from './discarding.js'
 import type { MessageFailure, MessageHealth } from './message-health.js'
 import { type LoadedMessage, loadMessages } from './message-loading.js'
-import { withPolicy } from './retry-policy.js'
+import { isPausing, withPolicy } from './retry-policy.js'
 import type { Search, Trial } from './search.js'
 import type { SlotQueue } from './slots.js'
 
@@ -100,9 +100,9 @@ export class Mailbox implements BatchOwner {
     this.resume()
   }
 
-  /** Call it when the pause by the retry policy is over. */
+  /** Call it when the pause by the retry policy is over. Thousands may end at once, so they leave the queue `retry` free. */
   retry(): void {
-    this.#beginWait({ queue: 'retry' })
+    this.#beginWait({ queue: 'stuck' })
   }
 
   resume(): void {
@@ -153,7 +153,7 @@ export class Mailbox implements BatchOwner {
   }
 
   async #deleteDiscarded(message: MessageKey): Promise<Wait | undefined> {
-    const { attempts, health } = this.#context
+    const { attempts, health, retry, membership } = this.#context
     try {
       const outcome = await discardMessage(this.#context, message, this)
       this.#due.discards = this.#due.discards.slice(1)
@@ -164,7 +164,8 @@ export class Mailbox implements BatchOwner {
       return undefined
     } catch (error) {
       const before = this.#failure?.id === message.id ? this.#failure.attempts : noAttempts
-      return this.#pauseAfter(message, afterFailure(before, error, false), error)
+      const after = withPolicy(retry, before, afterFailure(before, error, false), membership.brokerNow())
+      return this.#pauseAfter(message, after, error)
     }
   }
 
@@ -188,6 +189,12 @@ export class Mailbox implements BatchOwner {
       // All bodies stay in memory, also while the entity's `start` hangs.
       this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
       const before = log.of(next[0])
+      if (isPausing(before, membership.brokerNow())) {
+        await log.storeAgain(next[0])
+        // An erasure ends only a pause that has begun.
+        if (inbox.erasures !== erasures || this.isClosed) return undefined
+        if (this.#failure?.attempts !== before) this.#setFailure(undefined)
+      }
       const wait = this.#waitBefore(next[0], before)
       if (wait !== undefined) return wait
       const batch = this.#sharingAttempt(next, before)
@@ -279,9 +286,13 @@ export class Mailbox implements BatchOwner {
     const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
     const attempts = withPolicy(retry, before, afterFailure(before, error, isCaused), membership.latestBrokerNow())
     const wait = this.#pauseAfter(message, attempts, error)
-    if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
+    // A discard makes the mailbox load its messages during a pause. If that fails, the pause still holds.
+    const isInPause = !isCaused && isPausing(before, membership.brokerNow())
+    if (isLoaded && isInPause) log.note(message, { ...before, failures: attempts.failures })
+    else if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
     else if (isLoaded) log.note(message, attempts)
-    return wait
+    // Without its record, a pause would not survive a move, and would not end when its timer is cancelled.
+    return wait.until !== undefined && log.isUnstored(message) ? { queue: 'stuck', pauseMs: pauses.firstMs } : wait
   }
 
   #pauseAfter({ entity, id }: MessageKey, attempts: Attempts, error: unknown): Wait {

@@ -20,3 +20,7 @@ export function withPolicy(retry: Policy, before: Attempts, after: Attempts, now
   const pauseMs = pausesMs[step - 1] ?? (giveUp === undefined ? pausesMs.at(-1) : undefined) ?? 0
   return { ...after, policy: { step, error: after.error ?? '', nextAt: Math.ceil(now + pauseMs) } }
 }
+
+export function isPausing({ policy }: Attempts, now: number): boolean {
+  return policy?.nextAt !== undefined && policy.nextAt > now
+}

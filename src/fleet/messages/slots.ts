@@ -20,7 +20,7 @@ export interface SlotHolder {
 
 /**
  * - `turn`: the mailbox has found no room for its next batch, or has stood back for the search for a deadly message.
- * - `retry`, `stuck`: its message has failed a few times, or many times.
+ * - `retry`, `stuck`: its message has failed a few times, or many times. A pause by the retry policy counts as many.
  */
 export type SlotQueue = 'turn' | 'retry' | 'stuck'
 
