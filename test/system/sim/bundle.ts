@@ -19,7 +19,16 @@ export function patchOf(mutant: string): string {
 }
 
 /** What is simulated: members that lead roles, or members of a fleet, which may be durable and owned by partition, or both through an outage. */
-export type SimulatedWorld = 'roles' | 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle' | 'calls' | 'outage'
+export type SimulatedWorld =
+  | 'roles'
+  | 'fleet'
+  | 'durable'
+  | 'partition'
+  | 'messages'
+  | 'lifecycle'
+  | 'calls'
+  | 'retries'
+  | 'outage'
 
 /** The world in which a fault can be found. */
 export function worldOf(mutant: string): SimulatedWorld {
@@ -28,6 +37,7 @@ export function worldOf(mutant: string): SimulatedWorld {
   if (mutant.startsWith('message-')) return 'messages'
   if (mutant.startsWith('lifecycle-')) return 'lifecycle'
   if (mutant.startsWith('call-')) return 'calls'
+  if (/^(policy|async|down)-/.test(mutant)) return 'retries'
   if (mutant.startsWith('outage-')) return 'outage'
   return /^\+\+\+ b\/src\/(fleet|topics\/table)\//m.test(readFileSync(patchOf(mutant), 'utf8')) ? 'fleet' : 'roles'
 }

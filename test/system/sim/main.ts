@@ -4,6 +4,7 @@
  * `WORLD=partition` gives those `placement: 'partition'`, and `WORLD=messages` also messages and timers.
  * `WORLD=lifecycle` has named timers, `turn.forget` and members of different shapes.
  * `WORLD=calls` calls the methods and reads of a definition over a faulty network.
+ * `WORLD=retries` has retry policies, and members with and without a migration's `down`.
  * `WORLD=outage` crashes a broker under a lease of 2 s.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
@@ -19,6 +20,7 @@ import {
   minimumsOfMessages,
   minimumsOfOutages,
   minimumsOfPartitions,
+  minimumsOfRetries,
   minimumsOfRoles,
   shortfalls,
 } from './minimums.js'
@@ -36,6 +38,7 @@ const worlds = {
   messages: { run: (seed: number) => runFleetSeed(seed, 'messages'), minimums: minimumsOfMessages },
   lifecycle: { run: (seed: number) => runFleetSeed(seed, 'lifecycle'), minimums: minimumsOfLifecycles },
   calls: { run: (seed: number) => runFleetSeed(seed, 'calls'), minimums: minimumsOfCalls },
+  retries: { run: (seed: number) => runFleetSeed(seed, 'retries'), minimums: minimumsOfRetries },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
 }
 const world = process.env.WORLD ?? 'roles'

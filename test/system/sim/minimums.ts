@@ -266,6 +266,26 @@ export const minimumsOfCalls: Minimums = {
   'wire: duplicate after idMs': 3_000,
 }
 
+export const minimumsOfRetries: Minimums = {
+  'attempt: committed': 10_000,
+  'attempt: passed an outage on': 1_000,
+  'attempt: threw': 3_000,
+  'fault: all members down': 100,
+  'fault: all members replaced': 200,
+  'fault: process killed': 60,
+  'giveUp: committed': 900,
+  'giveUp: threw': 300,
+  'log: evicted': 100,
+  'log: handed off': 2_000,
+  'pause: ended in another process': 300,
+  'pause: ended in the same process': 2_000,
+  'rollback: to the old release': 200,
+  'rollback: to the reversible release': 200,
+  'state: failed the round trip': 4_000,
+  'state: final to reversible': 1_000,
+  'state: reversible to old': 1_000,
+}
+
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,
   "brokers' clocks differ": 400,

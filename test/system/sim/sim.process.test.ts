@@ -44,7 +44,7 @@ describe('the simulation', () => {
     expect((await runFleetSeed(118311723, 'messages')).violations).toEqual([])
   })
 
-  test.each(['fleet', 'calls'] as const)('replays a seed of the world %s byte for byte', async (world) => {
+  test.each(['fleet', 'calls', 'retries'] as const)('replays a seed of the world %s byte for byte', async (world) => {
     const [first, again] = [await runFleetSeed(7, world), await runFleetSeed(7, world)]
     expect(again.story).toEqual(first.story)
   })
@@ -55,6 +55,7 @@ describe('the simulation', () => {
     [isLongForm ? 1_000 : 40, 'messages'],
     [isLongForm ? 3_000 : 40, 'lifecycle'],
     [isLongForm ? 1_500 : 30, 'calls'],
+    [isLongForm ? 1_500 : 20, 'retries'],
     ...byTurn(['fleet', 'durable', 'outage'] as const).map((world) => [usualRuns, world] as const),
   ] as const)(
     'finds nothing in %i seeds of the world %s',

@@ -37,6 +37,7 @@ import {
 } from './messages/stale-replica.js'
 import { keepsOneOwner } from './missed-aborts.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
+import { addsOlderRelease, deploysDown, endsAllParcels, rollsBack, storesAllEntities } from './retries/calm.js'
 import { withstandsSiege } from './siege.js'
 import type { FleetWorld } from './world.js'
 
@@ -125,6 +126,18 @@ const stepsOfCalls: Steps = {
   'the repeats of calls settle': settlesCalls,
 }
 
+const stepsOfRetries: Steps = {
+  'no member is still leaving': hasNoLeaver,
+  'drains are cancelled, and weights are equal': undoesRequests,
+  'only a member with `down` stays': deploysDown,
+  'it gets all partitions': sharesEvenly,
+  'every pause ends, and no message or timer is left': endsAllParcels,
+  'it stores each entity, and new ones': storesAllEntities,
+  'a member joins beside one of the next release': addsOlderRelease,
+  'both have their shares': sharesEvenly,
+  'the older release serves each entity alone': rollsBack,
+}
+
 const stepsByKind = {
   fleet: stepsByEntity,
   durable: stepsByEntity,
@@ -132,6 +145,7 @@ const stepsByKind = {
   messages: stepsOfMessages,
   lifecycle: stepsOfLifecycles,
   calls: stepsOfCalls,
+  retries: stepsOfRetries,
 }
 
 /** Notes the first step that does not come about in time as a violation. */

@@ -2,6 +2,7 @@
 import type { LastTerm } from '../../../../src/fleet/index.js'
 import type { LifecycleHistory } from './lifecycle/history.js'
 import type { MessageHistory } from './messages/history.js'
+import type { Run } from './retries/history.js'
 
 /** A term of an entity, as one process knows it. */
 export interface KnownTerm {
@@ -65,6 +66,7 @@ export interface FleetHistory extends MessageHistory, LifecycleHistory {
   readonly starts: Start[]
   readonly finishes: Finish[]
   readonly forgets: Forget[]
+  readonly runs: Run[]
   /** By producer id, the true wall times at which brokers were done with its EndTxn requests. */
   readonly transactionEnds: Map<bigint, number[]>
   /** Found while the seed runs. */

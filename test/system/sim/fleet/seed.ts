@@ -13,6 +13,8 @@ import { messageFaults } from './messages/faults.js'
 import { fleetPartition, fleetTopic } from './names.js'
 import { violationsOfPartitions } from './partition-checkers.js'
 import { partitionFaults } from './partition-faults.js'
+import { violationsOfRetries } from './retries/checkers.js'
+import { retryFaultsOf } from './retries/faults.js'
 import { violationsOfState } from './state-checkers.js'
 import { type FleetKind, FleetWorld } from './world.js'
 
@@ -49,6 +51,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
 
 function violationsOfEntities(world: FleetWorld): readonly string[] {
   if (world.kind === 'calls') return violationsOfCalls(world)
+  if (world.kind === 'retries') return violationsOfRetries(world)
   return world.kind === 'lifecycle' ? violationsOfLifecycles(world) : violationsOfState(world)
 }
 
@@ -62,6 +65,7 @@ function schedule(world: FleetWorld): readonly (() => void)[] {
     messages: messageFaults,
     lifecycle: lifecycleFaultsOf(world),
     calls: callFaults,
+    retries: retryFaultsOf(world),
   }
   const choices = byKind[world.kind].flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
   return Array.from({ length: setting.faults }, () => {

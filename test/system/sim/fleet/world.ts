@@ -28,6 +28,8 @@ import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
 import { Transactions } from './lifecycle/transactions.js'
 import { dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
+import type { Release } from './retries/history.js'
+import { DispatcherLife } from './retries/life.js'
 import type { Vice } from './vices.js'
 
 const ignore = (): void => undefined
@@ -38,7 +40,7 @@ export function pickerOf(random: () => number): <T>(...choices: readonly T[]) =>
 
 export type Host = Pick<FleetLife, 'client' | 'process' | 'network'>
 
-export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle' | 'calls'
+export type FleetKind = 'fleet' | 'durable' | 'partition' | 'messages' | 'lifecycle' | 'calls' | 'retries'
 
 export interface FleetSetting {
   readonly seed: number
@@ -105,6 +107,13 @@ export interface FleetSetting {
   readonly mishaps?: number
   /** Without it, members publish tokens. */
   readonly secret?: string | undefined
+  /** The pauses of the retry policy, and whether it has a `giveUp`. */
+  readonly pausesMs?: readonly number[]
+  readonly givesUp?: boolean
+  /** Until the faults are over, each process runs one of these. */
+  readonly releases?: readonly Release[]
+  /** Methods set a field that `down` drops. */
+  readonly hasNotes?: boolean
 }
 
 /** Nothing is awaited between a due message and its write, and the term of an entity ends after each receipt. */
@@ -202,8 +211,28 @@ function withCalls(seed: number): Partial<FleetSetting> {
   }
 }
 
+/** What differs from `withCalls` in the world `retries`. Each even seed can be rolled back. */
+function withRetries(seed: number): Partial<FleetSetting> {
+  const pick = pickerOf(seededRandom(seed ^ 0x1b05688c))
+  const pausesMs = pick<readonly number[]>([], [300], [100, 400, 800], [200, 2_500], [5_000])
+  const withNotes = pick<readonly Release[]>(['reversible', 'final'], ['old', 'reversible', 'reversible', 'final'])
+  return {
+    members: 2,
+    entities: pick(3, 4),
+    requestMs: pick(2_000, 3_000),
+    outsiders: 0,
+    mishaps: 0,
+    pausesMs,
+    givesUp: pausesMs.length === 0 || pick(true, true, true, false),
+    releases: seed % 2 === 0 ? ['old', 'reversible'] : withNotes,
+    hasNotes: seed % 2 === 1,
+  }
+}
+
 /** A timer may be as late as the brokers' clocks differ, and a seed waits for all timers. */
 const spreadsWithTimersMs = [0, 0, 200, 2_000, 2_000]
+
+const livesByKind: Partial<Record<FleetKind, typeof FleetLife>> = { calls: ServingLife, retries: DispatcherLife }
 
 export class FleetWorld {
   readonly kind: FleetKind
@@ -226,6 +255,7 @@ export class FleetWorld {
     starts: [],
     finishes: [],
     forgets: [],
+    runs: [],
     letters: [],
     receives: [],
     feeds: [],
@@ -244,6 +274,8 @@ export class FleetWorld {
   readonly story: string[] = []
   /** The faults are over. */
   isWhole = false
+  /** Once it is set, each new process of the world `retries` runs this release. */
+  deployed: Release | undefined
   /** Half of the markers take up to this long besides. */
   lateMarkerMs = 0
   /** Every marker takes this long besides. */
@@ -286,6 +318,7 @@ export class FleetWorld {
       ...(kind === 'messages' && withMessages(seed)),
       ...(kind === 'lifecycle' && withLifecycles(seed)),
       ...(kind === 'calls' && withCalls(seed)),
+      ...(kind === 'retries' && { ...withCalls(seed), ...withRetries(seed) }),
     }
     const { brokers, transactionVersion, markerMs, entities, statePartitions, hasGrown = false } = this.setting
     const upTo = (most: number) => () => random() * most
@@ -307,7 +340,7 @@ export class FleetWorld {
         timeoutScanMs: () => 1_000,
       },
     })
-    const hasTimers = kind === 'messages' || kind === 'lifecycle' || kind === 'calls'
+    const hasTimers = kind === 'messages' || kind === 'lifecycle' || kind === 'calls' || kind === 'retries'
     this.brokerClocks = new BrokerClocks(this.cluster, seed, hasTimers ? spreadsWithTimersMs : undefined)
     const configs = {
       'cleanup.policy': 'compact',
@@ -408,7 +441,7 @@ export class FleetWorld {
     if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
     network.weather.statePollMs = this.isWhole ? 0 : (this.setting.lateIndexMs ?? 0)
     const version = versions[born % versions.length] ?? 'plain'
-    const Life = this.kind === 'calls' ? ServingLife : FleetLife
+    const Life = livesByKind[this.kind] ?? FleetLife
     const life = new Life(this, client, process, network, { version, shape, isOld })
     this.lives.push(life)
     this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${version} codec and shape ${shape}` : ''}`)

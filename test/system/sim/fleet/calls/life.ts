@@ -1,21 +1,22 @@
 /** One life of a service that serves a definition. The faults of the other worlds act on its `fleet`. */
 import { sleep } from '../../../../../src/base/runtime.js'
+import type { ServeOptions } from '../../../../../src/entities/index.js'
 import { FleetLife } from '../life.js'
 import type { FleetWorld } from '../world.js'
 import { defineTenant } from './definition.js'
 
 export class ServingLife extends FleetLife {
-  readonly #world: FleetWorld
+  protected readonly world: FleetWorld
   #serving: Promise<void> | undefined
 
   constructor(...given: ConstructorParameters<typeof FleetLife>) {
     super(...given)
-    this.#world = given[0]
-    this.#world.calling.network.attach(this)
+    this.world = given[0]
+    this.world.calling.network.attach(this)
   }
 
   override live(): Promise<void> {
-    this.#serving = this.#serve()
+    this.#serving = this.#keepTrying()
     return this.#serving
   }
 
@@ -31,18 +32,22 @@ export class ServingLife extends FleetLife {
     this.leaves -= 1
   }
 
-  async #serve(): Promise<void> {
+  async #keepTrying(): Promise<void> {
     const { client, process } = this
-    const { secret, idleMs } = this.#world.setting
+    const { secret, idleMs } = this.world.setting
     const address = secret && `http://${client.memberId}.invalid:7070`
-    const tenant = defineTenant(this.#world, process)
     while (!this.isRetired) {
-      const tenants = await this.call('serve', tenant.serve({ client, address, secret, idleMs }))
-      if (!(tenants instanceof Error)) {
-        this.fleet = tenants.fleet as FleetLife['fleet']
-        return this.#world.calling.addUser(this, tenants)
-      }
+      if (await this.serve({ client, address, secret, idleMs })) return
       await sleep(process, 200)
     }
+  }
+
+  /** Makes one try, and resolves with whether it has succeeded. */
+  protected async serve(options: ServeOptions): Promise<boolean> {
+    const tenants = await this.call('serve', defineTenant(this.world, this.process).serve(options))
+    if (tenants instanceof Error) return false
+    this.fleet = tenants.fleet as FleetLife['fleet']
+    this.world.calling.addUser(this, tenants)
+    return true
   }
 }

@@ -23,7 +23,7 @@ const discards: Fault = (world) => (discardTimers(world, () => world.random() < 
 /** All members close, and their successors have one shape, which may be an older one. */
 const redeploy: Fault = (world) => {
   const shape = oneOf(world, world.setting.shapes ?? [])
-  world.tell(`all members are replaced by shape ${shape}`)
+  world.tell(`all members are replaced${shape === undefined ? '' : ` by shape ${shape}`}`)
   for (const life of world.living.filter(({ process }) => process.isRunning)) {
     void life.close()
     world.bear(`m${world.lives.length + 1}`, shape)
