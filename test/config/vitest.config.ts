@@ -43,6 +43,7 @@ const takingTurns = [
 /** Each waits long for real brokers. Quick tests cover the same rules in virtual time. */
 const waiting = [
   'test/topics/absent-broker.live.test.ts',
+  'test/project/examples/webhooks.live.test.ts',
   'test/system/stale-replicas/missed-aborts.live.test.ts',
   'test/fleet/backup/quotas.live.test.ts',
   'test/fleet/partitions/read-quota.live.test.ts',

@@ -1,0 +1,39 @@
+// Posts each customer's events to its endpoint, in order. The steps: docs/guides/entity-examples.md#deliver-webhooks
+import { createServer } from 'node:http'
+import { CoordinationClient, gracefulShutdown } from 'mandate'
+import { defineEntity } from 'mandate/entities'
+
+const { KAFKA_BROKERS = 'localhost:9092', POD_NAME, PORT = 8080, PAUSES_MS = '60000,600000,3600000' } = process.env
+
+const Customer = defineEntity({
+  name: 'webhooks',
+  initial: () => ({ url: '', delivered: 0, givenUp: 0 }),
+  timeoutMs: 5_000,
+  methods: {
+    register: (customer, url) => (customer.url = new URL(url).href),
+    async deliver(customer, { id, body }, { signal }) {
+      const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': id }
+      const response = await fetch(customer.url, { method: 'POST', headers, body, signal, redirect: 'manual' })
+      await response.body?.cancel()
+      if (!response.ok) throw new Error(`Status ${response.status}`)
+      customer.delivered += 1
+    },
+  },
+  reads: { status: (customer, _input, inbox) => ({ ...customer, ...inbox }) },
+  retry: {
+    pausesMs: PAUSES_MS.split(',').map(Number),
+    giveUp(customer, failed, turn) {
+      customer.givenUp += 1
+      turn.send({ topic: 'dead-events', messages: [{ key: turn.name, value: JSON.stringify(failed) }] })
+    },
+  },
+})
+
+const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME })
+const customers = await Customer.serve({ client })
+const probe = createServer((_request, response) => response.end(JSON.stringify(customers.fleet.health())))
+gracefulShutdown({ client, server: probe.listen(PORT, () => console.log(`Health on port ${probe.address().port}`)) })
+
+const toMessage = ({ key, value, partition, offset }) =>
+  Customer.message(key?.toString()).deliver({ id: `${partition}-${offset}`, body: String(value) })
+await customers.feed('events', toMessage, { deadLetters: 'dead-events' })
