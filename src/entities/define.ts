@@ -2,7 +2,7 @@
 import { coordinationError } from '../base/errors.js'
 import { noOptions } from '../base/option-checks.js'
 import { defaultTopic, type MessageRecord } from '../client/internals.js'
-import { Fleet } from '../fleet/index.js'
+import { Fleet, type Migration, type ReversibleMigration } from '../fleet/index.js'
 import { messageRecord } from '../fleet/messages/message-record.js'
 import { checkOptionsOf as checkFleetOptionsOf } from '../fleet/option-tables.js'
 import { methodBody } from '../format/fleet/method-body.js'
@@ -30,9 +30,17 @@ import type { ConnectOptions, EntitiesOf, EntityDefinition, EntityOptions } from
  * ```
  * @throws `CONFIG` for a bad option.
  */
-export function defineEntity<State, M = object, R = object, Body = never>(
-  options: EntityOptions<State, M, R, Body>,
-): EntityDefinition<State, M, R>
+export function defineEntity<
+  State,
+  M = object,
+  R = object,
+  Body = never,
+  // The empty tuple makes the compiler infer a tuple. TypeScript 5.2 does not do so for a `const` parameter.
+  Chain extends readonly [] | readonly (Migration | ReversibleMigration)[] = readonly (
+    | Migration
+    | ReversibleMigration
+  )[],
+>(options: EntityOptions<State, M, R, Body, Chain>): EntityDefinition<State, M, R>
 export function defineEntity(options: object): object {
   const behaviour = behaviourOf(options as AnyEntityOptions)
   const { fleet, durable } = behaviour

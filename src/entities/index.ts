@@ -21,8 +21,11 @@ export type {
   InputWithoutType,
   JsonPart,
   MethodTurn,
+  MigrationsTo,
+  MigrationTo,
   ServedEntities,
   ServeOptions,
+  ShapeBefore,
   Stub,
   TimerBody,
 } from './types.js'

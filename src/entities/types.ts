@@ -7,8 +7,10 @@ import type {
   Fleet,
   FleetOptions,
   MessageOptions,
+  Migration,
   ReceiveTurn,
   RetryPolicy,
+  ReversibleMigration,
   ToMessages,
 } from '../fleet/index.js'
 import type { CoordinationClient, GuardedRecord } from '../index.js'
@@ -95,6 +97,36 @@ export type Checked<F, State, Third> = F &
           : 'Write a function of the state and one input: put several values into one object'
   }
 
+/** The type that a migration takes. It is `Otherwise` if the migration has no parameter, or none with a type. */
+export type ShapeBefore<Step, Otherwise> = (Step extends Record<'up', infer Up> ? Up : Step) extends (
+  state: infer Shape,
+) => unknown
+  ? Record<string, unknown> extends Required<Shape>
+    ? Otherwise
+    : Shape
+  : Otherwise
+
+/** What the migration `Step` must be if it leads to the shape `Next`. */
+export type MigrationTo<Step, Next> =
+  Step extends Record<'up', infer Up>
+    ? Record<'up', MigrationTo<Up, Next>> &
+        Partial<Record<'down', ((state: unknown extends Next ? never : Next) => ShapeBefore<Up, object>) | undefined>>
+    : Step extends (state: never) => infer Result
+      ? Extract<unknown extends Result ? never : Result, PromiseLike<unknown>> extends never
+        ? (state: never) => Next
+        : 'A migration must be synchronous'
+      : never
+
+/** What the migrations `Chain` must be if each leads to the next, and the last to `State`. Only a tuple has an order to check. */
+export type MigrationsTo<Chain, State> = Chain extends readonly [...infer Earlier, infer Last]
+  ? readonly [
+      ...MigrationsTo<Earlier, ShapeBefore<Last, unknown>>,
+      MigrationTo<Last, [State][State extends unknown ? 0 : never]>,
+    ]
+  : Chain extends readonly []
+    ? readonly []
+    : readonly unknown[]
+
 /** A message or a timer whose method has failed in all attempts. */
 export interface FailedMethod extends Omit<FailedMessage, 'body'> {
   /** The name of the method. */
@@ -104,13 +136,21 @@ export interface FailedMethod extends Omit<FailedMessage, 'body'> {
 }
 
 /** The argument of `defineEntity`. */
-export interface EntityOptions<State, M, R, Body = never> extends Omit<DurableOptions<State>, 'receive' | 'retry'> {
+export interface EntityOptions<State, M, R, Body = never, Chain = readonly (Migration | ReversibleMigration)[]>
+  extends Omit<DurableOptions<State>, 'migrations' | 'receive' | 'retry'> {
   /** The name of the fleet, which is part of its topic's name. */
   readonly name: string
   /** Functions `(state, input, turn)` that change the state in place. Each runs by a call, a message or a timer. */
   readonly methods: Checked<M, State, MethodTurn>
   /** Synchronous functions `(state, input, inbox)` of the last committed state. They do not wait for a running method. */
   readonly reads?: Checked<R, Readonly<State>, EntityInbox> | undefined
+  /**
+   * Brings stored state to the type of `initial`, as `DurableOptions.migrations` does. Give each function's parameter and
+   * result a type, so that the compiler can check the chain.
+   */
+  readonly migrations?:
+    | (Chain & (Chain extends MigrationsTo<Chain, State> ? unknown : MigrationsTo<Chain, State>))
+    | undefined
   /** Handles the messages and timers that name no method, such as those of `Fleet.message`. */
   readonly receive?: ((state: State, body: Body, turn: MethodTurn<Body>) => unknown) | undefined
   /** The policy for a message or a timer whose method throws. It does not apply to calls. Default: pauses from 0.1 to 30 s, for ever. */

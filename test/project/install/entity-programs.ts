@@ -175,6 +175,51 @@ export const ReceiveLast = defineEntity({
 })
 `
 
+const migrations = `${start}
+import { Fleet, type Migration } from 'mandate/fleet'
+interface V0 { cents: number }
+interface V1 { euros: number }
+interface State { balance: number }
+const first = (v0: V0): V1 => ({ euros: v0.cents / 100 })
+const up = (v1: V1): State => ({ balance: v1.euros })
+const down = (state: State): V1 => ({ euros: state.balance })
+const retired = () => { throw new Error() }
+const base = { name, initial, methods: {} }
+export const Migrated = defineEntity({
+  name,
+  initial: (name) => ({ balance: name.length }),
+  migrations: [retired, first, { up: (v1: V1) => ({ balance: v1.euros, more: 1 }), down }],
+  methods: { whole(state, _input, turn) { turn.setTimer('a', Migrated.timer.whole(), { afterMs: 1 }); return state } },
+})
+typed<Promise<{ balance: number }>>()(Migrated.connect({ client }).get('a').whole(), true)
+const apart = [first, { up, down }] as const
+const released: Migration[] = [first, up]
+defineEntity({ ...base, migrations: apart })
+defineEntity({ ...base, migrations: released })
+defineEntity({ ...base, migrations: [] })
+defineEntity({ ...base, migrations: undefined })
+defineEntity({ ...base, migrations: [first, retired, { up }] })
+defineEntity({ ...base, migrations: [{ up, down: process.env.DOWN ? down : undefined }] })
+defineEntity({ ...base, migrations: [first, (v1) => ({ balance: Number(v1.euros) })] })
+defineEntity({ ...base, migrations: [{ up: (v1) => ({ balance: Number(v1.euros) }), down: (state) => ({ euros: state.balance }) }] })
+defineEntity({ ...base, migrations: [(v1: any) => v1] })
+defineEntity({ ...base, initial: () => ({ tags: ['a'] }), migrations: [(v0: V0) => ({ tags: [String(v0.cents)] })] })
+new Fleet({ client, name, durable: { initial, migrations: [(v0) => ({ ...v0 }), { up, down }, { up: (v2) => v2, down: (v3) => v3 }] } })
+
+defineEntity({ ...base, migrations: [(v1: V1) => ({ ballance: v1.euros })] }) // error: balance
+defineEntity({ ...base, migrations: [(v1) => ({ ballance: Number(v1.euros) })] }) // error: balance
+defineEntity({ ...base, migrations: [{ up: (v1: V1) => ({ ballance: v1.euros }), down }] }) // error: balance
+defineEntity({ ...base, migrations: [(v1: V1) => ({ balance: v1.euro })] }) // error: Did you mean 'euros'?
+defineEntity({ ...base, migrations: [(v0: V0) => ({ euro: v0.cents }), up] }) // error: 'euros' is missing
+defineEntity({ name, initial: (name) => ({ name }), migrations: [up], methods: { a: (state) => state.name } }) // error: 'name' is missing
+defineEntity({ ...base, migrations: [first] }) // error: 'balance' is missing
+defineEntity({ ...base, migrations: [(v1: V1) => { v1.euros = 1 }] }) // error: void
+defineEntity({ ...base, migrations: [async (v1: V1) => up(v1)] }) // error: must be synchronous
+defineEntity({ ...base, migrations: [{ up, down: (state: State) => ({ euro: state.balance }) }] }) // error: 'euros' is missing
+defineEntity({ ...base, migrations: [{ up, down: async (state: State) => down(state) }] }) // error: Promise
+defineEntity({ ...base, migrations: [{ up, down: first }] }) // error: 'cents' is missing
+`
+
 const plain = `
 import { defineEntity } from 'mandate/entities'
 export const Counter = defineEntity({
@@ -205,6 +250,7 @@ export const entityPrograms: Readonly<Record<string, string>> = {
   'mistakes.mts': mistakes,
   'values.mts': values,
   'bodies.mts': bodies,
+  'migrations.mts': migrations,
   'plain.mjs': plain,
 }
 
