@@ -128,7 +128,15 @@ describe('discard', () => {
     await discard(id)
     expect(await notesAfter(500)).toEqual([1, 2, 3].map((n) => `${name}:${n}`))
     expect(await pendingKeys()).toEqual([])
-    expect(statsOf(a)).toEqual({ pending: 0, overdueMs: 0, stuck: 0, stuckEntities: [], stopped: 0, suspects: 0 })
+    expect(statsOf(a)).toEqual({
+      pending: 0,
+      overdueMs: 0,
+      stuck: 0,
+      stuckEntities: [],
+      stopped: 0,
+      suspects: 0,
+      paused: 0,
+    })
     expect(a.fleet.health().isHealthy).toBe(true)
   })
 
