@@ -49,6 +49,7 @@ const waiting = [
   'test/fleet/partitions/read-quota.live.test.ts',
   'test/system/interop/released-shapes.live.test.ts',
   'test/fleet/durable/erasure.live.test.ts',
+  'test/system/interop/released-down.live.test.ts',
   'test/system/interop/released-import.live.test.ts',
   'test/system/interop/released-attempts.live.test.ts',
 ]

@@ -148,3 +148,16 @@ test.each([1, 2, 3, 4])('a copy has the states, ids, messages and timers of its 
     }
   }
 })
+
+test('code without a migration reads the copy of a fleet that has its down', async () => {
+  freshCluster(withDelays)
+  const migrations = [{ up: (inner: object) => ({ inner }), down: ({ inner }: { inner: object }) => inner }]
+  const initial = () => ({ inner: { count: 0 } })
+  const fleet = new Fleet({ client: newClient(), name: 'wallets', durable: { initial, migrations, partitions: 1 } })
+  const entity = await clock.settle(fleet.join().then(() => fleet.open('a')))
+  await clock.settle(entity.update(({ inner }) => ++inner.count).then(() => entity.close()))
+  await imported((await exported()).text)
+  const copy = new Fleet({ client: newClient(), name: 'copy', durable: { initial: () => ({ count: 0 }) } })
+  const first = await clock.settle(copy.stored()[Symbol.asyncIterator]().next())
+  expect(first.value).toMatchObject({ state: { count: 1 } })
+})
