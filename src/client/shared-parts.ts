@@ -1,7 +1,7 @@
 /** The parts of one client that fleets, lease stores and metrics borrow. They get them through `internals.ts`. */
 
-import type { TestTime } from '../base/test-time.js'
 import { coordinationError } from '../base/errors.js'
+import type { TestTime } from '../base/test-time.js'
 import type { Role } from '../format/names.js'
 import type { AskOptions, Question } from '../options/call-options.js'
 import type { Leadership } from '../roles/term/leadership.js'

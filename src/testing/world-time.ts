@@ -106,7 +106,7 @@ export class WorldTime implements TestTime {
   }
 
   #wake(): void {
-    if (this.#isRunning) return this.#woken.notify()
+    if (this.#isRunning) return void this.#woken.notify()
     this.#isRunning = true
     inNoCallersContext(() => void this.#run())
   }

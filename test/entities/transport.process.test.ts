@@ -144,7 +144,7 @@ describe('the listener', () => {
     const slow = script(async (state) => {
       if (++runs === tenants.length) allBegun.resolve()
       await allBegun.promise.then(() => pause(300))
-      return (state.balance += 1)
+      return ++state.balance
     })
     const calls = Promise.all(tenants.map((name) => accounts.get(name).run(slow)))
     await driven(allBegun.promise)
@@ -236,7 +236,7 @@ describe('a connection', () => {
     const { server } = await mounted()
     const breaking = script((state) => {
       server.closeAllConnections()
-      return (state.balance += 1)
+      return ++state.balance
     })
     expect(await driven(httpCaller({ secret }).get('carol').run(breaking))).toBe(1)
   })
