@@ -2,13 +2,12 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { eventually } from '../../support/eventually.js'
 import { percentile, tell } from '../../support/form.js'
 import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { dead, slow, WebhooksTrial } from './webhooks-trial.js'
 
-/** The last phase has the arrival of the bad events, and two attempts for each dead customer. */
-const phaseMs = 20_000
+/** Each dead customer has two attempts in the phase in which its events arrive. */
+const phaseMs = 15_000
 
 describeWithOwnKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('1,000 dead customers and a backlog of 10,000 slow events at most double the time of an event', async () => {
@@ -35,13 +34,12 @@ describeWithOwnKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2
     }
 
     // A cold broker would make the usual time too long.
-    await trial.send(healthy, 300)
-    await eventually(() => healthy.every((name) => trial.seenBy(name).includes(299)))
     await medianMs('warm-up', 0)
     const usualMs = await medianMs('alone')
     await trial.send(backlog, 10_000)
     await trial.send(gone, 3)
-    const besideMs = await medianMs('beside bad customers')
+    const arrivingMs = await medianMs('while the bad events arrive and fail')
+    const besideMs = Math.max(arrivingMs, await medianMs('while they wait'))
     tell(
       `ratio ${(besideMs / usualMs).toFixed(2)}, with ${gone.flatMap((name) => trial.seenBy(name)).length} failed calls`,
     )
