@@ -1,5 +1,5 @@
 /** Receives the due messages of one entity in order, and tries a failed one again before any later one. It only borrows them. */
-import type { Timer } from '../../base/runtime.js'
+import { sleep, type Timer } from '../../base/runtime.js'
 import { type Attempts, isStuck, nextAttemptAt, noAttempts, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -47,6 +47,7 @@ const maxSuspectsInBatch = 16
 const pauses = { firstMs: 100, longestMs: 30_000 }
 /** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
 const longestTimerMs = 600_000
+const clockLooksPerLease = 20
 const nextMicrotask = Promise.resolve()
 
 export class Mailbox implements BatchOwner {
@@ -274,6 +275,7 @@ export class Mailbox implements BatchOwner {
     size: number,
   ): Promise<Wait | undefined> {
     const { attempts: log, retry, membership } = this.#context
+    if (retry !== undefined && failure.isCaused) await this.#awaitBrokerTime()
     if (message === undefined || this.isClosed) return undefined
     if (!failure.isOfFirst && size > 1) {
       // Any message of a failed write may be at fault. Those before it must not wait for it.
@@ -293,6 +295,18 @@ export class Mailbox implements BatchOwner {
     else if (isLoaded) log.note(message, attempts)
     // Without its record, a pause would not survive a move, and would not end when its timer is cancelled.
     return wait.until !== undefined && log.isUnstored(message) ? { queue: 'stuck', pauseMs: pauses.firstMs } : wait
+  }
+
+  /**
+   * A wall clock that was set forward looks like a suspend, so `latestBrokerNow` is too high until the next renewal. A
+   * pause that began then would be too long by the whole step. This waits for that renewal, for at most a lease.
+   */
+  async #awaitBrokerTime(): Promise<void> {
+    const { membership, runtime } = this.#context
+    for (let looks = 0; looks < clockLooksPerLease && !this.isClosed; looks++) {
+      if (membership.latestBrokerNow() - membership.brokerNow() <= membership.leaseMs) return
+      await sleep(runtime, membership.leaseMs / clockLooksPerLease)
+    }
   }
 
   #pauseAfter({ entity, id }: MessageKey, attempts: Attempts, error: unknown): Wait {
