@@ -33,7 +33,7 @@ const client = new CoordinationClient({ kafka, memberId: process.env.POD_IP })
 
 async function deploy(
   guide: string,
-  heading: string | undefined,
+  heading: string,
   name: string,
 ): Promise<{ url: string; hosts: string[]; fleet: Fleet }> {
   const broker = await startDevBroker({ port: 0 })
@@ -77,6 +77,13 @@ function balancer(hosts: readonly string[]): Promise<string> {
   return listen(server)
 }
 
+/** A partition that moves closes its sockets, and the tests' clients do not reconnect. */
+async function spread(fleet: Fleet): Promise<void> {
+  await eventually(async () =>
+    expect((await fleet.members()).map(({ partitions }) => partitions).toSorted()).toEqual([10, 11, 11]),
+  )
+}
+
 async function moveAway(fleet: Fleet, hosts: readonly string[], room: string): Promise<void> {
   const { owner } = await fleet.describe(room)
   const to = hosts.find((host) => host !== owner)
@@ -98,27 +105,33 @@ async function expectPlainRoute(url: string): Promise<void> {
 }
 
 test('a WebSocket is told to reconnect when its room moves, and curl --http2 reaches the other routes', async () => {
-  const { url, hosts, fleet } = await deploy('websockets.md', '## Serve WebSockets', 'rooms')
+  const { url, hosts, fleet } = await deploy('websockets.md', '## Serve WebSockets', 'polls')
+  await spread(fleet)
   await expectPlainRoute(url)
   const dial = async () => {
-    const webSocket = new WebSocket(`${url}/rooms/a`)
+    const webSocket = new WebSocket(`${url}/polls/a`)
     const closed = new Promise((resolve) => webSocket.on('close', resolve))
     onTestFinished(() => webSocket.terminate())
-    return { closed, greeting: String(await once(webSocket, 'message').then(([data]) => data)) }
+    return { webSocket, closed, greeting: String(await once(webSocket, 'message').then(([data]) => data)) }
   }
   const sockets = [await eventually(dial), await dial(), await dial()]
   expect(new Set(sockets.map(({ greeting }) => greeting)).size).toBe(1)
+  const voter = await dial()
+  const counted = new Promise<void>((resolve) =>
+    voter.webSocket.on('message', (data) => {
+      if (JSON.parse(String(data)).votes === 1) resolve()
+    }),
+  )
+  voter.webSocket.send('yes')
+  await counted
   await moveAway(fleet, hosts, 'a')
   expect(await Promise.all(sockets.map(({ closed }) => closed))).toEqual([1012, 1012, 1012])
-  expect((await eventually(dial)).greeting).not.toBe(sockets[0]?.greeting)
+  expect(JSON.parse((await eventually(dial)).greeting)).toMatchObject({ votes: 1 })
 })
 
 test('clients on any pod get the state when they connect, after each vote, and after a timer', async () => {
-  const { url, fleet } = await deploy('push-state.md', undefined, 'polls')
-  // A partition that moves closes its sockets, and these clients do not reconnect.
-  await eventually(async () =>
-    expect((await fleet.members()).map(({ partitions }) => partitions).toSorted()).toEqual([10, 11, 11]),
-  )
+  const { url, fleet } = await deploy('websockets.md', '## Serve WebSockets', 'polls')
+  await spread(fleet)
   const dial = async () => {
     const webSocket = new WebSocket(`${url}/polls/a`)
     onTestFinished(() => webSocket.terminate())

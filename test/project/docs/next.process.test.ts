@@ -11,6 +11,7 @@ import { freePorts } from '../../support/free-ports.js'
 import { installed } from '../../support/installed.js'
 import { projectPath } from '../../support/project-root.js'
 import { textOf } from './pages.js'
+import { accountModule } from './recipe-trial.js'
 
 const guide = textOf('docs/guides/frameworks.md')
 const [develop = '', build = '', serve = ''] = /```sh\n([^`]*)/.exec(guide)?.[1]?.split('\n') ?? []
@@ -30,6 +31,7 @@ beforeAll(() => {
   for (const path of ['package.json', 'dist'])
     cpSync(projectPath(path), join(project, 'node_modules/mandate', path), { recursive: true })
   for (const [, path = '', code = ''] of guide.matchAll(/```js\n\/\/ (\S+)\n([\s\S]*?)```/g)) write(path, code)
+  write('account.mjs', accountModule())
   // Next.js looks for newer versions of itself.
   write('offline.cjs', "globalThis.fetch = () => Promise.reject(new Error('offline'))")
   write(
@@ -54,9 +56,16 @@ function run(command: string, brokers: readonly string[], port = 0) {
     NODE_OPTIONS: `--require "${join(project, 'offline.cjs')}"`,
     KAFKA_BROKERS: brokers.join(),
     PORT: String(port),
+    POD_NAME: String(port),
   }
   const child = spawn('sh', ['-c', `exec env ${command}`], { cwd: project, env })
-  const program = { child, url: `http://127.0.0.1:${port}`, output: '', ended: once(child, 'close') }
+  const program = {
+    child,
+    memberId: env.POD_NAME,
+    url: `http://127.0.0.1:${port}`,
+    output: '',
+    ended: once(child, 'close'),
+  }
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (text) => {
       program.output += text
@@ -80,14 +89,14 @@ async function deposit({ url }: Running, name: string, id: string): Promise<unkn
 
 async function expectMembers(fleet: Fleet, servers: readonly Running[]): Promise<void> {
   await vi.waitFor(async () => {
-    const addresses = (await fleet.members()).map(({ address }) => address)
-    expect(new Set(addresses), servers.map(({ output }) => output).join()).toEqual(
-      new Set(servers.map(({ url }) => url)),
+    const ids = (await fleet.members()).map(({ memberId }) => memberId)
+    expect(new Set(ids), servers.map(({ output }) => output).join()).toEqual(
+      new Set(servers.map(({ memberId }) => memberId)),
     )
   }, patience)
 }
 
-test('a build joins nothing; servers join unasked, forward, hand over, finish their requests and exit', async () => {
+test('a build joins nothing; servers join unasked, call each other, hand over, finish their requests and exit', async () => {
   await using broker = await startDevBroker()
   await using client = new CoordinationClient({ kafka: { brokers: broker.bootstrap.join() } })
   const fleet = new Fleet({ client, name: 'accounts' })
@@ -98,12 +107,11 @@ test('a build joins nothing; servers join unasked, forward, hand over, finish th
   const [first, second] = [run(serve, broker.bootstrap, ports[0]), run(serve, broker.bootstrap, ports[1])]
   await expectMembers(fleet, [first, second])
   const name = encodeURIComponent('zoë 100%')
-  await expect.poll(() => deposit(first, name, 'a'), patience).toEqual({ balance: 125 })
-  await expect.poll(() => deposit(second, name, 'b'), patience).toEqual({ balance: 150 })
-  expect(await deposit(first, '%', 'c')).toBe(400)
+  await expect.poll(() => deposit(first, name, 'a'), patience).toEqual({ balance: 25 })
+  await expect.poll(() => deposit(second, name, 'b'), patience).toEqual({ balance: 50 })
 
-  const { address } = await fleet.describe(decodeURIComponent(name))
-  const [owner, other] = address === first.url ? [first, second] : [second, first]
+  const { owner: ownerId } = await fleet.describe(decodeURIComponent(name))
+  const [owner, other] = ownerId === first.memberId ? [first, second] : [second, first]
   const slow = fetch(`${owner.url}/slow`, { method: 'POST' })
   await expect.poll(() => owner.output, patience).toContain('slow has begun')
   owner.child.kill('SIGTERM')
@@ -111,7 +119,7 @@ test('a build joins nothing; servers join unasked, forward, hand over, finish th
   owner.child.kill('SIGUSR2')
   expect(await (await slow).text()).toBe('whole')
   await expectCleanEnd(owner)
-  expect(await deposit(other, name, 'd')).toEqual({ balance: 175 })
+  expect(await deposit(other, name, 'd')).toEqual({ balance: 75 })
   other.child.kill('SIGTERM')
   await expectCleanEnd(other)
   expect(await fleet.members()).toEqual([])
@@ -123,10 +131,10 @@ test('a hot reload keeps the one member, and Ctrl-C ends it', async () => {
   const fleet = new Fleet({ client, name: 'accounts' })
   const server = run(develop, broker.bootstrap, (await freePorts(1))[0])
   await expectMembers(fleet, [server])
-  expect(await deposit(server, 'carol', 'a')).toEqual({ balance: 125 })
+  await expect.poll(() => deposit(server, 'carol', 'a'), patience).toEqual({ balance: 25 })
   const route = 'app/accounts/[name]/route.js'
   write(route, readFileSync(join(project, route), 'utf8').replace('{ balance }', '{ reloaded: balance }'))
-  await expect.poll(() => deposit(server, 'carol', 'b'), patience).toEqual({ reloaded: 150 })
+  await expect.poll(() => deposit(server, 'carol', 'b'), patience).toEqual({ reloaded: 50 })
   expect(await fleet.members()).toHaveLength(1)
   server.child.kill('SIGINT')
   await expectCleanEnd(server)

@@ -58,9 +58,12 @@ declare const Account: import('mandate/entities').EntityDefinition<
   },
   { balance(state: object): number }
 >
-declare const accounts: Awaited<ReturnType<typeof Account.serve>>
+declare var accounts: Awaited<ReturnType<typeof Account.serve>>
 declare const consumer: import('kafkajs').Consumer
-declare var accountFleet: typeof fleet
+declare module '*/account.mjs' {
+  const definition: typeof Account
+  export { definition as Account }
+}
 declare module 'next'
 `
 

@@ -29,6 +29,12 @@ export function recipeOf(guide: string, heading?: string): string {
   return code
 }
 
+/** The file `account.mjs` that guides import: the definition from the guide to entities. */
+export function accountModule(): string {
+  const [definition = ''] = recipeOf('entities.md').split('\nconst client')
+  return ts.transpile(definition, { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 })
+}
+
 /** What the guides introduce before their blocks. With one member id, a restart does not wait for the lease. */
 const preamble = (coordination: string, memberId: string): string => `
 import { Kafka, logLevel } from 'kafkajs'

@@ -1,4 +1,4 @@
-/** The guides' recipes with timers, run as they are printed, in virtual time. */
+/** The guides' recipes with messages and timers, run as they are printed, in virtual time. */
 import assert from 'node:assert/strict'
 import { runInThisContext } from 'node:vm'
 import ts from 'typescript'
@@ -7,28 +7,128 @@ import { defineEntity } from '../../../src/entities/index.js'
 import * as fleet from '../../../src/fleet/index.js'
 import * as mandate from '../../../src/index.js'
 import * as testing from '../../../src/testing/index.js'
+import { MemoryNetwork } from '../../../src/testing/memory-network.js'
 import { recordOf } from '../../support/input-topic.js'
 import { clock, cluster, newClient, useCluster, values, watchedClient, withDelays } from '../../support/memory.js'
-import { recipeOf } from './recipe-trial.js'
+import { accountModule, recipeOf } from './recipe-trial.js'
 
 useCluster(withDelays)
 
 function run(code: string, client?: mandate.CoordinationClient): Promise<void> {
+  if (client) new MemoryNetwork().attach(client)
   const known = { ...mandate, ...fleet, ...testing, defineEntity, assert, client }
   const compilerOptions = { target: ts.ScriptTarget.ES2022 }
   // In a block of its own, a recipe may declare one of these names itself.
-  const source = `async ({ ${Object.keys(known)} }) => {{${code.replace(/^import .*\n/gm, '')}}}`
+  const source = `async ({ ${Object.keys(known)} }) => {{${code.replace(/^import .*\n|^export /gm, '')}}}`
   return runInThisContext(ts.transpile(source, compilerOptions))(known)
 }
 
-test.each(['## Call `receive` directly', '## Let a timer fire'])('the test below "%s" passes', async (heading) => {
-  await run(recipeOf('testing-messages.md', heading))
+test.each([
+  ['entities.md', '## Test'],
+  ['testing.md', '## Test entities'],
+  ['testing-failover.md', undefined],
+])('the test in %s passes', async (guide, heading) => {
+  await run(`${accountModule()}\n${recipeOf(guide, heading)}`)
+})
+
+/** The checks get `world`, and the entities `a` and `b` of the first definition. */
+const trials: readonly (readonly [guide: string, heading: string, definitions: string, checks: string])[] = [
+  [
+    'messages.md',
+    'Transfer between two entities',
+    'Account',
+    `await a.open(10)
+    assert.equal(await a.pay({ to: 'b', amount: 7 }), 'accepted')
+    assert.deepEqual([await a.balance(), await b.balance()], [10, 0])
+    await b.open(0)
+    await a.pay({ to: 'b', amount: 7 })
+    assert.equal(await a.pay({ to: 'b', amount: 7 }), 'declined')
+    assert.deepEqual([await a.balance(), await b.balance()], [3, 7])`,
+  ],
+  [
+    'messages.md',
+    'Split long work into steps',
+    'Copy',
+    `const pages = []
+    const copyPage = async (page) => ({ isLast: pages.push(page) === 3 })
+    await a.step()
+    assert.deepEqual(pages, [0, 1, 2])`,
+  ],
+  [
+    'messages.md',
+    'Fan out and wait for the replies',
+    'Report, Shop',
+    `await a.start(['x', 'y', 'z'])
+    assert.deepEqual(world.sent('totals').map(({ value }) => String(value)), ['30'])`,
+  ],
+  [
+    'timers.md',
+    'Set, move or cancel a timer',
+    'Seat',
+    `await Promise.all([a.hold(), b.hold()])
+    await world.advance(500_000)
+    await a.hold()
+    await world.advance(500_000)
+    assert.deepEqual([await a.buy(), await b.buy()], [true, false])
+    await world.advance(500_000)
+    assert.deepEqual([await a.status(), await b.status()], ['sold', 'free'])`,
+  ],
+  [
+    'timers.md',
+    'Repeat a timer',
+    'Plan',
+    `await a.start()
+    await world.advance(2.5 * 86_400_000)
+    const times = world.sent('invoices').map(({ value }) => Number(String(value)))
+    assert.deepEqual(times.map((at) => (at - times[0]) / 86_400_000), [0, 1, 2])`,
+  ],
+  [
+    'state.md',
+    'Use a codec',
+    'Meter',
+    `await a.add('9007199254740992')
+    assert.equal(await a.add('1'), '9007199254740993')`,
+  ],
+  [
+    'state.md',
+    'Delete an entity',
+    'Session',
+    `await Promise.all([a.visit(), b.visit()])
+    await world.advance(80_000_000)
+    await a.visit()
+    await world.advance(80_000_000)
+    assert.deepEqual([await a.visit(), await b.visit()], [3, 1])`,
+  ],
+]
+
+test.each(trials)('%s: %s', async (guide, heading, definitions, checks) => {
+  await run(`${recipeOf(guide, `## ${heading}`)}
+    const world = await testEntities([${definitions}])
+    const [a, b] = ['a', 'b'].map((name) => world.of([${definitions}][0]).get(name))
+    ${checks}
+    await world.close()`)
+})
+
+test.each([
+  ['## Open and update', { ann: 70 }],
+  ['## Receive messages and timers', { ann: 95, bob: 105 }],
+])('durable.md: %s', async (heading, balances) => {
+  const client = newClient({ memberId: 'a' })
+  await clock.settle(run(recipeOf('durable.md', heading).replace('console.log', ''), client))
+  await clock.advance(5_000)
+  const stored = async (): Promise<object> => {
+    const found: Record<string, unknown> = {}
+    for await (const { name, state } of new fleet.Fleet({ client, name: 'accounts' }).stored())
+      found[name] = Object(state).balance
+    return found
+  }
+  expect(await clock.settle(stored())).toEqual(balances)
 })
 
 test("the giveUp of the guide to feeds empties a dead customer's queue", async () => {
   await run(`
     const fetch = async () => ({ ok: false, status: 503 })
-    \n${recipeOf('feeds.md', '## When the entities fall behind').replace('export ', '')}
+    \n${recipeOf('feeds.md', '## When the entities fall behind')}
     const send = (_state, n, turn) => turn.send(Customer.message('acme').deliver(n))
     const Sender = defineEntity({ name: 'senders', initial: () => ({}), methods: { send } })
     const world = await testEntities([Customer, Sender])

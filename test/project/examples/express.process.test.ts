@@ -1,41 +1,39 @@
 /** The guide's wallet on Express. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
-import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
+import { startDevBroker } from '../../../src/testing/index.js'
 import { eventually } from '../../support/eventually.js'
 import { freePorts } from '../../support/free-ports.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
-import { recipeOf, whileRunning } from '../docs/recipe-trial.js'
+import { accountModule, recipeOf, whileRunning } from '../docs/recipe-trial.js'
 
 test('the wallet of the guide has 30 lines at most, turns errors into statuses, and stops', async () => {
-  const code = recipeOf('entities-over-http.md')
+  const code = recipeOf('frameworks.md')
   expect(code.trimEnd().split('\n').length).toBeLessThanOrEqual(30)
-  const cluster = new MemoryCluster()
-  cluster.createTopic('debits')
-  await using broker = await startDevBroker({ cluster })
+  await using broker = await startDevBroker()
   const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
   // Beside the compiled sources, where the package is found by its name.
   const file = `build/wallet-${port}.mjs`
-  writeFileSync(projectPath(file), code)
+  writeFileSync(projectPath(file), code.replace("import { Account } from './account.mjs'", accountModule()))
   const program = new Program(file, broker.bootstrap, [], { HOST: host, PORT: String(port) })
   onTestFinished(() => program.end().then(() => rmSync(projectPath(file))))
-  const debit = async (id: string, amount: number): Promise<string> => {
+  const deposit = async (id: string, amount: number): Promise<string> => {
     const headers = { 'content-type': 'application/json', 'idempotency-key': id }
     const init = { method: 'POST', headers, body: JSON.stringify({ amount }) }
-    const response = await fetch(`http://${host}:${port}/accounts/ann/debits`, init)
+    const response = await fetch(`http://${host}:${port}/accounts/ann/deposits`, init)
     return response.ok ? await response.text() : String(response.status)
   }
 
   await whileRunning(
     program,
-    eventually(async () => (await debit('first', 70)) === '{"balance":30}'),
+    eventually(async () => (await deposit('first', 30)) === '{"balance":30}'),
   )
-  expect(await debit('first', 70)).toBe('{"balance":30}')
-  const refused = [debit('first', 1), debit('second', 70), debit('x'.repeat(5_000), 1), debit('third', -1)]
-  expect(await Promise.all(refused)).toEqual(['422', '402', '400', '400'])
-  expect(cluster.committed('debits')).toHaveLength(1)
+  expect(await deposit('first', 30)).toBe('{"balance":30}')
+  const refused = [deposit('first', 1), deposit('x'.repeat(5_000), 1), deposit('second', -1)]
+  expect(await Promise.all(refused)).toEqual(['422', '400', '400'])
+  expect(await deposit('third', 5)).toBe('{"balance":35}')
   program.signal('SIGTERM')
   expect(await program.ended, program.output).toBe(0)
 })
