@@ -6,7 +6,7 @@ metadata:
   name: counters
 spec:
   replicas: 3
-  # A new member reads its partitions after it is ready: about 30 s for each million entities that a pod owns.
+  # A new member reads its partitions after it is ready. Raise this to the time of that read.
   minReadySeconds: 10
   strategy:
     type: RollingUpdate
