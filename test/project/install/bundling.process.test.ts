@@ -34,7 +34,7 @@ main().catch((error) => console.log(error.code, error.message)).then(() => proce
 `
 
 function recipeOf(heading: string): string {
-  return /```sh\n(.*?)```/s.exec(sectionOf('docs/guides/bundling.md', heading))?.[1] ?? ''
+  return /```sh\n(.*?)```/s.exec(sectionOf('docs/guides/bundling.md', heading))?.[1]?.replaceAll('\\\n', '') ?? ''
 }
 
 /** What the recipe's last line prints. */
