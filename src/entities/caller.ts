@@ -2,7 +2,7 @@
 import { coordinationError, isRetriableTransport, retriableError, thrownMessage } from '../base/errors.js'
 import { noteNoEffect, noteUnknownEffect } from '../base/http-errors.js'
 import { whenAborted } from '../base/linked-signal.js'
-import { nextTurnOf, sleep } from '../base/runtime.js'
+import { nextTurnOf } from '../base/runtime.js'
 import type { ClientInternals } from '../client/internals.js'
 import { encodeInput, named } from '../fleet/durable/encoding.js'
 import { checkId, durableDefaults } from '../fleet/durable/options.js'
@@ -10,7 +10,7 @@ import type { FleetInternals } from '../fleet/internals.js'
 import { refusalText } from '../fleet/routing/destination.js'
 import type { Carrier } from '../fleet/routing/router.js'
 import { noTrail } from '../fleet/routing/trail.js'
-import type { CallOutcome, CallRequest, CallResponse } from '../format/fleet/call.js'
+import type { CallError, CallOutcome, CallRequest, CallResponse } from '../format/fleet/call.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
 import { backoffMs } from '../kafka/requests/retry.js'
 import { isTraced, traced } from '../telemetry/tracing.js'
@@ -24,22 +24,22 @@ import { callMember } from './remote-call.js'
 import type { CallOptions } from './types.js'
 import { type Waiting, WaitingCalls } from './waiting-calls.js'
 
-type Invocation = Pick<CallRequest, 'method' | 'input' | 'id'> & { readonly entity: EntityName }
-type FinalOutcome = Extract<CallOutcome, { outcome: 'returned' | 'failed' }>
-
-interface WaitingCall extends Flight, Waiting<WaitingCall> {
-  readonly invocation: Invocation
+/** It is also the request of its current attempt. */
+interface WaitingCall extends CallRequest, Flight, Waiting<WaitingCall> {
+  readonly entity: EntityName
+  deadline: number
   isInDoubt: boolean
+  retries: number
   /** Why the last attempt did not end the call. */
   why: string
   unlink: (() => void) | undefined
   onEnd: (() => void)[] | undefined
-  resolve(outcome: FinalOutcome): void
+  resolve(result: unknown): void
   reject(error: unknown): void
 }
 
 const pauses = { firstMs: 10, longestMs: 500 }
-const idBytes = 12
+const idBytes = 9
 /** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
 const expired = 0
 
@@ -51,6 +51,9 @@ export class Caller {
   readonly #behaviour: Behaviour | undefined
   readonly #endpoint: Endpoint
   readonly #waiting: WaitingCalls<WaitingCall>
+  /** The id of a call is this random text and a count. */
+  readonly #idPrefix: string
+  #count = 0
   #unlinkClosing: (() => void) | undefined
   /** Each response corrects this, and the time limit of the waiting calls. */
   #brokerAheadMs: number
@@ -66,6 +69,7 @@ export class Caller {
     this.#secrets = secrets
     this.#behaviour = behaviour
     this.#isGuessing = behaviour === undefined
+    this.#idPrefix = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
     this.#endpoint = endpointOf(client)
     const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
     this.#waiting = new WaitingCalls(runtime, callMs, (call) => this.#expire(call))
@@ -98,30 +102,38 @@ export class Caller {
     return Promise.all(this.#waiting.all().map(endOf))
   }
 
-  async #call(
+  // A local call awaits nothing: each promise that lives until the commit costs a few percent of its CPU time.
+  #call(
     entity: EntityName,
     method: string | null,
     given: unknown,
     options: CallOptions,
     trace: CallRequest['trace'],
   ): Promise<unknown> {
-    checkOptionsOf.call(options)
-    const { id, signal } = options
-    checkId(id)
-    const input = given === undefined ? undefined : encodeInput({ fleet: this.#fleet, entity }, given)
-    noteNoEffect(signal)
-    signal?.throwIfAborted()
-    this.#client.closing.throwIfAborted()
-    if (this.#client.refusesCalls || this.#waiting.size >= maxWaitingCalls) return await this.#refuse()
-    const ended = await new Promise<FinalOutcome>((resolve, reject) => {
+    return new Promise((resolve, reject) => {
+      checkOptionsOf.call(options)
+      const { id, signal } = options
+      checkId(id)
+      const input = given === undefined ? undefined : encodeInput({ fleet: this.#fleet, entity }, given)
+      noteNoEffect(signal)
+      signal?.throwIfAborted()
+      this.#client.closing.throwIfAborted()
+      if (this.#client.refusesCalls || this.#waiting.size >= maxWaitingCalls) return resolve(this.#refuse())
       const call: WaitingCall = {
-        invocation: { entity, method, input, id },
+        entity,
+        method,
+        input,
+        id,
+        trace,
+        call: this.#idPrefix + (this.#count++).toString(36).padStart(4, '0'),
+        deadline: expired,
         beganAt: this.#client.services.runtime.monotonicNow(),
         isOver: false,
         older: undefined,
         newer: undefined,
         isInDoubt: false,
         isSent: false,
+        retries: 0,
         why: 'its owner has not responded',
         cancel: undefined,
         onEnd: undefined,
@@ -130,11 +142,8 @@ export class Caller {
         reject,
       }
       this.#add(call)
-      void this.#pursue(call, trace)
+      this.#attempt(call, call.beganAt)
     })
-    this.#internals.participation.calls.noteResponded(entity)
-    if (ended.outcome === 'returned') return ended.result
-    throw errorFrom(ended.error)
   }
 
   async #refuse(): Promise<never> {
@@ -145,54 +154,50 @@ export class Caller {
     throw retriableError(`${maxWaitingCalls} calls of this process to '${this.#fleet}' wait already; await some first`)
   }
 
-  /** Never rejects. */
-  async #pursue(call: WaitingCall, trace: CallRequest['trace']): Promise<void> {
-    const { runtime } = this.#client.services
-    const { entity, method, input, id } = call.invocation
-    const callId = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
-    let deadline = expired
-    try {
-      for (let attempt = 0; !call.isOver; attempt++) {
-        const { isInDoubt } = call
-        // All attempts that may run must share their deadline. A later one could outlast the id of an earlier one.
-        if (!isInDoubt && !this.#isGuessing) deadline = this.#deadlineOf(call)
-        const ended = await this.#attempt(call, { entity, method, input, call: callId, id, deadline, isInDoubt, trace })
-        call.isSent = false
-        if (ended.outcome === 'returned' || ended.outcome === 'failed') return this.#remove(call)?.resolve(ended)
-        call.isInDoubt ||= ended.outcome === 'unknown' && deadline !== expired
-        call.why = ended.why
-        if (!call.isOver) await sleep(runtime, backoffMs(runtime, attempt, pauses), this.#client.closing)
-      }
-    } catch (error) {
-      this.#fail(call, error)
+  #attempt(call: WaitingCall, now: number): void {
+    // All attempts that may run must share their deadline. A later one could outlast the id of an earlier one.
+    if (!call.isInDoubt && !this.#isGuessing) call.deadline = this.#deadlineOf(call)
+    const owner = this.#endpoint.ownerOf(this.#fleet)
+    if (owner?.serves(call.entity) === true) {
+      call.isSent = true
+      owner.begin(call, (response) => this.#afterAttempt(call, this.#learnFrom(response, now)))
+    } else {
+      this.#route(call, owner, now).then(
+        (ended) => this.#afterAttempt(call, ended),
+        (error: unknown) => this.#fail(call, error),
+      )
     }
   }
 
-  #attempt(call: WaitingCall, request: CallRequest): Promise<CallOutcome> {
-    const owner = this.#endpoint.ownerOf(this.#fleet)
-    const sentAt = this.#client.services.runtime.monotonicNow()
-    if (owner?.serves(call.invocation.entity) !== true) return this.#route(call, request, owner, sentAt)
-    call.isSent = true
-    return owner.respond(request).then((response) => this.#learnFrom(response, sentAt))
+  #afterAttempt(call: WaitingCall, ended: CallOutcome): void {
+    const { runtime } = this.#client.services
+    call.isSent = false
+    if (call.isOver) return
+    if (ended.outcome === 'returned' || ended.outcome === 'failed') {
+      this.#internals.participation.calls.noteResponded(call.entity)
+      this.#remove(call)?.resolve(ended.outcome === 'returned' ? ended.result : rejectedWith(ended.error))
+      return
+    }
+    call.isInDoubt ||= ended.outcome === 'unknown' && call.deadline !== expired
+    call.why = ended.why
+    const pause = runtime.setTimer(backoffMs(runtime, call.retries++, pauses), () =>
+      this.#attempt(call, runtime.monotonicNow()),
+    )
+    call.cancel = () => pause.cancel()
   }
 
-  async #route(
-    call: WaitingCall,
-    request: CallRequest,
-    owner: Owner | undefined,
-    sentAt: number,
-  ): Promise<CallOutcome> {
+  async #route(call: WaitingCall, owner: Owner | undefined, sentAt: number): Promise<CallOutcome> {
     const { router } = this.#internals
-    const { entity } = call.invocation
+    const { entity } = call
     const target = { fleet: this.#fleet, network: this.#endpoint.network, secrets: this.#secrets }
     const gone: CallOutcome = { outcome: 'retry', why: 'its caller has stopped waiting' }
     const carrier: Carrier<CallResponse | CallOutcome> = {
       here: async () => {
         if (call.isOver) return gone
         call.isSent = owner !== undefined
-        return await owner?.respond(request)
+        return await owner?.respond(call)
       },
-      there: async (hop) => (call.isOver ? gone : await callMember(target, hop, request, call)),
+      there: async (hop) => (call.isOver ? gone : await callMember(target, hop, call)),
     }
     try {
       const delivery = await router.deliver(entity, noTrail, owner ? carrier : { there: carrier.there })
@@ -244,8 +249,8 @@ export class Caller {
     return call
   }
 
-  #mayHaveEffect({ isInDoubt, isSent, invocation }: WaitingCall): boolean {
-    return (isInDoubt || isSent) && this.#behaviour?.reads.has(invocation.method ?? '') !== true
+  #mayHaveEffect({ isInDoubt, isSent, method }: WaitingCall): boolean {
+    return (isInDoubt || isSent) && this.#behaviour?.reads.has(method ?? '') !== true
   }
 
   #abort(call: WaitingCall, signal: AbortSignal): void {
@@ -257,7 +262,7 @@ export class Caller {
   #expire(call: WaitingCall): void {
     const why = `its deadline passed after ${this.#waiting.limitMs} ms: ${call.why}`
     const error = retriableError(`${this.#subjectOf(call)} had no effect, because ${why}`)
-    this.#internals.participation.calls.noteExpired(call.invocation.entity, why, call.beganAt)
+    this.#internals.participation.calls.noteExpired(call.entity, why, call.beganAt)
     this.#remove(call)?.reject(this.#mayHaveEffect(call) ? this.#doubt(call, why) : error)
   }
 
@@ -266,13 +271,20 @@ export class Caller {
   }
 
   #doubt(call: WaitingCall, why: string, cause?: unknown): Error {
-    const { entity, id } = call.invocation
+    const { entity, id } = call
     const remedy = id === undefined ? 'Give calls an id, so that you can retry them' : 'Retry it with the same id'
     const message = `${this.#subjectOf(call)} may have taken effect; ${why}. ${remedy}`
     return coordinationError('COMMIT_UNKNOWN', message, { role: `${this.#fleet}/${entity}` }, { cause })
   }
 
-  #subjectOf({ invocation: { entity, method } }: WaitingCall): string {
+  #subjectOf({ entity, method }: WaitingCall): string {
     return `The call ${method ?? 'forget'} of ${named({ fleet: this.#fleet, entity })}`
   }
+}
+
+/** As `rejectedWithCallerLines`: the error is created late enough for its stack to name the code that awaits the call. */
+async function rejectedWith(error: CallError): Promise<never> {
+  await Promise.resolve()
+  await Promise.resolve()
+  throw errorFrom(error)
 }

@@ -1,4 +1,4 @@
-/** Runs one attempt of a call in a member. A local attempt and a remote one both enter through `respond`. */
+/** Runs one attempt of a call in a member. A local attempt and a remote one both enter through `begin`. */
 import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../base/errors.js'
 import { httpErrorOf } from '../base/http-errors.js'
 import { noOptions } from '../base/option-checks.js'
@@ -36,6 +36,7 @@ const late: CallOutcome = {
   outcome: 'retry',
   why: "by the brokers' clock, its deadline has passed or is too far ahead",
 }
+const callEnded = 'its call has ended'
 /** Without a logger, a stack goes to standard error at most this often for each method. */
 const alertEveryMs = 60_000
 
@@ -70,48 +71,75 @@ export class Owner {
   }
 
   /** Never rejects. */
-  async respond(request: CallRequest): Promise<CallResponse> {
-    this.#waiting += 1
-    let ended = await this.#attempt(request)
-    if (ended.outcome === 'failed' && request.isInDoubt && !this.#behaviour.reads.has(request.method ?? '')) {
-      ended = await this.#seal(request, ended.error)
-    }
-    this.#waiting -= 1
-    return { ended, now: this.now, callMs: this.#callMs }
+  respond(request: CallRequest): Promise<CallResponse> {
+    return new Promise((resolve) => this.begin(request, resolve))
   }
 
-  async #attempt(request: CallRequest): Promise<CallOutcome> {
-    const { fleet, methods, reads } = this.#behaviour
-    const name = request.method
-    const method = name === null ? forget : methods.get(name)
-    const read = name === null ? undefined : reads.get(name)
-    const { id = request.call } = request
+  /** As `respond`, without a promise. It may call `done` at once. */
+  begin(request: CallRequest, done: (response: CallResponse) => void): void {
+    const end = (ended: CallOutcome): void => {
+      this.#waiting -= 1
+      done({ ended, now: this.now, callMs: this.#callMs })
+    }
+    const sealAndEnd = (ended: CallOutcome): void =>
+      ended.outcome === 'failed' ? void this.#seal(request, ended.error).then(end) : end(ended)
+    this.#waiting += 1
+    this.#attempt(request, request.isInDoubt && this.#readOf(request) === undefined ? sealAndEnd : end)
+  }
+
+  #attempt(request: CallRequest, end: (ended: CallOutcome) => void): void {
+    const refusal = this.#refusalOf(request)
+    if (refusal !== undefined) return void end(refusal)
     let handle: Handle<unknown> | undefined
     let update: Update | undefined
+    const change = (state: unknown, turn: Turn): unknown => {
+      update = UpdateTurn.updateOf(turn)
+      return this.#run(request, this.#methodOf(request), state, turn as UpdateTurn)
+    }
+    const use = (opened: Handle<unknown>): Promise<unknown> => {
+      handle = opened
+      const read = this.#readOf(request)
+      if (read !== undefined) return opened.read().then((state) => this.#read(request, read, state))
+      const fingerprint = request.id === undefined ? undefined : fingerprintOf(request)
+      return opened.run(change, { id: request.id ?? request.call, fingerprint })
+    }
+    const returned = (result: unknown): void => {
+      handle?.end(callEnded)
+      end({ outcome: 'returned', result })
+    }
+    const threw = (error: unknown): void => {
+      handle?.end(callEnded)
+      if (error instanceof Ended) end(error.outcome)
+      else end(update?.fault?.error === error ? failed(error) : outcomeOfError(this.#namesOf(request), error))
+    }
+    try {
+      const opening = this.#open(request)
+      const result = opening instanceof Promise ? opening.then(use) : use(opening)
+      result.then(returned, threw)
+    } catch (error) {
+      threw(error)
+    }
+  }
+
+  /** Undefined if the attempt may open its entity. */
+  #refusalOf(request: CallRequest): CallOutcome | undefined {
     if (!this.#isInTime(request)) return late
     if (this.#waiting > maxWaitingCalls) {
-      const why = `${maxWaitingCalls} calls wait in a member of '${fleet}' already; retry later`
+      const why = `${maxWaitingCalls} calls wait in a member of '${this.#behaviour.fleet}' already; retry later`
       // The failure of a call in doubt would have to be stored, and so would wait too.
       return request.isInDoubt ? { outcome: 'retry', why } : failed(retriableError(why))
     }
     // The id of a call in doubt may be known from a member that has the method.
-    if (method === undefined && read === undefined && !request.isInDoubt) return this.#unknown(request)
-    try {
-      const opening = this.#open(request)
-      handle = opening instanceof Promise ? await opening : opening
-      if (read !== undefined) return { outcome: 'returned', result: this.#read(request, read, await handle.read()) }
-      const change = (state: unknown, turn: Turn): unknown => {
-        update = UpdateTurn.updateOf(turn)
-        return this.#run(request, method, state, turn as UpdateTurn)
-      }
-      const fingerprint = request.id === undefined ? undefined : fingerprintOf(request)
-      return { outcome: 'returned', result: await handle.update(change, { id, fingerprint }) }
-    } catch (error) {
-      if (error instanceof Ended) return error.outcome
-      return update?.fault?.error === error ? failed(error) : outcomeOfError(this.#namesOf(request), error)
-    } finally {
-      handle?.end('its call has ended')
-    }
+    const mayRun = request.isInDoubt || (this.#methodOf(request) ?? this.#readOf(request)) !== undefined
+    return mayRun ? undefined : this.#unknown(request)
+  }
+
+  #methodOf({ method }: CallRequest): Method | undefined {
+    return method === null ? forget : this.#behaviour.methods.get(method)
+  }
+
+  #readOf({ method }: CallRequest): Read | undefined {
+    return method === null ? undefined : this.#behaviour.reads.get(method)
   }
 
   /** Stores the error, so that a late duplicate fails too. If a duplicate has succeeded meanwhile, its result holds. */
@@ -128,11 +156,11 @@ export class Owner {
       }
       return { outcome: 'failed', error: await handle.update(store, { id: failureIdOf(call) }) }
     } catch {
-      const again = isTaken ? await this.#attempt(request) : undefined
+      const again = isTaken ? await new Promise<CallOutcome>((end) => this.#attempt(request, end)) : undefined
       const isCertain = again?.outcome === 'failed' ? Object(again.error.details).option === 'fingerprint' : true
       return again !== undefined && isCertain ? again : { outcome: 'retry', why: error.message }
     } finally {
-      handle?.end('its call has ended')
+      handle?.end(callEnded)
     }
   }
 

@@ -25,26 +25,25 @@ interface Target {
 export async function callMember(
   target: Target,
   hop: Hop,
-  request: CallRequest,
-  flight: Flight,
+  call: CallRequest & Flight,
 ): Promise<CallResponse | CallOutcome | undefined> {
   const { member, url, calls } = hop
   if (calls === undefined)
     return { outcome: 'retry', why: `the member '${member}' serves no definition of defineEntity` }
   const key = keyFor(target, member, calls)
-  const [path, body] = [callPath(target.fleet, member), encodeCallRequest(request)]
+  const [path, body] = [callPath(target.fleet, member), encodeCallRequest(call)]
   const signature = signatureOf(key, path, body)
   let response: WireResponse
   try {
-    response = await target.network.send(hop, { path, signature, body }, flight)
+    response = await target.network.send(hop, { path, signature, body }, call)
   } catch (error) {
-    if (!flight.isSent) return void hop.warnUnreachable(error as Error)
+    if (!call.isSent) return void hop.warnUnreachable(error as Error)
     return { outcome: 'unknown', why: `the request to '${member}' at ${url.origin} broke off: ${thrownMessage(error)}` }
   }
   if (isSignedWith(key, signature, response.body, response.signature ?? '')) return decodeCallResponse(response.body)
   const { refusal = '' } = response
   if (isSignedWith(calls.token, refusalSubject(refusal, signature), response.body, response.signature ?? '')) {
-    flight.isSent = false
+    call.isSent = false
     throw refusalError(target, member, response)
   }
   const why = `${url.origin} has responded with the status ${response.status} and without the signature of '${member}'; check its address, and with listen: false that its handler is mounted first`

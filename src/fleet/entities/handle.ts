@@ -142,10 +142,15 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     }
   }
 
-  /** As `update`, for a function that receives a message. The caller ends the handle when all these have settled. */
+  /** As `update`, for a caller that ends the handle itself when all its updates have settled. */
+  run(change: EntityChange<never, unknown>, options: UpdateOptions): Promise<unknown> {
+    return this.#ended === undefined ? this.#tools.update(change, options, this) : Promise.reject(this.endError)
+  }
+
+  /** As `run`, for a function that receives a message. */
   deliver(delivery: Delivery, change: EntityChange<never, unknown>): Promise<unknown> {
     this.#delivery = delivery
-    return this.#ended === undefined ? this.#tools.update(change, noOptions, this) : Promise.reject(this.endError)
+    return this.run(change, noOptions)
   }
 
   /** Resolves with a copy of the last committed state. It waits for no update. */
