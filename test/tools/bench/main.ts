@@ -9,13 +9,15 @@ import { projectPath, projectRoot } from '../../support/project-root.js'
 import { chosenKafkaVersion } from '../brokers/versions.js'
 import { type Comparison, compareBuilds } from './against.js'
 import { type WarmCluster, warmCluster, withBenches } from './cluster.js'
+import { headlines } from './headlines.js'
 import type { Bench } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
-import { runsOf, withFigures } from './page.js'
+import { runsOf, withTable } from './page.js'
 import { type Result, resultOf } from './result.js'
 import { buildRevision, currentCommit, type Revision } from './revision.js'
 import { runSubjects } from './runner.js'
+import { summarised } from './summary.js'
 import { changesOf, tableOf } from './table.js'
 
 const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), node: process.version }
@@ -43,34 +45,43 @@ async function run(options: Options, signal: AbortSignal): Promise<readonly Resu
   return results
 }
 
-/** Makes the runs that the page asks for, on one broker and then on three, and writes their tables into it. */
+/** Makes the runs that the page asks for, on one broker and then on three, and writes the page after each. */
 async function runPage(page: string, json: string, signal: AbortSignal): Promise<readonly Result[]> {
   const path = projectPath(page)
   const runs = runsOf(readFileSync(path, 'utf8')).map((args) => {
     const options = readOptions(args, measures)
     if (options === 'help') throw new Error(`${page} asks for --help, which makes no table`)
-    return { options, results: [] as Result[] }
+    return { args, options, results: [] as Result[] }
   })
   const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
   const about = { commit: await currentCommit(), ...machine }
+  const where = `commit \`${about.commit}\`, on ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}. Load average at the start: ${load.toFixed(2)}.`
   const tables = runs.map(({ results }) => results)
   for (const nodes of [1, 3] as const) {
     await using cluster = await warmCluster(nodes, signal)
     const bench = benchOn(cluster)
-    for (const { options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
+    for (const { args, options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
       await using older = options.beside === undefined ? undefined : await buildRevision(options.beside, signal)
       for await (const result of sideBySide(options, bench, signal, older)) {
         console.log(`${tableOf(result)}\n`)
         results.push(result)
         save(json, { ...about, tables })
       }
+      signal.throwIfAborted()
+      if (hasFailed(results)) console.error(`A row has failed, so ${page} keeps its table for ${args.join(' ')}`)
+      else writePage(page, withTable(readFileSync(path, 'utf8'), args, results, where))
     }
   }
-  const where = `Commit \`${about.commit}\`, ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}.
-The run took ${minutes(performance.now() - startedAt)} minutes, and the load average was ${load.toFixed(2)} before it.`
-  writeFileSync(path, withFigures(readFileSync(path, 'utf8'), where, tables))
-  console.error(`The figures are in ${page} and in ${json}`)
+  console.error(`The figures are in ${page} and in ${json}, after ${minutes(performance.now() - startedAt)} minutes`)
   return tables.flat()
+}
+
+function writePage(page: string, text: string): void {
+  for (const [file, content] of summarised(page, text, headlines[page] ?? [])) writeFileSync(projectPath(file), content)
+}
+
+function hasFailed(results: readonly Result[]): boolean {
+  return results.some(({ rows }) => rows.some((row) => 'failed' in row))
 }
 
 function benchOn({ brokers, brokerPids }: WarmCluster, shrink?: number): Bench {
@@ -153,7 +164,7 @@ async function main(): Promise<number> {
     const results = await (options.page === undefined
       ? run(options, interrupted.signal)
       : runPage(options.page, options.json, interrupted.signal))
-    return results.some(({ rows }) => rows.some((row) => 'failed' in row)) ? 1 : 0
+    return hasFailed(results) ? 1 : 0
   } catch (error) {
     if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')
     else console.error(error instanceof Error ? error.message : error)

@@ -31,7 +31,7 @@ export function usageOf(measures: readonly Measure[]): string {
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
   --beside REV    add a row for another commit below each row of the library; quicker than --against, and gives no verdict
-  --page          run what docs/reference/performance.md lists, and write its tables; keep the machine quiet
+  --page          run what docs/reference/performance.md lists, and write its tables, summary and charts; keep the machine quiet
   --scale-page    the same for docs/reference/scale.md
 
 Measures:

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { textOf } from '../../project/docs/pages.js'
 import { measures } from './measures.js'
 import { readOptions } from './options.js'
-import { performancePage, runsOf, scalePage, withFigures } from './page.js'
+import { figuresOf, performancePage, runsOf, scalePage, withTable } from './page.js'
 import type { Result } from './result.js'
 
 const result = (name: string, median: number): Result => ({
@@ -13,18 +13,17 @@ const result = (name: string, median: number): Result => ({
   rows: [{ subject: 'mandate', min: 1, median, p99: null, max: 1234.5, runs: 9, ratio: 1 }],
 })
 
-test('a new run replaces all figures of the old one, and leaves the text', () => {
-  const empty = '<!-- machine -->\n\nOld.\n\n<!-- bench --measure a,b -->\n\nText.\n\n<!-- bench --measure c -->\n'
+test('a run replaces its own table and commit, and leaves the others and the text', () => {
+  const empty = '<!-- bench --measure a,b -->\n\nText.\n\n<!-- bench --measure c -->\n'
   expect(runsOf(empty)).toEqual([
     ['--measure', 'a,b'],
     ['--measure', 'c'],
   ])
-  const old = withFigures(empty, 'There,\nthen.', [[result('a', 7)], [result('c', 8)]])
-  expect(withFigures(old, 'Here.', [[result('a', 2), result('b', 3)], [result('c', 4)]])).toBe(`<!-- machine -->
-
-Here.
-
-<!-- bench --measure a,b -->
+  const half = withTable(empty, ['--measure', 'a,b'], [result('a', 7)], 'commit `old`.')
+  const old = withTable(half, ['--measure', 'c'], [result('c', 4)], 'commit `old`.')
+  const page = withTable(old, ['--measure', 'a,b'], [result('a', 2), result('b', 3)], 'commit `new`.')
+  expect(figuresOf(page).map(({ commit }) => commit)).toEqual(['new', 'new', 'old'])
+  expect(page).toBe(`<!-- bench --measure a,b -->
 
 |subject|min|median|p99|max|runs|ratio|
 |-|-:|-:|-:|-:|-:|-:|
@@ -32,6 +31,8 @@ Here.
 |mandate|1|2|-|1,230|9|1|
 |**The b** (\`b\`, ms)|
 |mandate|1|3|-|1,230|9|1|
+
+Measured at commit \`new\`.
 
 Text.
 
@@ -41,6 +42,8 @@ Text.
 |-|-:|-:|-:|-:|-:|-:|
 |**The c** (\`c\`, ms)|
 |mandate|1|4|-|1,230|9|1|
+
+Measured at commit \`old\`.
 `)
 })
 
@@ -51,7 +54,8 @@ test.each([performancePage, scalePage])('each table of %s has figures for all me
     return options === 'help' ? [] : options.measures.map(({ name }) => name)
   })
   expect(asked).not.toEqual([])
-  expect([...page.matchAll(/^\|\*\*.*\(`([\w-]+)`/gm)].map(([, name]) => name)).toEqual(asked)
+  expect(figuresOf(page).map(({ name }) => name)).toEqual(asked)
+  expect(page.match(/\|\n\nMeasured at /g), 'a line "Measured at" below each table').toHaveLength(runsOf(page).length)
   expect(page.match(/^\| ?-/gm)).toHaveLength(runsOf(page).length)
   expect(page).not.toMatch(/\|(failed|-)\|-\|/)
 })

@@ -67,6 +67,6 @@ function cellsOf(row: Row): readonly string[] {
 }
 
 /** Three significant digits, without an exponent. */
-function readable(value: number): string {
+export function readable(value: number): string {
   return Number(value.toPrecision(3)).toLocaleString('en', { maximumFractionDigits: 6 })
 }
