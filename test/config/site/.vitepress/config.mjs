@@ -3,6 +3,7 @@ import { join, posix } from 'node:path'
 import { slug } from 'github-slugger'
 import { defineConfig } from 'vitepress'
 import { copies, copyPages, copyPathOf, manual, removeCopies, root, sidebar, targetOf } from './pages.mjs'
+import { miniSearch } from './search.mjs'
 
 removeCopies()
 copyPages()
@@ -57,16 +58,6 @@ function refuseDeadLinks() {
       .map(({ pathname, hash }) => `${page}: ${pathname}${hash}`),
   )
   if (dead.length > 0) throw new Error(`Dead links:\n${[...new Set(dead)].join('\n')}`)
-}
-
-/** VitePress sends these functions to the browser as text, so they can use nothing else of this file. */
-const miniSearch = {
-  // An error code such as COMMIT_UNKNOWN is one word.
-  options: { tokenize: (text) => text.split(/[^\p{L}\p{N}_]+/u) },
-  searchOptions: {
-    combineWith: 'AND',
-    boostDocument: (id) => (/\/(CHANGELOG|docs\/(api|internals)\/|golden-vectors\/)/.test(id) ? 0.3 : 1),
-  },
 }
 
 export default defineConfig({

@@ -5,6 +5,12 @@ import DefaultTheme from 'vitepress/theme'
 import { h, onMounted, ref, watch } from 'vue'
 import './style.css'
 
+/** A diagram shrinks to the width of a phone, so it is drawn narrow to keep its text legible. */
+const narrow = {
+  sequence: { wrap: true, width: 120, actorMargin: 20, diagramMarginX: 4, mirrorActors: false },
+  flowchart: { nodeSpacing: 16, rankSpacing: 32, padding: 8, wrappingWidth: 140 },
+}
+
 let loading
 let drawn = 0
 
@@ -24,7 +30,11 @@ const MermaidDiagram = {
     const picture = ref('')
     const draw = async () => {
       const mermaid = await loadMermaid()
-      mermaid.initialize({ startOnLoad: false, theme: isDark.value ? 'dark' : 'neutral' })
+      mermaid.initialize({
+        startOnLoad: false,
+        theme: isDark.value ? 'dark' : 'neutral',
+        ...(innerWidth < 640 && narrow),
+      })
       picture.value = (await mermaid.render(`diagram-${drawn++}`, decodeURIComponent(props.source))).svg
     }
     onMounted(() => watch([isDark, () => props.source], draw, { immediate: true }))
