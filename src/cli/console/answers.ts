@@ -62,6 +62,14 @@ const fleetAnswers: ReadonlyMap<string, FleetAnswer> = new Map<string, FleetAnsw
     '/api/fleet/history',
     async (fleet, query, signal) => ({ owners: await fleet.history(query.get('entity') ?? '', { signal }) }),
   ],
+  [
+    '/api/fleet/messages',
+    async (fleet, query, signal) => {
+      const { total, messages } = await fleet.messages(query.get('entity') ?? '', { signal })
+      // The console has no authentication, so it gives no body away.
+      return { total, messages: messages.map(({ id, dueAt, sender }) => ({ id, dueAt, sender })) }
+    },
+  ],
 ])
 
 export function answerTo(

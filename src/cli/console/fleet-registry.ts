@@ -10,7 +10,7 @@ import type { Fleet } from '../../fleet/index.js'
 import type { AskOptions } from '../../index.js'
 import { type HeardMember, heardMember, withExpiry } from './silence.js'
 
-export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history'>
+export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history' | 'messages'>
 
 /** @throws `CONFIG` for a name that no fleet can have. */
 export type FleetOf = (name: string) => ObservedFleet
@@ -92,6 +92,7 @@ export class FleetRegistry {
       entities: (options) => observed.entities(options),
       describe: (entity, options) => observed.describe(entity, options),
       history: (entity, options) => observed.history(entity, options),
+      messages: (entity, options) => observed.messages(entity, options),
     }
   }
 

@@ -82,6 +82,12 @@ describeWithChromium('the page of a fleet', () => {
       expect(await page.evaluate(audit)).toEqual([])
     }
     await check('members', 100)
+    const linesOfAddress = `{
+      const range = new Range()
+      range.selectNodeContents(document.querySelector('#fleet-table [data-label=Address]'))
+      range.getClientRects().length
+    }`
+    expect(await page.evaluate(linesOfAddress)).toBe(1)
     await page.evaluate(click('#fleet-troubles a[href*=entity]'))
     await check('entity', 3)
     await page.evaluate(click('#fleet-links a:last-child'))

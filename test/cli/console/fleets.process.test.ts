@@ -1,5 +1,6 @@
 /** The console shows the members of fleets under their fleet: real fleets on the cluster in memory, and the page in Chromium. */
 
+import { execFileSync } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { startConsole } from '../../../src/cli/console/server.js'
@@ -116,7 +117,9 @@ describeWithChromium('the console', () => {
     const durable = { initial: () => ({}), partitions, receive }
     const fleet = new Fleet({ client: clientOf('pod-a'), name: 'accounts', placement: 'partition', durable })
     await fleet.join()
-    await (await clientOf('feeder').acquire('feeder')).send(fleet.message('acme', 30))
+    const feeder = await clientOf('feeder').acquire('feeder')
+    for (const body of [30, 'private', 'private']) await feeder.send(fleet.message('acme', body))
+    const [stuck, ...behind] = (await fleet.messages('acme')).messages.map(({ id }) => id)
     const chromium = await Chromium.start()
     onTestFinished(() => chromium.close())
     const page = await chromium.open(await consoleOf(clientOf('console')))
@@ -127,12 +130,25 @@ describeWithChromium('the console', () => {
     await page.until(`${findings}.join() === 'Fleets with a stuck message: accounts'`)
     await picture('stuck-overview')
     await page.evaluate("document.querySelector('#fleet-findings a').click()")
-    const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>$/
+    const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>Correct/
     expect(await page.until(`${troubles}[0]`)).toMatch(named)
+    expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual([`mandate fleet discard accounts acme ${stuck}`])
     await picture('stuck-fleet')
     await page.evaluate("document.querySelector('#fleet-troubles a').click()")
     expect(await page.until(`${texts('#fleet-title')}[0] === 'acme in accounts' && ${troubles}[0]`)).toMatch(named)
+    await page.until(`${troubles}[1].startsWith('Messages and timers behind it: 2,')`)
+    expect(await page.evaluate(texts('#fleet-troubles li'))).toEqual(
+      behind.map((id) => expect.stringContaining(`${id} from feeder`)),
+    )
+    const listed = "fetch('/api/fleet/messages?fleet=accounts&entity=acme').then((answer) => answer.text())"
+    expect(await page.evaluate(listed)).not.toContain('private')
     expect(await page.evaluate('document.images.length')).toBe(0)
+
+    const names = ['-x', "O'Neil  & $HOME", markup, 'a\n\u200bé\\n', '*']
+    const quoting = `import('/text.js').then(({ commandLine }) => commandLine('printf [%s]', ${JSON.stringify(names)}))`
+    const line = String(await page.evaluate(quoting))
+    expect(line).not.toMatch(/\p{C}/u)
+    expect(execFileSync('bash', ['-c', line], { encoding: 'utf8' })).toBe(`[--][${names.join('][')}]`)
 
     await page.evaluate("document.querySelector('#fleet-links a').click()")
     await fleet.leave()

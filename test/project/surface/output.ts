@@ -17,6 +17,7 @@ const routes = [
   '/api/fleet/entities?fleet=tenants',
   '/api/fleet/entity?fleet=tenants&entity=tenant-1',
   '/api/fleet/history?fleet=tenants&entity=tenant-1',
+  '/api/fleet/messages?fleet=seats&entity=a1',
 ]
 
 /** A new subcommand with JSON gets its place in one of these. Questions change nothing, so they run side by side. */

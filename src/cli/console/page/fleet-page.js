@@ -1,5 +1,6 @@
 /** The page of a fleet: asks the console every 2 s for the members, the page of entities or the entity that the address names. */
 import { banner, entitiesContent, entityContent, link, membersContent } from './fleet-tables.js'
+import { messagesIn } from './members.js'
 import { byId, make, setText } from './overview.js'
 import { fillTable, setChildren } from './table.js'
 import { linkToFleet, shownName } from './text.js'
@@ -15,6 +16,8 @@ export class FleetPage {
   #asking = new AbortController()
   /** A history costs a read of the whole log, so it is kept until the term changes. @type {{ key: string, owners: import('./fleet-tables.js').Term[] } | undefined} */
   #history
+  /** A queue costs a read of a whole partition, so it is read once for each stuck message. @type {{ id: string, queue: import('./fleet-tables.js').Queue } | undefined} */
+  #behind
   /** What is shown, with the filter as typed. @type {Query | undefined} */
   #query
 
@@ -22,6 +25,7 @@ export class FleetPage {
   show(query) {
     this.#asking.abort()
     this.#query = query
+    this.#behind = undefined
     if (query === undefined) return
     const { fleet } = query
     const home = Object.assign(make('a', 'Overview'), { href: '/' })
@@ -85,12 +89,23 @@ export class FleetPage {
     if (query.entity === undefined) return membersContent(query, await ask('members'))
     const status = await ask('entity')
     const members = status.partition === undefined ? [] : (await ask('members', { fleet: query.fleet })).members
+    const stuck = messagesIn(members).stuckMessages.find(({ entity }) => entity === status.entity)
     const key = `${query.fleet}/${query.entity}/${status.term}`
     if (this.#history?.key !== key) {
-      draw(entityContent(query, status, status.owner === undefined ? [] : [status], members))
+      draw(entityContent(query, status, status.owner === undefined ? [] : [status], stuck))
       this.#history = { key, owners: (await ask('history')).owners }
     }
-    return entityContent(query, status, this.#history.owners, members)
+    const { owners } = this.#history
+    if (stuck !== undefined && this.#behind?.id !== stuck.id) {
+      draw(entityContent(query, status, owners, stuck))
+      const queue = await ask('messages').then(
+        (listed) => ({ ...listed, readAt: Date.now() }),
+        (error) => ({ problem: error.message }),
+      )
+      signal.throwIfAborted()
+      this.#behind = { id: stuck.id, queue }
+    }
+    return entityContent(query, status, owners, stuck, this.#behind?.queue)
   }
 }
 

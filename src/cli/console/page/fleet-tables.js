@@ -11,7 +11,7 @@ import {
   versionOf,
 } from './members.js'
 import { make } from './overview.js'
-import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
+import { clock, commandLine, linkToFleet, shownName, stateMeanings } from './text.js'
 
 /**
  * @typedef {import('./model.js').Member} Member
@@ -22,6 +22,8 @@ import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
  *   readonly troubles?: Node[], readonly summary: string, readonly columns: string[], readonly rows: (Node | string | undefined)[][],
  *   readonly more?: Node[],
  * }} Content
+ * @typedef {{ readonly id: string, readonly dueAt: number, readonly sender?: string }} PendingMessage
+ * @typedef {{ total: number, messages: readonly PendingMessage[], readAt: number } | { problem: string }} Queue
  */
 
 /** @type {Readonly<Record<string, string>>} */
@@ -35,6 +37,7 @@ const reasons = {
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
 const maxStuckMessages = 10
+const maxMessagesBehind = 10
 
 /** @param {Query} query @param {{ members: readonly Member[], isUnserved?: true }} answer @returns {Content} */
 export function membersContent({ fleet, order }, { members, isUnserved }) {
@@ -94,14 +97,18 @@ export function entitiesContent(query, { total, entities, next, partitions }, na
   }
 }
 
-/** @param {Query} query @param {Entity} status @param {readonly Term[]} owners @param {readonly Member[]} members @returns {Content} */
-export function entityContent({ fleet }, { entity, partition, owner, state, reason = '' }, owners, members) {
+/**
+ * @param {Query} query @param {Entity} status @param {readonly Term[]} owners
+ * @param {import('./model.js').StuckMessage} [stuck] @param {Queue} [queue] Undefined until it has been read.
+ * @returns {Content}
+ */
+export function entityContent({ fleet }, { entity, partition, owner, state, reason = '' }, owners, stuck, queue) {
   const it = partition === undefined || entity.startsWith('/') ? 'it' : `its partition ${partition}`
   const isInDoubt = state !== 'held' && state !== 'vacant'
   return {
     troubles: [
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
-      ...messagesIn(members).stuckMessages.flatMap((one) => (one.entity === entity ? [stuckBanner(fleet, one)] : [])),
+      ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck), queuePart(fleet, stuck, queue)]),
     ],
     summary:
       state === 'vacant'
@@ -129,7 +136,11 @@ export function banner(severity, ...parts) {
 /** @param {string} fleet @param {readonly Member[]} members */
 function stuckBanners(fleet, members) {
   const { stuck, stuckMessages } = messagesIn(members)
-  const banners = stuckMessages.slice(0, maxStuckMessages).map((message) => stuckBanner(fleet, message))
+  const banners = stuckMessages.slice(0, maxStuckMessages).map((message) => {
+    const element = stuckBanner(fleet, message)
+    element.append(link('Messages behind it', { fleet, entity: message.entity }))
+    return element
+  })
   const more = `More stuck entities: ${(stuck - banners.length).toLocaleString()}. Use mandate fleet messages.`
   return stuck > banners.length ? [...banners, banner('error', more)] : banners
 }
@@ -144,7 +155,39 @@ function stoppedBanners(members) {
 /** @param {string} fleet @param {import('./model.js').StuckMessage} message */
 function stuckBanner(fleet, { entity, id, attempts, error }) {
   const failed = ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(error)}`
-  return banner('error', `The message ${shownName(id)} to `, link(entity, { fleet, entity }), failed)
+  return banner(
+    'error',
+    `The message ${shownName(id)} to `,
+    link(entity, { fleet, entity }),
+    failed,
+    make('span', 'Correct the cause, or delete the message for good:', 'advice'),
+    make('code', commandLine('mandate fleet discard', [fleet, entity, id])),
+  )
+}
+
+/** @param {string} fleet @param {import('./model.js').StuckMessage} stuck @param {Queue} [queue] */
+function queuePart(fleet, { entity, id }, queue) {
+  const element = make('div', '', 'banner')
+  element.append(
+    ...(queue === undefined ? ['Reading the messages behind it …'] : messagesBehind(id, queue)),
+    make('span', "To list the entity's messages with their bodies:", 'advice'),
+    make('code', commandLine('mandate fleet messages', [fleet, entity])),
+  )
+  return element
+}
+
+/** @param {string} stuckId @param {Queue} queue */
+function messagesBehind(stuckId, queue) {
+  if ('problem' in queue) return [`The messages behind it cannot be read: ${shownName(queue.problem)}`]
+  const others = queue.messages.filter(({ id }) => id !== stuckId)
+  const count = queue.total - (queue.messages.length - others.length)
+  const list = make('ol')
+  for (const { id, dueAt, sender } of others.slice(0, maxMessagesBehind)) {
+    const from = sender === undefined ? '' : ` from ${shownName(sender)}`
+    list.append(make('li', `${shownName(id)}${from}, due at ${clock(dueAt)}`))
+  }
+  const cut = count > maxMessagesBehind ? ` The first ${maxMessagesBehind} are:` : ''
+  return [`Messages and timers behind it: ${count.toLocaleString()}, as of ${clock(queue.readAt)}.${cut}`, list]
 }
 
 /** @param {string} fleet @param {Member} member */

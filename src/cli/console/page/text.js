@@ -80,6 +80,19 @@ export function shownName(name) {
   return text.trim() === text ? text : `"${text}"`
 }
 
+/** A command line to paste into a shell. @param {string} command @param {readonly string[]} operands */
+export function commandLine(command, operands) {
+  const endOfFlags = operands.some((operand) => operand.startsWith('-')) ? ['--'] : []
+  return [command, ...endOfFlags, ...operands.map(shellWord)].join(' ')
+}
+
+/** A terminal acts on pasted control characters even inside quotes, so they become escapes. @param {string} text */
+function shellWord(text) {
+  if (/^[\w.,:/-]+$/.test(text)) return text
+  const quoted = `'${text.replaceAll("'", `'\\''`)}'`
+  return quoted.replace(unseen, (character) => `'$'${encodeURIComponent(character).replaceAll('%', '\\x')}''`)
+}
+
 /** The page of a role. @param {string} role */
 export function linkTo(role) {
   return `/?role=${encodeURIComponent(role)}`
