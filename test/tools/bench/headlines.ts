@@ -7,7 +7,7 @@ export interface Headline {
   /** A chart has room for about 40 characters. */
   readonly title: string
   readonly better: 'lower' | 'higher'
-  /** Each is a subject, and a shorter label if it needs one. The summary compares the first with the other systems. */
+  /** Each is a subject or its start, and perhaps a label. The summary compares the first with the other systems. */
   readonly rows: readonly (readonly [subject: string, label?: string])[]
 }
 
@@ -54,10 +54,7 @@ export const headlines: Readonly<Record<string, readonly Headline[]>> = {
       measure: 'message-transfer-time',
       title: 'A single transfer between accounts',
       better: 'lower',
-      rows: [
-        ['mandate, shards feed the accounts', 'mandate'],
-        ['Kafka Streams, exactly_once_v2, RocksDB', 'Kafka Streams'],
-      ],
+      rows: [['mandate'], ['Kafka Streams, exactly_once_v2, RocksDB', 'Kafka Streams']],
     },
     {
       measure: 'message-transfers',

@@ -42,7 +42,9 @@ describe.each(Object.entries(headlines))('%s', (path, wanted) => {
   })
 
   test.each(wanted)('has each row of the chart of $measure, and the benchmark still measures it', (headline) => {
-    const subjects = expect.arrayContaining(headline.rows.map(([subject]) => subject))
+    const subjects = expect.arrayContaining(
+      headline.rows.map(([subject]) => expect.toSatisfy((name: string) => name.startsWith(subject))),
+    )
     const figures = figuresOf(textOf(path)).find(({ name }) => name === headline.measure)
     const measure = measures.find(({ name }) => name === headline.measure)
     expect([...(figures?.medians.keys() ?? [])]).toEqual(subjects)

@@ -25,7 +25,7 @@ export function summarised(path: string, page: string, headlines: readonly Headl
   const charts = headlines.flatMap((headline): Chart[] => {
     const found = figures.find(({ name }) => name === headline.measure)
     const bars = headline.rows.flatMap(([subject, label = subject]) => {
-      const value = found?.medians.get(subject)
+      const [, value] = [...(found?.medians ?? [])].find(([name]) => name.startsWith(subject)) ?? []
       return value === undefined ? [] : [{ label, value, isOurs: subject.startsWith('mandate') }]
     })
     return found !== undefined && bars[0]?.isOurs ? [{ ...headline, ...found, bars }] : []
