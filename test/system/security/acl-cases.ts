@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
+import { defineEntity } from '../../../src/entities/index.js'
 import { exportFleet } from '../../../src/fleet/backup/export.js'
 import { importFleet } from '../../../src/fleet/backup/import.js'
 import { storedState } from '../../../src/fleet/observe/stored-state.js'
@@ -94,6 +95,33 @@ export function aclCases(broker: () => SecuredBroker): void {
     const term = await write(audit.client({ brokers: [...proxy.bootstrap] }, timing))
     await proxy.close()
     expect(await write(audit.client(await audit.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
+  })
+
+  test('the documented rights are enough to serve, to call and to feed', async () => {
+    const fleet = freshName('fleet')
+    const audit = new Audit(broker(), { fleet, group: `mandate-feed-${fleet}` })
+    const clientWith = async (rights: readonly Right[]) => audit.client(await audit.userWith(rights))
+    const Counter = defineEntity({
+      name: fleet,
+      partitions: 1,
+      initial: () => ({ count: 0 }),
+      methods: { add: (state, amount: number) => (state.count += amount) },
+      reads: { count: (state) => state.count },
+    })
+    await emptyInbox(audit)
+    await Counter.serve({ client: await clientWith(rightsOf('durable member')) })
+    const counter = Counter.connect({ client: await clientWith(rightsOf('gateway')) }).get('acme')
+    expect(await counter.add(1)).toBe(1)
+
+    const onState = rightsOf('durable member').filter(({ who }) => who === 'durable member')
+    const feeder = Counter.connect({ client: await clientWith([...rightsOf('shard reader'), ...onState]) })
+    const stop = new AbortController()
+    const options = { deadLetters: audit.names.output, signal: stop.signal }
+    await Promise.all([
+      feeder.feed(audit.names.input, () => Counter.message('acme').add(10), options),
+      eventually(async () => expect(await counter.count()).toBe(11)).finally(() => stop.abort()),
+    ])
+    expect(placesOf(['AUTHORIZATION_FAILED'], audit.emitted)).toEqual([])
   })
 
   test('the documented rights are enough to export and to import', async () => {
