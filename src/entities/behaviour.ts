@@ -7,8 +7,8 @@ import {
   type DurableOptions,
   type DurableSettings,
   durableSettingsOf,
+  type EntityTurn,
   type FailedMessage,
-  type Turn,
 } from '../fleet/durable/options.js'
 import { UpdateTurn } from '../fleet/durable/turn.js'
 import type { MethodRules } from '../fleet/durable/update.js'
@@ -45,13 +45,13 @@ export function behaviourOf(options: AnyEntityOptions): Behaviour {
   const giveUp = retry?.giveUp as Method | undefined
   const durable: DurableOptions<unknown> = {
     ...stored,
-    receive: (state: unknown, body: unknown, turn: Turn) => deliver(behaviour, state, body, turn as UpdateTurn),
+    receive: (state: unknown, body: unknown, turn: EntityTurn) => deliver(behaviour, state, body, turn as UpdateTurn),
     retry: retry && {
       ...retry,
       // The fleet refuses what is no function.
       giveUp:
         typeof giveUp === 'function'
-          ? (state: unknown, { body, ...failure }: FailedMessage, turn: Turn) =>
+          ? (state: unknown, { body, ...failure }: FailedMessage, turn: EntityTurn) =>
               deliver(behaviour, state, body, turn as UpdateTurn, { giveUp, failure })
           : giveUp,
     },

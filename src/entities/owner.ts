@@ -4,7 +4,7 @@ import { httpErrorOf } from '../base/http-errors.js'
 import { noOptions } from '../base/option-checks.js'
 import type { Services } from '../client/internals.js'
 import { type EntityNames, encodeResult, isThenable, named } from '../fleet/durable/encoding.js'
-import type { Turn } from '../fleet/durable/options.js'
+import type { EntityTurn } from '../fleet/durable/options.js'
 import { UpdateTurn } from '../fleet/durable/turn.js'
 import { isFinalRefusal, type Update } from '../fleet/durable/update.js'
 import type { Handle } from '../fleet/entities/handle.js'
@@ -92,7 +92,7 @@ export class Owner {
     if (refusal !== undefined) return void end(refusal)
     let handle: Handle<unknown> | undefined
     let update: Update | undefined
-    const change = (state: unknown, turn: Turn): unknown => {
+    const change = (state: unknown, turn: EntityTurn): unknown => {
       update = UpdateTurn.updateOf(turn)
       return this.#run(request, this.#methodOf(request), state, turn as UpdateTurn)
     }
@@ -149,7 +149,7 @@ export class Owner {
     let isTaken = false
     try {
       handle = await this.#open(request)
-      const store = (_state: unknown, turn: Turn): CallError => {
+      const store = (_state: unknown, turn: EntityTurn): CallError => {
         isTaken = UpdateTurn.findId(turn, id) !== undefined
         if (isTaken || !this.#isInTime(request)) throw new Ended(late)
         return error

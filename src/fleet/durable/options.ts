@@ -111,6 +111,8 @@ export interface DurableOptions<Stored, Body = unknown> {
 
 /**
  * The second argument of an update's function. It lets the function write records in the same transaction as the state.
+ *
+ * @deprecated Use `EntityTurn`, or `Pick<EntityTurn, 'send' | 'signal'>` for a turn that a test makes.
  */
 export interface Turn {
   /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
@@ -122,7 +124,11 @@ export interface Turn {
   readonly signal: AbortSignal
 }
 
-/** A `Turn` that also has the name of its entity. */
+/**
+ * A `Turn` that also has the name of its entity.
+ *
+ * @deprecated Use `EntityTurn`.
+ */
 export interface NamedTurn extends Turn {
   /** The name of the entity that is being updated. */
   readonly name: string
@@ -192,13 +198,24 @@ export type ReceiveTurn<Body = unknown> = EntityTurn<Body> & {
   readonly attempt: number
 }
 
-/** The function of an update. It changes `state` in place, and returns the update's result. */
+/**
+ * The function of an update, with a `Turn`.
+ *
+ * @deprecated Use `EntityChange`.
+ */
 export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | PromiseLike<Answer>
 
-/** A `Change` that may also read `turn.name`. */
+/**
+ * A `Change` that may also read `turn.name`.
+ *
+ * @deprecated Use `EntityChange`.
+ */
 export type NamedChange<Stored, Answer> = (state: Stored, turn: NamedTurn) => Answer | PromiseLike<Answer>
 
-/** A `Change` that may use all of `EntityTurn`. It may also pass its turn to `receive`, as in a test. */
+/**
+ * The function of an update. It changes `state` in place, and returns the update's result. It may pass its turn to
+ * `receive`, as in a test.
+ */
 export type EntityChange<Stored, Answer> = (state: Stored, turn: ReceiveTurn) => Answer | PromiseLike<Answer>
 
 /** Options of `update`. */

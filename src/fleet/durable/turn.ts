@@ -8,7 +8,7 @@ import type { GuardedRecord, Sendable } from '../../index.js'
 import { encodeBody, named } from './encoding.js'
 import type { EntityWrites } from './entity-writes.js'
 import { checkTimerName, dueAtOf, noTimers, withoutTimer, withTimer } from './named-timers.js'
-import type { ReceiveTurn, TimerOptions, Turn } from './options.js'
+import type { EntityTurn, ReceiveTurn, TimerOptions } from './options.js'
 import type { NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
 import type { Update } from './update.js'
@@ -19,7 +19,7 @@ import type { Update } from './update.js'
  */
 export class UpdateTurn implements ReceiveTurn {
   readonly name: string
-  readonly send: Turn['send']
+  readonly send: EntityTurn['send']
   readonly #update: Update
   readonly #storage: EntityStorage
   readonly #runtime: Runtime
@@ -84,15 +84,15 @@ export class UpdateTurn implements ReceiveTurn {
     }
   }
 
-  static updateOf(turn: Turn): Update {
+  static updateOf(turn: EntityTurn): Update {
     return (turn as UpdateTurn).#update
   }
 
-  static writesOf(turn: Turn): EntityWrites {
+  static writesOf(turn: EntityTurn): EntityWrites {
     return (turn as UpdateTurn).#writes
   }
 
-  static findId(turn: Turn, id: string): NewId | undefined {
+  static findId(turn: EntityTurn, id: string): NewId | undefined {
     return UpdateTurn.writesOf(turn).findId(id, UpdateTurn.updateOf(turn).calledAt)
   }
 
@@ -100,7 +100,7 @@ export class UpdateTurn implements ReceiveTurn {
    * Removes the named timer with this id, and returns it. Undefined if it was cancelled or replaced meanwhile. The record
    * of the timers is written in either case, so that a void one does not stay due.
    */
-  static takeTimer(given: Turn, id: string): StoredTimer | undefined {
+  static takeTimer(given: EntityTurn, id: string): StoredTimer | undefined {
     const turn = given as UpdateTurn
     const timers = turn.#timers
     turn.#update.timers = timers.filter((timer) => timer.id !== id)

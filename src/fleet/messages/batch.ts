@@ -9,7 +9,7 @@ import { utf8 } from '../../format/bytes.js'
 import { type Attempts, encodeAttemptsKey, type PolicyProgress } from '../../format/fleet/attempts.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
 import { isThenable } from '../durable/encoding.js'
-import type { DurableSettings, Turn } from '../durable/options.js'
+import type { DurableSettings, EntityTurn } from '../durable/options.js'
 import { mailboxTombstone } from '../durable/state-records.js'
 import { UpdateTurn } from '../durable/turn.js'
 import type { Delivery, Update } from '../durable/update.js'
@@ -115,7 +115,7 @@ export class Batch implements Delivery {
   }
 
   /** The result of `receive` is passed on, because an update warns of a returned state. */
-  #receive(message: LoadedMessage, state: never, turn: Turn): unknown {
+  #receive(message: LoadedMessage, state: never, turn: EntityTurn): unknown {
     const { runtime, receive, retry, slots } = this.#context
     const update = UpdateTurn.updateOf(turn)
     this.#calls += 1
