@@ -114,7 +114,7 @@ test.each([
   ['## Receive messages and timers', { ann: 95, bob: 105 }],
 ])('durable.md: %s', async (heading, balances) => {
   const client = newClient({ memberId: 'a' })
-  await clock.settle(run(recipeOf('durable.md', heading).replace('console.log', ''), client))
+  await clock.settle(run(recipeOf('durable.md', heading).replace('console.log', 'void'), client))
   await clock.advance(5_000)
   const stored = async (): Promise<object> => {
     const found: Record<string, unknown> = {}
