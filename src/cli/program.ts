@@ -134,6 +134,7 @@ const consoleFlags: FlagTable<ConsoleFlags> = {
 }
 
 const devBrokerFlags: FlagTable<DevBrokerFlags> = {
+  topic: texts('<name>', 'create this topic, with one partition or as NAME:PARTITIONS; may be repeated'),
   port: {
     ...wholeNumber('<port>', "the first broker's port, the others' follow it; 0 = free ones"),
     byDefault: 9_092,
@@ -505,7 +506,7 @@ export function programOf(
     description:
       "Serves Kafka's protocol on 127.0.0.1 from memory, for development without a Kafka: it keeps nothing and has no passwords. Prints KAFKA_BROKERS=... when clients can connect.",
     flags: devBrokerFlags,
-    example: 'mandate dev-broker --port 9092',
+    example: 'mandate dev-broker --topic hellos --topic orders:12',
     act: async (_, flags) => (await import('./subcommands/dev-broker.js')).openDevBroker(flags),
   })
 

@@ -1,4 +1,5 @@
 /** `mandate dev-broker`: serves a Kafka for development from the memory of this process until a signal ends it. */
+import { thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { startDevBroker } from '../../testing/index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
@@ -8,6 +9,7 @@ import { writeOutput } from '../output/standard-output.js'
 import { Signals } from '../run/signals.js'
 
 export interface DevBrokerFlags {
+  readonly topic?: readonly string[]
   readonly port: number
   readonly brokers: number
   readonly transactionVersion: number
@@ -16,13 +18,21 @@ export interface DevBrokerFlags {
 const stalledReaderMs = 1_000
 
 /** Prints `KAFKA_BROKERS=...` when clients can connect. Ends with 0 when a signal asks for it. */
-export async function openDevBroker({ port, brokers, transactionVersion }: DevBrokerFlags): Promise<number> {
+export async function openDevBroker(flags: DevBrokerFlags): Promise<number> {
+  const { port, brokers, transactionVersion } = flags
   if (transactionVersion !== 0 && transactionVersion !== 2) {
     throw usageError(`--transaction-version is ${transactionVersion}: give 0 or 2`)
   }
+  const topics = (flags.topic ?? []).map(parseTopic)
   const { endRequested } = Signals.take()
   const logger = { info: printLine, warn: printLine }
   const devBroker = await startDevBroker({ port, brokers, transactionVersion, logger })
+  try {
+    for (const { name, partitions } of topics) devBroker.cluster.createTopic(name, { partitions })
+  } catch (error) {
+    await devBroker.close()
+    throw usageError(`${thrownMessage(error)}; change or remove that --topic`)
+  }
   // A thread writes standard error, so the line below could overtake the broker's first message.
   await errorWritten(stalledReaderMs)
   writeOutput(`KAFKA_BROKERS=${devBroker.bootstrap.join(',')}\n`)
@@ -31,6 +41,14 @@ export async function openDevBroker({ port, brokers, transactionVersion }: DevBr
   if (!endRequested.aborted) await new Promise<void>((resolve) => whenAborted(endRequested, resolve))
   await devBroker.close()
   return exitCodes.ok
+}
+
+function parseTopic(typed: string): { readonly name: string; readonly partitions: number } {
+  const [, name, partitions = '1'] = /^([\w.-]{1,249})(?::([1-9]\d{0,8}))?$/.exec(typed) ?? []
+  if (name !== undefined) return { name, partitions: Number(partitions) }
+  throw usageError(
+    `--topic is ${JSON.stringify(typed)}: give NAME or NAME:PARTITIONS, such as orders:12, and repeat the flag for each topic. A name has 1 to 249 of a-z A-Z 0-9 . _ -`,
+  )
 }
 
 function printLine(_fields: object, message: string): void {

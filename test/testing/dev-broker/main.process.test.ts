@@ -1,5 +1,6 @@
 /** `mandate dev-broker`, which is also `npm run dev-broker`, as a program: what it prints, what it refuses, and how it ends. */
-import { describe, expect, test } from 'vitest'
+import { Kafka, logLevel } from 'kafkajs'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { Program } from '../../support/program.js'
 import { WireConnection } from '../../support/wire.js'
 
@@ -22,7 +23,24 @@ describe('mandate dev-broker', () => {
     }
   })
 
+  test('has the topics of --topic when it prints where it is', async () => {
+    const flags = ['--port', '0', '--topic', 'hellos', '--topic', 'orders:12']
+    const broker = new Program(program, undefined, [subcommand, ...flags])
+    onTestFinished(() => broker.end())
+    const [, address = ''] = await broker.line(/^KAFKA_BROKERS=(.+)$/)
+    const admin = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).admin()
+    await admin.connect()
+    onTestFinished(() => admin.disconnect())
+    const { topics } = await admin.fetchTopicMetadata()
+    const counts = Object.fromEntries(topics.map(({ name, partitions }) => [name, partitions.length]))
+    expect(counts).toMatchObject({ hellos: 1, orders: 12 })
+  })
+
   test.each([
+    [['--topic', 'a,b'], 2, '--topic is "a,b": give NAME or NAME:PARTITIONS'],
+    [['--topic', 'a:0'], 2, '--topic is "a:0": give NAME or NAME:PARTITIONS'],
+    [['--port', '0', '--topic', 'a', '--topic', 'a:2'], 2, "Topic 'a' already exists"],
+    [['--port', '0', '--topic', 'a:999999999'], 2, 'at most 100000 partitions'],
     [['--brokers', 'many'], 2, 'Wanted a whole number and not "many"'],
     [['--transaction-version', '1'], 2, '--transaction-version is 1: give 0 or 2'],
     [['--host', '0.0.0.0'], 2, "unknown option '--host'"],
