@@ -1,4 +1,4 @@
-/** The tutorial on a fresh dev broker. `readme.process.test.ts` follows it on a broker that has run the README's programs. */
+/** The tutorial on a fresh dev broker. */
 import { test } from 'vitest'
 import { textOf } from './pages.js'
 import { followTutorial } from './tutorial.js'

@@ -15,17 +15,14 @@ import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../support/free-ports.js'
 import { projectPath } from '../../support/project-root.js'
 
-/** Follows the page within a test. `onBroker` runs as soon as the page has started the dev broker. */
-export async function followTutorial(
-  page: string,
-  onBroker?: (bootstrap: readonly string[]) => Promise<void>,
-): Promise<void> {
-  const [broker, firstWallet, secondWallet] = await freePorts(3)
+/** Follows the page within a test. */
+export async function followTutorial(page: string): Promise<void> {
+  const [port] = await freePorts(1)
   const text = page
-    .replaceAll('npx mandate dev-broker\n', 'npx mandate dev-broker --port 9092\n')
+    .replace('npx mandate dev-broker', '$& --port 9092')
     // These subcommands print a table by themselves only on a real terminal.
-    .replace(/^\$ npx mandate (?:describe|read) [^|\n]*$/gm, '$& --output table')
-    .replace(/\b(?:9092|3001|3002)\b/g, (port) => String({ 9092: broker, 3001: firstWallet, 3002: secondWallet }[port]))
+    .replace(/^\$ npx mandate (?:describe|read|fleet call) [^|\n]*$/gm, '$& --output table')
+    .replace(/\b9092\b/g, String(port))
   const desk = new Desk()
   onTestFinished(() => desk.clear())
 
@@ -33,13 +30,12 @@ export async function followTutorial(
   for (const [, file, language, body = ''] of blocks) {
     if (language === 'js') desk.save(file, body)
     if (language === 'console') await desk.follow(body.trimEnd().split('\n'))
-    if (body.includes('$ npx mandate dev-broker')) await onBroker?.([`localhost:${broker}`])
   }
   await desk.stopAll()
 
   expect(blocks.filter(([, , language]) => language === 'console').length).toBeGreaterThan(10)
   const terms = [...desk.terms.values()].map(Number)
-  expect(terms).toHaveLength(3)
+  expect(terms).toHaveLength(2)
   expect(terms).toEqual([...new Set(terms)].sort((a, b) => a - b))
 }
 
