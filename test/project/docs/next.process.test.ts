@@ -10,10 +10,10 @@ import { startDevBroker } from '../../../src/testing/index.js'
 import { freePorts } from '../../support/free-ports.js'
 import { installed } from '../../support/installed.js'
 import { projectPath } from '../../support/project-root.js'
-import { textOf } from './pages.js'
+import { sectionOf } from './pages.js'
 import { accountModule } from './recipe-trial.js'
 
-const guide = textOf('docs/guides/frameworks.md')
+const guide = sectionOf('docs/guides/frameworks.md', '## Run it in Next.js')
 const [develop = '', build = '', serve = ''] = /```sh\n([^`]*)/.exec(guide)?.[1]?.split('\n') ?? []
 const project = join(await installed('next'), 'build')
 const patience = { timeout: 180_000, interval: 200 }
