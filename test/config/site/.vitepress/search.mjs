@@ -12,6 +12,8 @@ export const miniSearch = {
     weights: { fuzzy: 0.05, prefix: 0.15 },
     boostDocument: (id, term, { title, titles }) => {
       if (/\/(CHANGELOG|docs\/(api|internals)\/|golden-vectors\/|test\/)|\/docs\/#/.test(id)) return 0.2
+      // Tables of figures repeat their words in each row.
+      if (/\/(performance|scale)\.html/.test(id) && titles.length > 0) return 0.4
       if (id.includes('/coming-from')) return 0.7
       const isStartOfPage = titles.length === 0
       // Many examples use `setTimer`. The section that explains it has "set" and "timer" in its heading.
