@@ -69,6 +69,15 @@ export const headlines: Readonly<Record<string, readonly Headline[]>> = {
       ],
     },
     {
+      measure: 'call-remote-rate',
+      title: '64 callers in another process',
+      better: 'higher',
+      rows: [
+        ['mandate, a call of a method', 'a method'],
+        ['mandate, an Express route behind fleet.fetch', 'an Express route'],
+      ],
+    },
+    {
       measure: 'age-start',
       title: 'A start after a week of commits',
       better: 'lower',

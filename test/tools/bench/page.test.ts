@@ -56,6 +56,6 @@ test.each([performancePage, scalePage])('each table of %s has figures for all me
   expect(asked).not.toEqual([])
   expect(figuresOf(page).map(({ name }) => name)).toEqual(asked)
   expect(page.match(/\|\n\nMeasured at /g), 'a line "Measured at" below each table').toHaveLength(runsOf(page).length)
-  expect(page.match(/^\| ?-/gm)).toHaveLength(runsOf(page).length)
+  expect(page.match(/^\| ?subject ?\|/gm)).toHaveLength(runsOf(page).length)
   expect(page).not.toMatch(/\|(failed|-)\|-\|/)
 })
