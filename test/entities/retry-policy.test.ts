@@ -1,5 +1,6 @@
 /** The option `retry`, and the commit of an async method before the next message. */
 import { beforeEach, expect, test } from 'vitest'
+import { closableRuntime } from '../../src/base/closable-runtime.js'
 import { retriableError } from '../../src/base/errors.js'
 import { defineEntity, type FailedMethod, type MethodTurn } from '../../src/entities/index.js'
 import { testEntities } from '../../src/testing/index.js'
@@ -124,6 +125,14 @@ test('a giveUp that throws leaves the message, is reported, and gets the same fa
   await send(accounts, failing)
   expect(accounts.fleet.health().problem).toContain('A bug')
   expect([await balance(accounts), tries.length, ...errors]).toEqual([0, 1, 'Down 1'])
+})
+
+test('a wall clock that is set forward just before a failure does not lengthen its pause', async () => {
+  const wallNow = (): number => clock.wallNow() + (tries.length > 0 ? 3_600_000 : 0)
+  const runtime = { ...closableRuntime(clock, new AbortController().signal), wallNow }
+  await send(await served(processOf('a', { runtime }), {}, Patient), failing)
+  await clock.advance(25_000)
+  expect(tries).toHaveLength(2)
 })
 
 test('a deploy without the policy ends its pauses', async () => {

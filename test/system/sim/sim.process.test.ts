@@ -44,10 +44,6 @@ describe('the simulation', () => {
     expect((await runFleetSeed(118311723, 'messages')).violations).toEqual([])
   })
 
-  test('ends a pause in time though the wall clock was set forward just before it', async () => {
-    expect((await runFleetSeed(193, 'retries')).violations).toEqual([])
-  })
-
   test.each(['fleet', 'calls', 'retries'] as const)('replays a seed of the world %s byte for byte', async (world) => {
     const [first, again] = [await runFleetSeed(7, world), await runFleetSeed(7, world)]
     expect(again.story).toEqual(first.story)
