@@ -213,12 +213,13 @@ export class Owner {
     const { diagnostics, runtime } = this.#services
     const [names, error, now] = [this.#namesOf(request), thrownByMethod(thrown), runtime.monotonicNow()]
     // An error with a code is meant for its caller.
+    const isExpected = error.code !== undefined
     const isNews =
-      error.code === undefined &&
-      now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
+      !isExpected && now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
     if (isNews) this.#alertedAt.set(request.method, now)
     const message = `${request.method ?? 'forget'} of ${named(names)} has thrown, and its caller gets the error: ${error.message}`
-    diagnostics[isNews ? 'alert' : 'warn']({ ...names, err: thrown }, message)
+    const fields = { ...names, err: thrown, isExpected }
+    diagnostics[isNews ? 'alert' : 'warn'](fields, message)
     return new Ended({ outcome: 'failed', error })
   }
 

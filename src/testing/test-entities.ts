@@ -181,6 +181,7 @@ function warningLogger(): Logger {
   const printed = new Set<string>()
   const ignore = (): void => undefined
   const warn = (fields: object, message: string): void => {
+    if (Reflect.get(fields, 'isExpected') === true) return
     if (!printed.has(message)) printer.alert(fields, message)
     printed.add(message)
   }

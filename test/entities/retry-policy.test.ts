@@ -55,6 +55,7 @@ test.each(['nothing', 'a move', 'a crash'])(
     expect(await balance(accounts)).toBe(0)
     await clock.advance(15_000)
     expect(gapsInSeconds()).toEqual([20, 40])
+    if (event === 'nothing') expect(first.warnings.at(-1)).toContain('it is given up: Down 3')
     expect(values().map((text) => JSON.parse(text))).toEqual([
       { method: 'run', input: failing, attempts: 3, error: 'Down 3' },
     ])

@@ -10,11 +10,13 @@ import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Inbox } from '../durable/inbox.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { PartitionTerm } from './partition-write.js'
+import { isExhausted } from './retry-policy.js'
 
 export interface MessageHealthOptions extends Pick<PartitionTerm, 'membership' | 'store'> {
   readonly runtime: Runtime
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
   readonly receive: DurableSettings['receive']
+  readonly retry: DurableSettings['retry']
 }
 
 interface IndexedPartition {
@@ -106,12 +108,13 @@ export class MessageHealth {
     if (failure !== undefined && isStuck(failure.attempts)) this.#stuck.set(mailbox, failure)
     else this.#stuck.delete(mailbox)
     if (failure === undefined) return void this.#failing.delete(mailbox)
-    const { diagnostics, membership } = this.#options
+    const { diagnostics, membership, retry } = this.#options
     const fields = { fleet: membership.fleet, entity: failure.entity, err: error }
     const { deaths, policy } = failure.attempts
     if (deaths === 0 && policy?.nextAt !== undefined) {
       this.#failing.delete(mailbox)
-      const message = `Attempt ${policy.step} of the message ${failure.id} to '${failure.entity}' has failed, and the retry policy goes on: ${policy.error}`
+      const next = isExhausted(retry, failure.attempts) ? 'it is given up' : 'it is tried again after its pause'
+      const message = `Attempt ${policy.step} of the message ${failure.id} to '${failure.entity}' has failed, and ${next}: ${policy.error}`
       if (error !== undefined) diagnostics.warn(fields, message)
       return
     }

@@ -11,7 +11,6 @@ import type { Search } from './search.js'
 import { Slots } from './slots.js'
 
 export interface SchedulerOptions extends Recipients, MessageHealthOptions {
-  readonly retry: AttemptLogOptions['retry']
   readonly search: Search
   readonly budget: LoopBudget
 }
