@@ -1,5 +1,6 @@
 /** Methods that run as messages and timers. */
 import { expect, test } from 'vitest'
+import { closableRuntime } from '../../src/base/closable-runtime.js'
 import { defineEntity } from '../../src/entities/index.js'
 import { clock, failure } from '../support/memory.js'
 import { Account, defineAccount, processOf, script, served, useAccounts, type Wallet } from './accounts.js'
@@ -63,4 +64,20 @@ test('a message or a timer that nothing could receive is refused when it is crea
       message: expect.stringContaining('timer.deposit()'),
     })
   }
+})
+
+test.each(['call', 'message'])('a wall clock that is set forward during a %s does not delay its timer', async (way) => {
+  let stepMs = 0
+  const runtime = { ...closableRuntime(clock, new AbortController().signal), wallNow: () => clock.wallNow() + stepMs }
+  const carol = (await served(processOf('a', { runtime }))).get('carol')
+  const set = script((state, turn) => {
+    stepMs = 3_600_000
+    state.balance += turn.attempt
+    turn.setTimer('gift', Account.timer.deposit(10), { afterMs: 1_000 })
+  })
+  await clock.settle(
+    carol.run(way === 'call' ? set : script((_, turn) => turn.send(Account.message('carol').run(set)))),
+  )
+  await clock.advance(6_000)
+  expect(await clock.settle(carol.balance())).toBe(11)
 })

@@ -22,6 +22,7 @@ import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { keyText } from '../../topics/table/judge.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
+import { isBrokerTimeInDoubt } from './broker-time.js'
 import { type EntityNames, named, undecodable } from './encoding.js'
 import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
@@ -75,6 +76,10 @@ export class MemberStorage implements EntityStorage {
     if (settings.isByPartition) return membership.latestBrokerNow()
     const message = `Named timers need placement: 'partition', and '${this.names.fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
     throw coordinationError('CONFIG', message, { option: 'placement' })
+  }
+
+  get isTimeInDoubt(): boolean {
+    return isBrokerTimeInDoubt(this.#context.membership)
   }
 
   clocks(): WriteClocks {

@@ -39,6 +39,8 @@ export interface EntityStorage {
   clocks(): WriteClocks | undefined
   /** The brokers' time, in ms since 1970. @throws `CONFIG` if the entity cannot have named timers */
   timersNow(): number
+  /** Whether `timersNow` may be far too high. */
+  readonly isTimeInDoubt?: boolean
   /** Checks and copies records of the user. @throws `CONFIG` */
   prepare(records: Sendable): readonly PreparedSend[]
   /** Commits all records in one transaction, which begins after this call. Without any, it only checks the token. */

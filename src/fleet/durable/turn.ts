@@ -1,5 +1,5 @@
 /** The second argument of an update's function. It collects what is to be committed with the state. */
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, retriableError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import { isMessageRecord } from '../../client/internals.js'
 import { messageIdOf } from '../../format/fleet/message.js'
@@ -49,7 +49,7 @@ export class UpdateTurn implements ReceiveTurn {
   }
 
   get now(): number {
-    return Math.ceil(this.#storage.timersNow())
+    return Math.ceil(this.#brokerNow())
   }
 
   get setTimer(): ReceiveTurn['setTimer'] {
@@ -114,7 +114,7 @@ export class UpdateTurn implements ReceiveTurn {
   #setTimer(name: string, body: unknown, when: TimerOptions): void {
     const { names } = this.#storage
     this.#checkTimerCall('setTimer', name)
-    const dueAt = dueAtOf(when, this.#storage.timersNow())
+    const dueAt = dueAtOf(when, this.#brokerNow())
     if (this.#update.forgets) {
       const message = `turn.setTimer() of ${named(names)} was called after turn.forget(), which deletes all named timers; send the entity a message with afterMs instead`
       throw coordinationError('CONFIG', message, { option: 'setTimer' })
@@ -122,6 +122,15 @@ export class UpdateTurn implements ReceiveTurn {
     this.#update.methodRules?.checkTimerBody(body)
     const id = messageIdOf(this.#runtime.randomBytes(timerIdBytes))
     this.#update.timers = withTimer(names, this.#timers, { dueAt, name, id, body: encodeBody(names, body) })
+  }
+
+  /** A method that sees a doubtful time is given up, because the library runs it again. Nobody would retry a plain update. */
+  #brokerNow(): number {
+    const update = this.#update
+    if (update.methodRules !== undefined && update.isTurnOpen && this.#storage.isTimeInDoubt === true) {
+      update.reject(retriableError("The owner's wall clock has jumped, and it does not know the brokers' time yet"))
+    }
+    return this.#storage.timersNow()
   }
 
   #checkTimerCall(method: string, name: string): void {

@@ -4,6 +4,7 @@ import { type Attempts, isStuck, nextAttemptAt, noAttempts, unplannedFailures } 
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
+import { isBrokerTimeInDoubt } from '../durable/broker-time.js'
 import type { DueMessages, PendingMessage } from '../durable/due-messages.js'
 import type { Handle } from '../entities/handle.js'
 import { type AnnouncingContext, attemptAnnounced } from './announced-attempt.js'
@@ -297,14 +298,11 @@ export class Mailbox implements BatchOwner {
     return wait.until !== undefined && log.isUnstored(message) ? { queue: 'stuck', pauseMs: pauses.firstMs } : wait
   }
 
-  /**
-   * A wall clock that was set forward looks like a suspend, so `latestBrokerNow` is too high until the next renewal. A
-   * pause that began then would be too long by the whole step. This waits for that renewal, for at most a lease.
-   */
+  /** Keeps a step of the wall clock out of a pause. It waits for at most a lease. */
   async #awaitBrokerTime(): Promise<void> {
     const { membership, runtime } = this.#context
     for (let looks = 0; looks < clockLooksPerLease && !this.isClosed; looks++) {
-      if (membership.latestBrokerNow() - membership.brokerNow() <= membership.leaseMs) return
+      if (!isBrokerTimeInDoubt(membership)) return
       await sleep(runtime, membership.leaseMs / clockLooksPerLease)
     }
   }

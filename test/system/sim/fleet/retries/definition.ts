@@ -85,8 +85,7 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
   function post(state: State, parcels: readonly Parcel[], turn: MethodTurn): void | Promise<void> {
     for (const parcel of parcels) {
       const { by, entity, number } = parcel
-      // With `afterMs`, a step of the member's wall clock could make the timer due after the end of the run.
-      if (by === 'timer') turn.setTimer(`parcel ${number}`, newest.timer.deliver(parcel), { at: clock.wallNow() + 100 })
+      if (by === 'timer') turn.setTimer(`parcel ${number}`, newest.timer.deliver(parcel), { afterMs: 100 })
       else turn.send(newest.message(entity)[by](parcel))
     }
     return perform(state, turn, { kind: 'post', parcels, callMs: happens(0.5) ? 100 : undefined })
