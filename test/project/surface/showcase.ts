@@ -91,7 +91,7 @@ export class Showcase {
       partitions: 1,
       idMs: 4 * leaseMs,
       methods: { add: (state, more: number) => (state.count += more) },
-    }).serve({ client: first })
+    }).serve({ client: first, location: 'a', version: '1' })
     await first.prepareTopic({ durable: ['seats'], statePartitions: 1, placement: 'partition' })
     // The fleet has no member, so the message stays pending. Its key is written out, because `message` draws the id.
     const message = { key: '/m/0/first/a1', value: '{"version":0,"body":"hold"}' }
