@@ -37,7 +37,7 @@ export async function callMember(
   try {
     response = await target.network.send(hop, { path, signature, body }, call)
   } catch (error) {
-    if (!call.isSent) return void hop.warnUnreachable(error as Error)
+    if (!call.isSent) return void hop.warnUnreachable(error as Error, true)
     return { outcome: 'unknown', why: `the request to '${member}' at ${url.origin} broke off: ${thrownMessage(error)}` }
   }
   if (isSignedWith(key, signature, response.body, response.signature ?? '')) return decodeCallResponse(response.body)
@@ -47,7 +47,7 @@ export async function callMember(
     throw refusalError(target, member, response)
   }
   const why = `${url.origin} has responded with the status ${response.status} and without the signature of '${member}'; check its address, and with listen: false that its handler is mounted first`
-  hop.warnUnreachable(new Error(why))
+  hop.warnUnreachable(new Error(why), true)
   // A proxy may have passed the request on.
   return { outcome: 'unknown', why }
 }

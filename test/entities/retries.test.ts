@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest'
 import { closableRuntime } from '../../src/base/closable-runtime.js'
 import { connect } from '../../src/entities/index.js'
-import { clock, cluster, durationOf, failure } from '../support/memory.js'
+import { MemoryNetwork } from '../../src/testing/memory-network.js'
+import { clock, cluster, durationOf, failure, watchedClient } from '../support/memory.js'
 import {
   Account,
   connected,
@@ -140,4 +141,13 @@ test('the first request of a caller without the definition cannot run after a sh
   await clock.advance(shortMs + 1_000)
   await deliver()
   expect(await clock.settle(carol.balance())).toBe(5)
+})
+
+test('a caller that cannot connect warns that its calls wait', async () => {
+  const { client } = watchedClient({ memberId: 'a', leaseMs })
+  new MemoryNetwork().attach(client)
+  await served({ client, warnings: [] })
+  const caller = processOf('caller')
+  expect(await failure(connected(caller).get('carol').deposit(1))).toMatchObject({ code: 'TRANSPORT' })
+  expect(caller.warnings).toContainEqual(expect.stringMatching(/takes no connection.* Calls wait for it/))
 })

@@ -29,7 +29,7 @@ export interface Hop {
   /** Aborts when the target member's lease expires, or a lease after it has left. The request is then given up. */
   readonly silence: AbortSignal | undefined
   /** Reports why connecting to the member failed, to the log and to `fetch`. An HTTP client never sees this error. */
-  warnUnreachable(error: Error): void
+  warnUnreachable(error: Error, isRetried?: boolean): void
 }
 
 /**
@@ -129,10 +129,10 @@ export class Router {
           route,
           unreachable: unreachable.join(),
           silence: peers.silenceOf(member),
-          warnUnreachable: (error) => {
+          warnUnreachable: (error, isRetried = false) => {
             const refusal = { member, origin: url.origin, error }
             refusals.push(refusal)
-            this.#warnUnreachable(refusal)
+            this.#warnUnreachable(refusal, isRetried)
           },
         })
         if (result !== undefined) return { kind: 'delivered', result }
@@ -145,7 +145,7 @@ export class Router {
     return unserved(`${maxAttempts} members cannot be reached`)
   }
 
-  #warnUnreachable(refusal: Refusal): void {
+  #warnUnreachable(refusal: Refusal, isRetried: boolean): void {
     const { member, error } = refusal
     const { runtime, diagnostics } = this.#client.services
     if (runtime.monotonicNow() >= this.#warnedAt + warnEveryMs) {
@@ -154,7 +154,11 @@ export class Router {
     }
     if (this.#warnedOf.has(member)) return
     this.#warnedOf.add(member)
-    diagnostics.warn({ fleet: this.#source.fleet, member, err: error }, refusalText(refusal))
+    const { fleet } = this.#source
+    // A stack would make an ordinary failover look like a failed call.
+    if (isRetried)
+      diagnostics.warn({ fleet, member }, `${refusalText(refusal)}. Calls wait for it, or for its successor`)
+    else diagnostics.warn({ fleet, member, err: error }, refusalText(refusal))
   }
 
   async #findLog(signal: AbortSignal | undefined): Promise<FleetLog | Unserved> {
