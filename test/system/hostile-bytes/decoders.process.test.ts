@@ -44,7 +44,7 @@ describe.each(byTurn([files.slice(0, 2), files.slice(2)]).flat())('decoders of %
 const decoderPattern =
   /function ((?:decode|decompress|unpack|unframe|parse)(?:[A-Z]\w*)?\b|read\w+(?=(?:<.*>)?\(\s*\w+: \w*Reader\b))/g
 /** These check arguments of calls and no bytes. The tests of those calls cover them. */
-const argumentChecks = / parse(Role|MemberId|\w+Name|Cron|Time|WholeNumber)$/
+const argumentChecks = / parse(Role|MemberId|\w+Name|Cron|Time|Topic|WholeNumber)$/
 
 test('the samples reach every decoder of the source', async () => {
   const called = new Set((await Promise.all(files.map((file) => feed('calls', file)))).flat())
