@@ -9,7 +9,8 @@ const client = new CoordinationClient({ kafka: { brokers } })
 gracefulShutdown({ client })
 
 const dispatch = async (leadership) => {
-  const done = new Set((await leadership.table('dispatched')).keys()) // All that earlier terms committed.
+  // All that earlier terms committed.
+  const done = new Set((await leadership.table('dispatched')).keys())
   for await (const { messages, offsets } of leadership.read('orders', { groupId: 'dispatcher' })) {
     const fresh = []
     for (const { key, value } of messages) {
