@@ -127,6 +127,18 @@ def erasures():
         yield {"name": name, "state": state.hex(), "timer": RESERVED, "body": text({RESERVED: {"erase": digest(state)}})}
 
 
+def sized(content):
+    return struct.pack(">h", len(content)) + content
+
+
+def tagged(fields):
+    return struct.pack(">h", len(fields)) + b"".join(struct.pack(">h", tag) + sized(one) for tag, one in fields)
+
+
+def member_row(fields):
+    return (struct.pack(">hqh", 0, -1, 0) + tagged(fields)).hex()
+
+
 def members():
     for name, calls in (
         ("on loopback", {"token": TOKEN, "host": "laptop", "needsSecret": False}),
@@ -134,10 +146,35 @@ def members():
         ("on loopback with a secret", {"token": TOKEN, "host": "é", "needsSecret": True}),
     ):
         texts = ((14, calls["token"]), (15, calls.get("host")), (16, "" if calls["needsSecret"] else None))
-        tags = [struct.pack(">hh", tag, len(one.encode())) + one.encode() for tag, one in texts if one is not None]
-        yield {"name": name, "calls": calls, "value": (struct.pack(">hqhh", 0, -1, 0, len(tags)) + b"".join(tags)).hex()}
+        fields = [(tag, one.encode()) for tag, one in texts if one is not None]
+        yield {"name": name, "calls": calls, "value": member_row(fields)}
+
+
+def shapes():
+    for name, stored, readable in (("a first migration", 0, 1), ("a later one", 1, 258), ("the greatest", 2, 2**31 - 1)):
+        fields = [(tag, struct.pack(">i", one)) for tag, one in ((13, stored), (17, readable)) if one]
+        yield {"name": name, "shapes": {"shape": stored, "readableShape": readable}, "value": member_row(fields)}
+
+
+def loads():
+    counts = {"pending": 2**53 - 1, "overdueMs": 5000, "lagMs": 40, "stuck": 1, "stopped": 3, "partitions": 2}
+    stuck = {"attempts": 4, "entity": "é", "id": "7", "error": "Status 503"}
+    report = struct.pack(">7q", *counts.values(), stuck["attempts"])
+    report += b"".join(sized(stuck[field].encode()) for field in ("entity", "id", "error"))
+    fullest = [{"due": 2**32, "entity": "bob"}, {"due": 100, "entity": "é/😀"}]
+    for name, due in (
+        ("without tag 4", {}),
+        ("nothing due", {"due": 0, "paused": 0, "mostDue": []}),
+        ("two full entities", {"due": 2**33, "paused": 1, "mostDue": fullest}),
+    ):
+        fields = [(3, report)]
+        if due:
+            entities = b"".join(struct.pack(">q", one["due"]) + sized(one["entity"].encode()) for one in due["mostDue"])
+            fields.append((4, struct.pack(">qq", due["due"], due["paused"]) + entities))
+        value = struct.pack(">hqqqhhhh", 0, 7, 0, 0, 0, 0, 0, 0) + tagged(fields)
+        yield {"name": name, "messages": {**counts, "stuckMessages": [stuck], **due}, "value": value.hex()}
 
 
 if __name__ == "__main__":
-    lists = (requests, responses, refusals, malformed, bodies, erasures, members)
+    lists = (requests, responses, refusals, malformed, bodies, erasures, members, shapes, loads)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

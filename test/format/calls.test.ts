@@ -12,6 +12,7 @@ import {
   refusalSubject,
   signatureOf,
 } from '../../src/format/fleet/call.js'
+import { decodeLoadRow, encodeLoadRow } from '../../src/format/fleet/load.js'
 import { decodeMemberRow, encodeMemberRow } from '../../src/format/fleet/member.js'
 import { erasureBody, erasureTimer, instructionIn, methodBody } from '../../src/format/fleet/method-body.js'
 import { fingerprintDigest } from '../../src/format/fleet/state.js'
@@ -27,6 +28,8 @@ const vectors: {
   bodies: List<'body', 'instruction'>
   erasures: List<'state' | 'timer' | 'body'>
   members: List<'value', 'calls'>
+  shapes: List<'value', 'shapes'>
+  loads: List<'value', 'messages'>
 } = JSON.parse(readFileSync(new URL('../../golden-vectors/calls-v0/vectors.json', import.meta.url), 'utf8'))
 
 test.each(vectors.requests)('request: $name', ({ fleet, member, key, fields, path, body, ...wanted }) => {
@@ -71,4 +74,16 @@ test.each(vectors.members)('member: $name', ({ calls, value }) => {
   const row = decodeMemberRow(Buffer.from(value, 'hex'))
   expect(row.calls).toEqual(calls)
   expect(Buffer.from(encodeMemberRow(row)).toString('hex')).toBe(value)
+})
+
+test.each(vectors.shapes)('shapes of a member: $name', ({ shapes, value }) => {
+  const row = decodeMemberRow(Buffer.from(value, 'hex'))
+  expect({ shape: row.shape ?? 0, readableShape: row.readableShape }).toEqual(shapes)
+  expect(Buffer.from(encodeMemberRow(row)).toString('hex')).toBe(value)
+})
+
+test.each(vectors.loads)('load: $name', ({ messages, value }) => {
+  const row = decodeLoadRow(Buffer.from(value, 'hex'))
+  expect(row.messages).toEqual(messages)
+  expect(Buffer.from(encodeLoadRow(row)).toString('hex')).toBe(value)
 })
