@@ -48,6 +48,9 @@ declare const client: import('mandate').CoordinationClient
 declare const leadership: import('mandate').Leadership
 declare const StaleTermGuard: typeof import('mandate').StaleTermGuard
 declare const fleet: import('mandate/fleet').Fleet<undefined, { balance: number }>
+declare const shard: import('mandate/fleet').Shard
+declare const store: import('mandate/leases').LeaseStore
+declare const response: import('node:http').ServerResponse
 declare const account: Awaited<ReturnType<typeof fleet.open>>
 declare const Account: import('mandate/entities').EntityDefinition<
   { balance: number },

@@ -1,27 +1,12 @@
 /** The guides' recipes with messages and timers, run as they are printed, in virtual time. */
-import assert from 'node:assert/strict'
-import { runInThisContext } from 'node:vm'
-import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
-import { defineEntity } from '../../../src/entities/index.js'
-import * as fleet from '../../../src/fleet/index.js'
-import * as mandate from '../../../src/index.js'
-import * as testing from '../../../src/testing/index.js'
-import { MemoryNetwork } from '../../../src/testing/memory-network.js'
+import { Fleet } from '../../../src/fleet/index.js'
 import { recordOf } from '../../support/input-topic.js'
 import { clock, cluster, newClient, useCluster, values, watchedClient, withDelays } from '../../support/memory.js'
 import { accountModule, recipeOf } from './recipe-trial.js'
+import { run } from './run-in-memory.js'
 
 useCluster(withDelays)
-
-function run(code: string, client?: mandate.CoordinationClient): Promise<void> {
-  if (client) new MemoryNetwork().attach(client)
-  const known = { ...mandate, ...fleet, ...testing, defineEntity, assert, client }
-  const compilerOptions = { target: ts.ScriptTarget.ES2022 }
-  // In a block of its own, a recipe may declare one of these names itself.
-  const source = `async ({ ${Object.keys(known)} }) => {{${code.replace(/^import .*\n|^export /gm, '')}}}`
-  return runInThisContext(ts.transpile(source, compilerOptions))(known)
-}
 
 test.each([
   ['entities.md', '## Test'],
@@ -60,6 +45,17 @@ const trials: readonly (readonly [guide: string, heading: string, definitions: s
     'Report, Shop',
     `await a.start(['x', 'y', 'z'])
     assert.deepEqual(world.sent('totals').map(({ value }) => String(value)), ['30'])`,
+  ],
+  [
+    'failing-messages.md',
+    'Retry differently for each error',
+    'Inbox',
+    `const tried = []
+    const post = async (text) => assert.ok(tried.push(text) > 1)
+    await a.deliver('first')
+    await a.deliver('second')
+    await world.advance(200_000)
+    assert.deepEqual(tried, ['first', 'second', 'first'])`,
   ],
   [
     'timers.md',
@@ -118,7 +114,7 @@ test.each([
   await clock.advance(5_000)
   const stored = async (): Promise<object> => {
     const found: Record<string, unknown> = {}
-    for await (const { name, state } of new fleet.Fleet({ client, name: 'accounts' }).stored())
+    for await (const { name, state } of new Fleet({ client, name: 'accounts' }).stored())
       found[name] = Object(state).balance
     return found
   }

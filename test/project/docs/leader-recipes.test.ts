@@ -1,0 +1,203 @@
+/** The short examples in the guides to roles, jobs and shards, run as they are printed, in virtual time. */
+import { once } from 'node:events'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import type { CoordinationClient, Leadership } from '../../../src/index.js'
+import { LeaseStore } from '../../../src/leases/index.js'
+import { numbers, recordOf, write } from '../../support/input-topic.js'
+import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
+import { recipeOf } from './recipe-trial.js'
+import { run } from './run-in-memory.js'
+
+useCluster({ topics: ['archive', 'audit', 'commands', 'editions', 'measurements', 'refunds', 'reports'] })
+
+let client: CoordinationClient
+let printed: string[]
+beforeEach(() => {
+  client = watchedClient({ memberId: 'a' }).client
+  printed = []
+})
+
+function example(guide: string, heading: string, given = {}, around = (code: string) => code): Promise<unknown> {
+  const console = { log: (...words: unknown[]) => printed.push(words.join(' ')) }
+  const delay = (ms: number, _value: undefined, { signal }: { signal: AbortSignal }) => sleep(clock, ms, signal)
+  return run(around(recipeOf(guide, `## ${heading}`)), client, { console, delay, once, ...given })
+}
+
+const stop = (running: Promise<unknown>): Promise<unknown> => clock.settle(Promise.all([running, client.close()]))
+
+describe('a leader', () => {
+  let leadership: Leadership
+  beforeEach(async () => {
+    leadership = await clock.settle(client.acquire('controller'))
+  })
+
+  test('goes on after a refused record, but not after its term', async () => {
+    const send = (report: string) => example('writing.md', 'Handle a failed write', { leadership, report })
+    await clock.settle(send('x'.repeat(2_000_000)))
+    await until(() => values('audit').length === 1)
+    expect(values('reports')).toEqual([])
+    await clock.settle(leadership.resign())
+    expect(await failure(send('x'))).toMatchObject({ code: 'RESIGNED' })
+  })
+
+  test('writes all readings in order with a bounded number in flight', async () => {
+    async function* read(): AsyncGenerator<string> {
+      for (const value of numbers(1_200)) {
+        if (value === '500') expect(values('measurements')).not.toEqual([])
+        yield value
+      }
+    }
+    await clock.settle(example('writing.md', 'Avoid overload', { leadership, readings: read() }))
+    await clock.advance(50)
+    expect(values('measurements')).toEqual(numbers(1_200))
+  })
+
+  test('sends no mail once it is deposed', async () => {
+    const fetch = vi.fn()
+    const mail = () => example('effects.md', 'A target that cannot check the term', { leadership, fetch })
+    await clock.settle(mail())
+    await clock.settle(watchedClient().client.depose('controller'))
+    expect(await failure(mail())).toMatchObject({ code: 'FENCED' })
+    expect(fetch).toHaveBeenCalledOnce()
+  })
+
+  test('knows whether it leads, and who waits', async () => {
+    const leads = () => example('who-leads.md', 'Ask whether this process leads', {}, (code) => `${code}return isLeader`)
+    const next = watchedClient({ memberId: 'b' }).client.acquire('controller')
+    await clock.advance(1_000)
+    await clock.settle(example('who-leads.md', 'Count the standbys'))
+    expect([await leads(), printed]).toEqual([true, ['0 b']])
+    await clock.settle(Promise.all([leadership.resign(), next]))
+    expect(await leads()).toBe(false)
+  })
+
+  test('removes its label when it stops', async () => {
+    const label = { takeOver: vi.fn(), removeIfOurs: vi.fn() }
+    const running = example('effects.md', "Undo a former leader's setup", { label })
+    await until(() => label.takeOver.mock.calls.length === 1)
+    expect(label.removeIfOurs).not.toHaveBeenCalled()
+    await stop(running)
+    expect(label.removeIfOurs).toHaveBeenCalledOnce()
+  })
+
+  test.each([
+    [5_000, 0],
+    [15_000, 1],
+  ])('that backs off, and stops after %i ms, has begun its work %i times', async (ms, times) => {
+    const rebuild = vi.fn()
+    const running = example('fail-over.md', 'Back off after a lost role', { rebuild })
+    await clock.advance(ms)
+    await stop(running)
+    expect(rebuild).toHaveBeenCalledTimes(times)
+  })
+})
+
+describe('a job', () => {
+  beforeEach(async () => {
+    await example('testing-failover.md', 'Test a job')
+  })
+
+  test('counts its runs in its note', async () => {
+    const eachMinute = (code: string) => code.replace("'0 * ", "'* * ")
+    const running = example('jobs.md', 'Pass data into and out of a run', {}, eachMinute)
+    await until(() => values('editions').length === 3, 200_000)
+    await stop(running)
+    expect(values('editions')).toEqual(['1', '2', '3'])
+  })
+
+  test('runs once by hand', async () => {
+    const report = vi.fn()
+    await clock.settle(example('jobs.md', 'Run a job by hand, or test it', { report }))
+    expect(report).toHaveBeenCalledOnce()
+  })
+
+  test('stops by its signal', async () => {
+    const later = (code: string) => code.replace('// Later:', 'await pause(5_000)')
+    await clock.settle(example('jobs.md', 'Pause or stop a job', { pause }, later))
+    expect(await clock.settle(client.describe('cleanup'))).toMatchObject({ state: 'vacant' })
+  })
+})
+
+describe('a shard', () => {
+  const orders = [...numbers(24), 'refund-1']
+  const inShard = (code: string) => `await fleet.lead('orders', 12, async (shard) => {\n${code}})`
+  let fleet: Fleet
+  beforeEach(() => {
+    cluster.createTopic('orders', { partitions: 12 })
+    write(3, orders, 'orders')
+    fleet = new Fleet({ client, name: 'billing' })
+  })
+
+  async function finish(groupId: string, running: Promise<unknown>, end = orders.length): Promise<void> {
+    await until(() => cluster.committedOffsets(groupId).some(({ offset }) => offset === BigInt(end)), 60_000)
+    await stop(running)
+  }
+
+  test('repeats the batch that it could not save', async () => {
+    const save = vi.fn().mockRejectedValueOnce(new Error('down'))
+    await finish('saver', example('shard-errors.md', 'Retry a failed batch', { fleet, save }))
+    expect(save.mock.calls.map(([messages]) => messages.length)).toEqual([25, 25])
+  })
+
+  test('repeats the batch whose upload hung', async () => {
+    const upload = vi.fn().mockImplementationOnce((_messages, signal) => sleep(clock, 3_600_000, signal))
+    function timeout(ms: number): AbortSignal {
+      const limit = new AbortController()
+      clock.setTimer(ms, () => limit.abort())
+      return limit.signal
+    }
+    const given = { fleet, upload, AbortSignal: { timeout } }
+    await finish('uploader', example('shard-errors.md', 'Recover from a handler that hangs', given, inShard))
+    expect(upload).toHaveBeenCalledTimes(2)
+  })
+
+  test('handles ten messages at a time', async () => {
+    const inFlight: number[] = []
+    let count = 0
+    async function notify(): Promise<void> {
+      inFlight.push(++count)
+      await pause(100)
+      count--
+    }
+    await finish('notifier', example('shards.md', 'Order, batch size and rate', { fleet, notify }, inShard))
+    expect([inFlight.length, Math.max(...inFlight)]).toEqual([25, 10])
+  })
+
+  test('commits the offsets of a batch that has nothing of its kind', async () => {
+    const running = example('shards.md', 'Give several services or kinds of work the same topic', { fleet })
+    await until(() => values('refunds').length > 0, 60_000)
+    write(3, ['no refund'], 'orders')
+    await finish('refunds', running, 26)
+    expect(values('refunds')).toEqual(['refund-1'])
+  })
+
+  test('begins at a date', async () => {
+    cluster.append('orders', 3, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.parse('2026-03-02')) }] })
+    const heading = 'Choose where partitions without an offset start'
+    await finish('billing', example('consumer-to-shards.md', heading, { fleet }, inShard), 26)
+    expect(values('archive')).toEqual(['new'])
+  })
+})
+
+test('a reader begins an hour ago', async () => {
+  write(0, ['old', 'older'], 'commands')
+  cluster.append('commands', 0, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.now()) }] })
+  const running = example('reading.md', 'Begin at the end or at a time')
+  await until(() => printed.length > 0)
+  await stop(expect(running).rejects.toMatchObject({ code: 'CLOSED' }))
+  expect(printed).toEqual(['1'])
+})
+
+test('the holder of a single lease learns that it has expired', async () => {
+  await clock.settle(example('leases.md', 'Hold a single lease', { store: new LeaseStore({ client }) }))
+  expect(printed).toEqual([])
+  await clock.advance(30_000)
+  expect(printed).toEqual(['partition 7 is no longer ours'])
+})
+
+test('a timer follows the manual clock', async () => {
+  await example('testing-failover.md', 'Keep real I/O away from the manual clock')
+  expect(printed).toEqual(['a minute has passed'])
+})
