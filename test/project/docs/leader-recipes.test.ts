@@ -55,7 +55,7 @@ describe('a leader', () => {
   })
 
   test('sends no mail once it is deposed', async () => {
-    const fetch = vi.fn()
+    const fetch = vi.fn(async () => new Response())
     const mail = () => example('effects.md', 'A target that cannot check the term', { leadership, fetch })
     await clock.settle(mail())
     await clock.settle(watchedClient().client.depose('controller'))
