@@ -41,7 +41,7 @@ export async function compareBuilds(
       inTurn.map(({ name, bench }) => ({
         name: `${measure.subjects[index]?.name}, ${name}`,
         index,
-        bench: { ...bench, pair: round },
+        bench: { ...bench, series: round },
       })),
       1,
       signal,

@@ -48,10 +48,10 @@ async function run(options: Options, signal: AbortSignal): Promise<readonly Resu
 /** Makes the runs that the page asks for, on one broker and then on three, and writes the page after each. */
 async function runPage(page: string, json: string, signal: AbortSignal): Promise<readonly Result[]> {
   const path = projectPath(page)
-  const runs = runsOf(readFileSync(path, 'utf8')).map((args) => {
+  const runs = runsOf(readFileSync(path, 'utf8')).map((args, series) => {
     const options = readOptions(args, measures)
     if (options === 'help') throw new Error(`${page} asks for --help, which makes no table`)
-    return { args, options, results: [] as Result[] }
+    return { args, series, options, results: [] as Result[] }
   })
   const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
   const about = { commit: await currentCommit(), ...machine }
@@ -60,9 +60,9 @@ async function runPage(page: string, json: string, signal: AbortSignal): Promise
   for (const nodes of [1, 3] as const) {
     await using cluster = await warmCluster(nodes, signal)
     const bench = benchOn(cluster)
-    for (const { args, options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
+    for (const { args, series, options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
       await using older = options.beside === undefined ? undefined : await buildRevision(options.beside, signal)
-      for await (const result of sideBySide(options, bench, signal, older)) {
+      for await (const result of sideBySide(options, { ...bench, series }, signal, older)) {
         console.log(`${tableOf(result)}\n`)
         results.push(result)
         save(json, { ...about, tables })

@@ -61,8 +61,8 @@ export interface Bench {
   readonly library: string
   /** A folder for what the subjects of one run share. It is removed after the run. */
   readonly shared: string
-  /** Which pair of processes of `--against` the subject belongs to. */
-  readonly pair?: number
+  /** Subjects share samples only within a series: one pair of processes of `--against`, or one table of a page. */
+  readonly series?: number
   /** Divides the sizes and times of the measures that heed it. Default 1. */
   readonly shrink?: number | undefined
 }

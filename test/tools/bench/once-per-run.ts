@@ -26,9 +26,9 @@ export async function oncePerRun<T>(bench: Bench, name: string, work: () => Prom
 
 /**
  * Rounds that subjects share: the first subject that reaches a round does its work, and the others get that result.
- * With `--against`, each build and each pair of processes has rounds of its own.
+ * Each build and each series has rounds of its own.
  */
 export function sharedRounds<T>(bench: Bench, name: string, work: () => Promise<T>): () => Promise<T> {
   let rounds = 0
-  return () => oncePerRun(bench, `${name} ${bench.library} ${bench.pair} ${rounds++}`, work)
+  return () => oncePerRun(bench, `${name} ${bench.library} ${bench.series} ${rounds++}`, work)
 }

@@ -16,7 +16,7 @@ function mandateRows(name: string, variant: Variant): Record<'rate' | 'cpu', Sub
   // Release 0.5.0 has no `feed`, so that row gets no twin of another commit.
   const row = (open: Subject['open']): Subject => ({ name, usesLibrary: !variant.usesFeed, missing: missingJava, open })
   const start = (bench: Bench) => withFeed(bench, (feed) => inMandate(bench, feed, variant))
-  const keyOf = ({ library, pair }: Bench): string => `transfers ${name} ${library} ${pair}`
+  const keyOf = ({ library, series }: Bench): string => `transfers ${name} ${library} ${series}`
   return {
     rate: row(async (bench) => {
       const { round, close, cpuSamples } = await start(bench)
