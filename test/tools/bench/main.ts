@@ -68,8 +68,9 @@ async function runPage(page: string, json: string, signal: AbortSignal): Promise
         save(json, { ...about, tables })
       }
       signal.throwIfAborted()
-      if (hasFailed(results)) console.error(`A row has failed, so ${page} keeps its table for ${args.join(' ')}`)
-      else writePage(page, withTable(readFileSync(path, 'utf8'), args, results, where))
+      const isWhole = results.every(({ rows }) => rows.every((row) => 'median' in row))
+      if (isWhole) writePage(page, withTable(readFileSync(path, 'utf8'), args, results, where))
+      else console.error(`A row has no figures, so ${page} keeps its table for ${args.join(' ')}`)
     }
   }
   console.error(`The figures are in ${page} and in ${json}, after ${minutes(performance.now() - startedAt)} minutes`)
