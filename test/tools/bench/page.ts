@@ -7,7 +7,7 @@ import type { Result } from './result.js'
 import { jointTableOf } from './table.js'
 
 export const performancePage = 'docs/reference/performance.md'
-/** Its measures take about 45 minutes, so they are run apart. */
+/** Its measures take about 70 minutes, so they are run apart. */
 export const scalePage = 'docs/reference/scale.md'
 
 const run = /^<!-- bench (.+) -->\n(?:\n((?:\|.*\n)+))?(?:\nMeasured at (.+)\n)?/gm
