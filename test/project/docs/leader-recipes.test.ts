@@ -64,7 +64,8 @@ describe('a leader', () => {
   })
 
   test('knows whether it leads, and who waits', async () => {
-    const leads = () => example('who-leads.md', 'Ask whether this process leads', {}, (code) => `${code}return isLeader`)
+    const leads = () =>
+      example('who-leads.md', 'Ask whether this process leads', {}, (code) => `${code}return isLeader`)
     const next = watchedClient({ memberId: 'b' }).client.acquire('controller')
     await clock.advance(1_000)
     await clock.settle(example('who-leads.md', 'Count the standbys'))
