@@ -175,7 +175,7 @@ describe('a shard', () => {
   })
 
   test('begins at a date', async () => {
-    cluster.append('orders', 3, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.parse('2026-03-02')) }] })
+    cluster.append('orders', 3, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.parse('2025-03-02')) }] })
     const heading = 'Choose where partitions without an offset start'
     await finish('billing', example('consumer-to-shards.md', heading, { fleet }, inShard), 26)
     expect(values('archive')).toEqual(['new'])
