@@ -12,6 +12,8 @@ import json
 import struct
 from urllib.parse import quote
 
+from fleet_vectors import load_bytes, member_bytes
+from mandate_vectors import string
 from partition_vectors import expect, render
 
 NEW_YEAR = 1767225600000
@@ -127,18 +129,6 @@ def erasures():
         yield {"name": name, "state": state.hex(), "timer": RESERVED, "body": text({RESERVED: {"erase": digest(state)}})}
 
 
-def sized(content):
-    return struct.pack(">h", len(content)) + content
-
-
-def tagged(fields):
-    return struct.pack(">h", len(fields)) + b"".join(struct.pack(">h", tag) + sized(one) for tag, one in fields)
-
-
-def member_row(fields):
-    return (struct.pack(">hqh", 0, -1, 0) + tagged(fields)).hex()
-
-
 def members():
     for name, calls in (
         ("on loopback", {"token": TOKEN, "host": "laptop", "needsSecret": False}),
@@ -147,20 +137,20 @@ def members():
     ):
         texts = ((14, calls["token"]), (15, calls.get("host")), (16, "" if calls["needsSecret"] else None))
         fields = [(tag, one.encode()) for tag, one in texts if one is not None]
-        yield {"name": name, "calls": calls, "value": member_row(fields)}
+        yield {"name": name, "calls": calls, "value": member_bytes(*fields, session=-1).hex()}
 
 
 def shapes():
     for name, stored, readable in (("a first migration", 0, 1), ("a later one", 1, 258), ("the greatest", 2, 2**31 - 1)):
         fields = [(tag, struct.pack(">i", one)) for tag, one in ((13, stored), (17, readable)) if one]
-        yield {"name": name, "shapes": {"shape": stored, "readableShape": readable}, "value": member_row(fields)}
+        yield {"name": name, "shapes": {"shape": stored, "readableShape": readable}, "value": member_bytes(*fields, session=-1).hex()}
 
 
 def loads():
     counts = {"pending": 2**53 - 1, "overdueMs": 5000, "lagMs": 40, "stuck": 1, "stopped": 3, "partitions": 2}
     stuck = {"attempts": 4, "entity": "é", "id": "7", "error": "Status 503"}
     report = struct.pack(">7q", *counts.values(), stuck["attempts"])
-    report += b"".join(sized(stuck[field].encode()) for field in ("entity", "id", "error"))
+    report += b"".join(string(stuck[field]) for field in ("entity", "id", "error"))
     fullest = [{"due": 2**32, "entity": "bob"}, {"due": 100, "entity": "é/😀"}]
     for name, due in (
         ("without tag 4", {}),
@@ -169,9 +159,9 @@ def loads():
     ):
         fields = [(3, report)]
         if due:
-            entities = b"".join(struct.pack(">q", one["due"]) + sized(one["entity"].encode()) for one in due["mostDue"])
+            entities = b"".join(struct.pack(">q", one["due"]) + string(one["entity"]) for one in due["mostDue"])
             fields.append((4, struct.pack(">qq", due["due"], due["paused"]) + entities))
-        value = struct.pack(">hqqqhhhh", 0, 7, 0, 0, 0, 0, 0, 0) + tagged(fields)
+        value = load_bytes(*fields)
         yield {"name": name, "messages": {**counts, "stuckMessages": [stuck], **due}, "value": value.hex()}
 
 
