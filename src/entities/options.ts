@@ -23,12 +23,12 @@ const connectTable = { client: aClient, secret: unchecked }
 const fleetTable = { idleMs: unchecked, weight: unchecked, location: unchecked, version: unchecked }
 
 export const checkOptionsOf: OptionChecks<Calls> = {
-  define: optionChecker('defineEntity', {
-    name: required(aString),
-    ...durableTable,
-    methods: required(anObject),
-    reads: anObject,
-  }),
+  define: optionChecker(
+    'defineEntity',
+    { name: required(aString), ...durableTable, methods: required(anObject), reads: anObject },
+    // The fleet's errors give advice such as "raise durable.timeoutMs".
+    { remedy: (name) => (name === 'durable' ? 'put the options of durable beside name and methods' : undefined) },
+  ),
   serve: optionChecker('serve', {
     ...connectTable,
     ...fleetTable,

@@ -158,3 +158,7 @@ test('a timer with an undefined delay names that delay', async () => {
   const set = script((_, turn) => turn.setTimer('t', Account.timer.deposit(1), { afterMs: undefined as never }))
   expect(String(await failure((await served()).get('carol').run(set)))).toContain('afterMs is undefined')
 })
+
+test('a definition with the option durable is told where those options go', () => {
+  expect(() => defineAccount({ durable: { timeoutMs: 60_000 } })).toThrow('options of durable beside name and methods')
+})
