@@ -18,12 +18,17 @@ import { mandate } from './mandate.js'
 const missing = findProgram('openssl') === undefined ? 'no openssl on the PATH' : undefined
 describeUnless(missing, 'with certificates', () => describeWithBrokers('the command line over TLS', suite))
 
+/** On a busy machine, the first log-ins to a new broker take longer than the default of 5 s. */
+const patience = 'socket.connection.setup.timeout.ms=120000'
+const noComplaint = expect.stringMatching(/^(mandate: .* gave no answer within 5 s\. Still trying\n)?$/)
+
 function suite(): void {
   let folder = ''
   let broker: Certificate
   let operator: Certificate
   let own: KafkaCluster
   let tlsPort = 0
+  let patient: readonly string[] = []
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'mandate-tls-'))
@@ -41,6 +46,8 @@ function suite(): void {
       },
     })
     tlsPort = own.nodes[0]?.saslPort ?? 0
+    patient = ['--config', fileOf('patient.properties', patience)]
+    expect(await mandate(['init', '--brokers', own.bootstrap.join(','), ...patient])).toMatchObject({ code: 0 })
   })
   afterAll(async () => {
     rmSync(folder, { recursive: true })
@@ -66,8 +73,8 @@ function suite(): void {
   })
 
   test('a command runs under the role', async () => {
-    const finished = await mandate(['run', 'orders', '--', 'echo', 'leading'], { environment: variables() })
-    expect(finished).toEqual({ code: 0, signal: null, stdout: 'leading\n', stderr: '' })
+    const finished = await mandate(['run', 'orders', ...patient, '--', 'echo', 'leading'], { environment: variables() })
+    expect(finished).toEqual({ code: 0, signal: null, stdout: 'leading\n', stderr: noComplaint })
   })
 
   test('certificates and keys are taken from variables, and from a file of Java or librdkafka', async () => {
@@ -81,6 +88,7 @@ function suite(): void {
     const [ca, key] = [fileOf('ca.pem', broker.cert), fileOf('operator.key', String(sealed))]
     const java = fileOf(
       'java.properties',
+      patience,
       `bootstrap.servers=127.0.0.1:${tlsPort}`,
       'security.protocol=SASL_SSL',
       'sasl.mechanism=SCRAM-SHA-256',
@@ -93,6 +101,7 @@ function suite(): void {
     )
     const librdkafka = fileOf(
       'librdkafka.properties',
+      patience,
       `bootstrap.servers=localhost:${tlsPort}`,
       'security.protocol=sasl_ssl',
       'sasl.mechanisms=PLAIN',
@@ -106,11 +115,13 @@ function suite(): void {
       'ssl.endpoint.identification.algorithm=none',
     )
     const attempts = [
-      mandate(['roles'], { environment: variables({ KAFKA_SSL_KEY: key, KAFKA_SSL_KEY_PASSWORD: passphrase }) }),
+      mandate(['roles', ...patient], {
+        environment: variables({ KAFKA_SSL_KEY: key, KAFKA_SSL_KEY_PASSWORD: passphrase }),
+      }),
       mandate(['roles', '--config', java]),
       mandate(['roles', '--config', librdkafka]),
     ]
-    for (const { code, stderr } of await Promise.all(attempts)) expect([code, stderr]).toEqual([0, ''])
+    for (const { code, stderr } of await Promise.all(attempts)) expect([code, stderr]).toEqual([0, noComplaint])
   })
 
   // Kafka 3.0 sends an alert that the client cannot decrypt.
