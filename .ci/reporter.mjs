@@ -16,6 +16,14 @@ export default class Reporter {
     this.#config = vitest.config
   }
 
+  /** Vitest prints errors only at the end, which a run that is cut off never reaches. */
+  onTestCaseResult(test) {
+    const { state, errors } = test.result()
+    if (state !== 'failed') return
+    for (const { message, stack, diff = '' } of errors)
+      console.log(`Error in "${test.fullName}": ${stack ?? message}\n${diff}`)
+  }
+
   onTestRunEnd(modules, unhandledErrors) {
     const files = modules.map((module) => ({
       path: relative(this.#config.root, module.moduleId),
