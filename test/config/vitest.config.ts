@@ -2,7 +2,7 @@
  * The sizes of the tests. The name of a file says what it needs, and so which project runs it.
  *
  * `npm run test:quick` runs `quick`, `npm test` also `promises`, `npm run test:all` everything but `measures`.
- * `oldest` runs the promises again, on the oldest Kafka. CI runs `deferred` only with `--all`.
+ * `oldest` runs the promises again, on the oldest Kafka. CI runs `deferred` and `alone` only with `--all`.
  */
 import { availableParallelism } from 'node:os'
 import { defineConfig, type ViteUserConfig } from 'vitest/config'
@@ -43,7 +43,6 @@ const takingTurns = [
 /** Each waits long for real brokers. Quick tests cover the same rules in virtual time. */
 const waiting = [
   'test/topics/absent-broker.live.test.ts',
-  'test/project/examples/webhooks.live.test.ts',
   'test/system/stale-replicas/missed-aborts.live.test.ts',
   'test/fleet/backup/quotas.live.test.ts',
   'test/fleet/partitions/read-quota.live.test.ts',
@@ -64,6 +63,8 @@ const deferred = [
   ...waiting,
   ...takingTurns.flatMap((group) => group.filter((file) => !byTurn(group).includes(file))),
 ]
+/** These require good health under load. Beside other files a write can wait for so long that health is rightly bad. */
+const alone = ['test/project/examples/webhooks.live.test.ts']
 /** The promises and the late writes, in two halves that take turns. */
 const onOldest = [
   promises.filter((files) => files.startsWith('test/system/terms/')),
@@ -83,6 +84,8 @@ const onKafka = { ...patient, globalSetup: [bundling, 'test/tools/brokers/global
 
 /** These projects share their workers, so that files that compute use the cores while other files wait. */
 const pooled = { ...onKafka, maxWorkers: 7, sequence: { groupOrder: 3 } }
+
+const oneAtATime = { ...onKafka, maxWorkers: 1, sequence: { groupOrder: 4 } }
 
 const config: ViteUserConfig = defineConfig({
   // Examples name the package as its users do.
@@ -120,7 +123,10 @@ const config: ViteUserConfig = defineConfig({
           globalSetup: [bundling],
         },
       },
-      { extends: true, test: { name: 'kafka', include: [withKafka], exclude: [...promises, ...deferred], ...pooled } },
+      {
+        extends: true,
+        test: { name: 'kafka', include: [withKafka], exclude: [...promises, ...deferred, ...alone], ...pooled },
+      },
       {
         extends: true,
         test: {
@@ -131,10 +137,8 @@ const config: ViteUserConfig = defineConfig({
         },
       },
       { extends: true, test: { name: 'deferred', include: deferred, ...pooled } },
-      {
-        extends: true,
-        test: { name: 'measures', include: [measures], ...onKafka, maxWorkers: 1, sequence: { groupOrder: 4 } },
-      },
+      { extends: true, test: { name: 'alone', include: alone, ...oneAtATime } },
+      { extends: true, test: { name: 'measures', include: [measures], ...oneAtATime } },
     ],
   },
 })
