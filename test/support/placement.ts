@@ -18,9 +18,13 @@ export const transactionState = '__transaction_state'
 
 /** Leaders of a topic's partitions by broker id, in partition order; -1 for one without a leader. Asks the first broker that answers. */
 export async function leadersOf(bootstrap: readonly string[], topic: string): Promise<readonly number[]> {
-  for (const address of bootstrap) {
-    const leaders = await withinMs(1_000, askLeaders(address, topic)).catch(() => undefined)
-    if (leaders !== undefined) return leaders
+  // The first wait is short, to get past a frozen broker. A busy one answers late, and learns of a new topic late.
+  for (const waitMs of [1_000, 2_000, 4_000, 8_000, 16_000]) {
+    for (const address of bootstrap) {
+      const leaders = await withinMs(waitMs, askLeaders(address, topic)).catch(() => undefined)
+      if (leaders !== undefined) return leaders
+    }
+    await delay(waitMs)
   }
   throw new Error(`no broker told who leads '${topic}'`)
 }
