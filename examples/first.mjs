@@ -16,7 +16,8 @@ const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
 // mandate does not create the topics that you write to, so create this one. This throws if no broker is reachable.
 const admin = kafka.admin()
 await admin.connect()
-await admin.createTopics({ topics: [{ topic: 'greetings', numPartitions: 1 }] })
+// While kafkajs waits for leaders, it throws if the broker has not heard of the new topic yet.
+await admin.createTopics({ topics: [{ topic: 'greetings', numPartitions: 1 }], waitForLeaders: false })
 await admin.disconnect()
 
 const client = new CoordinationClient({ kafka })
