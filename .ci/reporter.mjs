@@ -20,8 +20,11 @@ export default class Reporter {
   onTestCaseResult(test) {
     const { state, errors } = test.result()
     if (state !== 'failed') return
-    for (const { message, stack, diff = '' } of errors)
-      console.log(`Error in "${test.fullName}": ${stack ?? message}\n${diff}`)
+    for (const { message, stack = '', diff = '' } of errors) {
+      // The stack of a timeout lacks the message.
+      const frames = stack.match(/^ +at .*/gm) ?? []
+      console.log([`Error in "${test.fullName}": ${message}`, ...frames, diff].join('\n'))
+    }
   }
 
   onTestRunEnd(modules, unhandledErrors) {
