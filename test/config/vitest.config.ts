@@ -63,8 +63,8 @@ const deferred = [
   ...waiting,
   ...takingTurns.flatMap((group) => group.filter((file) => !byTurn(group).includes(file))),
 ]
-/** These require good health under load. Beside other files a write can wait for so long that health is rightly bad. */
-const alone = ['test/project/examples/webhooks.live.test.ts']
+/** These make a load that needs the cores. Beside other files they run out of time, or health is rightly bad. */
+const alone = ['test/project/examples/webhooks.live.test.ts', 'test/tools/bench/bench.live.test.ts']
 /** The promises and the late writes, in two halves that take turns. */
 const onOldest = [
   promises.filter((files) => files.startsWith('test/system/terms/')),
@@ -136,7 +136,7 @@ const config: ViteUserConfig = defineConfig({
           ...pooled,
         },
       },
-      { extends: true, test: { name: 'deferred', include: deferred, ...pooled } },
+      { extends: true, test: { name: 'deferred', include: deferred, exclude: alone, ...pooled } },
       { extends: true, test: { name: 'alone', include: alone, ...oneAtATime } },
       { extends: true, test: { name: 'measures', include: [measures], ...oneAtATime } },
     ],

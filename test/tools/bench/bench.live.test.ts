@@ -2,17 +2,19 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { Program } from '../../support/program.js'
 import { describeWithKafka } from '../brokers/suites.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'mandate-bench-test-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
-
 describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   async function bench(...args: readonly string[]): Promise<{ readonly output: string; readonly figures: unknown }> {
+    const folder = mkdtempSync(join(tmpdir(), 'mandate-bench-test-'))
     const json = join(folder, 'figures.json')
     const program = new Program('build/test/tools/bench/main.js', cluster().bootstrap, [...args, '--json', json])
+    onTestFinished(async () => {
+      await program.end()
+      rmSync(folder, { recursive: true })
+    })
     expect(await program.ended, program.output).toBe(0)
     return { output: program.output, figures: JSON.parse(readFileSync(json, 'utf8')) }
   }
