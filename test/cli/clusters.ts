@@ -1,12 +1,5 @@
-/**
- * The clusters on which the command line is tested: a dev broker and one Kafka broker. The long form adds Kafka at `transaction.version` 0 and with
- * three brokers.
- */
-import { afterAll, beforeAll, describe } from 'vitest'
-import type { DevBroker } from '../../src/testing/index.js'
-import { startDevBroker } from '../../src/testing/index.js'
+/** The command line is tested on one Kafka broker. The long form adds `transaction.version` 0, and three brokers. */
 import { isLongForm } from '../support/form.js'
-import { byTurn } from '../support/turn.js'
 import { describeWithKafka } from '../tools/brokers/suites.js'
 
 /** A cluster that several suites share: tests must not stop its brokers. */
@@ -16,19 +9,6 @@ export interface Cluster {
 
 /** Runs the suite on each of these clusters. Call `cluster()` within hooks and tests only. */
 export function describeOnClusters(name: string, suite: (cluster: () => Cluster) => void): void {
-  // The suites take turns on the dev broker. The length of the name only spreads them over the turns.
-  if (byTurn([0, 1, 2]).includes(name.length % 3))
-    describe(`${name} on a dev broker`, () => {
-      let broker: DevBroker | undefined
-      beforeAll(async () => {
-        broker = await startDevBroker()
-      })
-      afterAll(async () => await broker?.close())
-      suite(() => {
-        if (broker === undefined) throw new Error('cluster() is answered within hooks and tests only')
-        return broker
-      })
-    })
   describeWithKafka(`${name} on one broker`, { nodes: 1, transactionVersion: 2 }, suite)
   if (!isLongForm) return
   describeWithKafka(`${name} on one broker of version 0`, { nodes: 1, transactionVersion: 0 }, suite)

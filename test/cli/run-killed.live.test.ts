@@ -1,4 +1,4 @@
-/** `mandate run` on a dev broker and on Kafka: its command and its role after `kill -9`. */
+/** `mandate run` on Kafka: its command and its role after `kill -9`. */
 import { spawn } from 'node:child_process'
 import { expect, test } from 'vitest'
 import type { ChildEvent } from '../support/child.js'

@@ -1,4 +1,4 @@
-/** Output and exit codes of every subcommand except `run`, on a dev broker and on Kafka. */
+/** Output and exit codes of every subcommand except `run`, on Kafka. */
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
