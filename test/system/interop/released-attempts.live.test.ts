@@ -10,7 +10,7 @@ import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { timersRelease } from './older-build.js'
 import { pathIn, prepareServices } from './service.js'
 
-const program = 'test/system/interop/programs/slow-receiver.js'
+const program = 'test/fleet/programs/mortal-receiver.js'
 
 describe.each(kindsByTurn())('$name', ({ kind }) => {
   describeWithKafka('release 0.5.0 and this version under a deadly message', kind, (cluster) => {
