@@ -22,7 +22,7 @@ for (const { name, kind } of kindsByTurn()) {
       return (memberId) => ({ brokers, memberId, fleet: topic, topic, entities, leaseMs })
     }
 
-    test('accepts nothing late from a member that was stopped past its lease', async () => {
+    test('commits nothing late, loses nothing and doubles nothing when members are stopped, and then replaced', async () => {
       const task = await stage()
       const names = ['a', 'b', 'c']
       const servers = await Promise.all(names.map((name) => startServer(task(name))))
@@ -39,17 +39,8 @@ for (const { name, kind } of kindsByTurn()) {
         asleep?.continue()
         await asleep?.next('rejoined')
       }
-      for (const server of servers) expect(await server.kill('SIGTERM')).toEqual({ code: 0, signal: null })
-      const { log, acknowledged } = await checkWrites(cluster().bootstrap, task('a').topic, servers)
-      tell(`${log.length} records committed, ${acknowledged} acknowledged, none late`)
-    })
 
-    test('loses and doubles nothing when its members are replaced one after the other', async () => {
-      const task = await stage()
-      const names = ['a', 'b', 'c']
-      const all = await Promise.all(names.map((name) => startServer(task(name))))
-      const running = [...all]
-      await allServed(running, entities)
+      const [all, running] = [[...servers], [...servers]]
       for (const name of names) {
         const leaving = running.shift()
         expect(await leaving?.kill('SIGTERM')).toEqual({ code: 0, signal: null })
