@@ -9,6 +9,7 @@ import { tableOf } from '../project/docs/pages.js'
 import { eventually } from '../support/eventually.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { lookWhenFinished, mintByHand } from '../support/lookup.js'
+import { makeTopics } from '../support/topics.js'
 import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
 import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 import { mandate } from './mandate.js'
@@ -192,9 +193,7 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
   test('doctor --prove needs neither CREATE nor DELETE on a topic that it is given', async () => {
     const topic = 'lent.mandate-prove-topic'
     const configEntries = [{ name: 'message.timestamp.type', value: 'LogAppendTime' }]
-    await withAdmin(cluster().bootstrap, (admin) =>
-      admin.createTopics({ topics: [{ topic, configEntries }], waitForLeaders: false }),
-    )
+    await makeTopics(cluster().bootstrap, [{ topic, configEntries }])
     const proved = await proveWithout('lent.', ['CREATE Topic', 'DELETE Topic'], ['--scratch-topic', topic])
     expect(proved).toMatchObject({ code: 0, stderr: '' })
   })

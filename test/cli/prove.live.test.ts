@@ -2,10 +2,11 @@
 import { expect, test } from 'vitest'
 import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
+import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { type Cluster, describeOnClusters } from './clusters.js'
 import { endRunningAfterEach } from './mandate.js'
-import { committedKeys, proveOn, topicsOf, withAdmin } from './proofs.js'
+import { committedKeys, proveOn, topicsOf } from './proofs.js'
 
 const patient = ['--timeout-ms', '120000']
 
@@ -23,9 +24,7 @@ function suite(cluster: () => Cluster): void {
     const { bootstrap } = cluster()
     const topic = freshName('lent')
     const configEntries = [{ name: 'message.timestamp.type', value: 'LogAppendTime' }]
-    await withAdmin(bootstrap, (admin) =>
-      admin.createTopics({ topics: [{ topic, numPartitions: 2, configEntries }], waitForLeaders: false }),
-    )
+    await makeTopics(bootstrap, [{ topic, numPartitions: 2, configEntries }])
     const expected: string[] = []
     for (const _ of ['first run', 'second run']) {
       const { unpassed, code, scratch, stdout } = await proveOn(bootstrap, ['--scratch-topic', topic, ...patient])

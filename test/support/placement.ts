@@ -11,6 +11,7 @@ import { internalPartitions } from '../tools/brokers/ready.js'
 import { resolveKind } from '../tools/brokers/versions.js'
 import { holdsWithin } from './holds-within.js'
 import { kafkaAt } from './kafkajs.js'
+import { makeTopics } from './topics.js'
 import { WireConnection, WireWriter } from './wire.js'
 
 /** The topic whose partition leaders are the transaction coordinators. */
@@ -144,31 +145,9 @@ export async function placedTopic(
   replicas: readonly (readonly number[])[],
   configuration: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const admin = kafkaAt(bootstrap).admin()
-  await admin.connect()
-  try {
-    await admin.createTopics({
-      waitForLeaders: false,
-      topics: [
-        {
-          topic,
-          replicaAssignment: replicas.map((ids, partition) => ({ partition, replicas: [...ids] })),
-          configEntries: Object.entries(configuration).map(([name, value]) => ({ name, value })),
-        },
-      ],
-    })
-  } finally {
-    await admin.disconnect()
-  }
-  await Promise.all(bootstrap.map((address) => untilKnown(address, topic)))
-}
-
-async function untilKnown(address: string, topic: string): Promise<void> {
-  for (;;) {
-    const leaders = await askLeaders(address, topic)
-    if (leaders !== undefined && !leaders.includes(-1)) return
-    await delay(20)
-  }
+  const replicaAssignment = replicas.map((ids, partition) => ({ partition, replicas: [...ids] }))
+  const configEntries = Object.entries(configuration).map(([name, value]) => ({ name, value }))
+  await makeTopics(bootstrap, [{ topic, replicaAssignment, configEntries }])
 }
 
 async function askLeaders(address: string, topic: string): Promise<readonly number[] | undefined> {

@@ -6,15 +6,34 @@ import kafkajs, { type Admin, type ITopicConfig, type Kafka } from 'kafkajs'
 import { kafkaAt } from './kafkajs.js'
 import { WireConnection, WireWriter } from './wire.js'
 
-/** Makes the topics, and resolves when each broker names a leader for each of their partitions. */
-export async function makeTopics(bootstrap: readonly string[], topics: readonly ITopicConfig[]): Promise<void> {
+/** Makes the topics unless they exist, and resolves when each broker names a leader for each of their partitions. */
+export function makeTopics(bootstrap: readonly string[], topics: readonly ITopicConfig[]): Promise<void> {
+  return create(bootstrap, topics, { mayExist: true })
+}
+
+/** Deletes the topic, and makes a new one of its name. */
+export async function remakeTopic(bootstrap: readonly string[], config: ITopicConfig): Promise<void> {
+  await deleteTopics(bootstrap, [config.topic])
+  await create(bootstrap, [config], { mayExist: false })
+}
+
+async function create(
+  bootstrap: readonly string[],
+  topics: readonly ITopicConfig[],
+  { mayExist }: { readonly mayExist: boolean },
+): Promise<void> {
   const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
+    const isListed = async (): Promise<boolean> => {
+      const listed = await admin.listTopics()
+      return topics.every(({ topic }) => listed.includes(topic))
+    }
+    // The controller answers a deletion before the brokers know of it.
+    while (!mayExist && (await isListed())) await delay(10)
     // With ZooKeeper a deleted topic is no longer listed, but its name stays taken for a moment.
     while (!(await admin.createTopics({ topics: [...topics], waitForLeaders: false, timeout: 30_000 }))) {
-      const listed = await admin.listTopics()
-      if (topics.every(({ topic }) => listed.includes(topic))) break
+      if (await isListed()) break
       await delay(10)
     }
   } finally {

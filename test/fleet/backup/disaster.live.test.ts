@@ -12,6 +12,7 @@ import { useAdmin } from '../../support/live.js'
 import { projectPath } from '../../support/project-root.js'
 import { limitProducers } from '../../support/quota.js'
 import { missingServer, postgresql, startServer } from '../../support/servers.js'
+import { makeTopics } from '../../support/topics.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { accounts, clientAt, feedDeposits, namedTimers, type Site, sendPayments, serve } from './bank.js'
 import { Shell } from './shell.js'
@@ -57,7 +58,7 @@ async function startDatabase(): Promise<(ledger: string, terms: ReadonlyMap<stri
 describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
   describeWithKafka('a cluster', kind, (first) => {
     describeWithOwnKafka('and a second one', kind, (second) => {
-      const [admin, secondAdmin] = [useAdmin(first), useAdmin(second)]
+      const admin = useAdmin(first)
 
       test(`${accounts} accounts live through a disaster`, { timeout: rounds(600_000, 3_600_000) }, async () => {
         const refusals = await startDatabase()
@@ -78,8 +79,7 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
           tell(`${heading}: ${Math.round(performance.now() - startedAt)} ms`)
           return printed
         }
-        for (const one of [admin(), secondAdmin()])
-          await one.createTopics({ topics: [{ topic: feed, numPartitions: 1 }], waitForLeaders: false })
+        for (const { brokers } of [source, moved]) await makeTopics(brokers, [{ topic: feed, numPartitions: 1 }])
         await shell.run(`mandate init --durable ${name} --placement partition --state-partitions 8`)
         await feedDeposits(source, accounts)
         await age(source, 1_000n)

@@ -12,7 +12,7 @@ import { HandMade, type Pair, untilIdle } from '../../support/hand-made.js'
 import { LiveClients } from '../../support/live.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { deleteTopics } from '../../support/topics.js'
+import { remakeTopic } from '../../support/topics.js'
 import { WireReader } from '../../support/wire.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { chosenKafkaVersion, isKafkaBefore } from '../../tools/brokers/versions.js'
@@ -115,13 +115,6 @@ const offsetOf = ({ role, guarded }: Scene, offset: bigint): GuardedOffsets => (
 async function groupOffset({ bootstrap, role, guarded }: Scene): Promise<string | undefined> {
   const [found] = await withAdmin(bootstrap, (admin) => admin.fetchOffsets({ groupId: role, topics: [guarded] }))
   return found?.partitions[0]?.offset
-}
-
-async function makeAgain(bootstrap: readonly string[], topic: string): Promise<void> {
-  await deleteTopics(bootstrap, [topic])
-  // With ZooKeeper a deleted topic still exists for a while.
-  const request = { topics: [{ topic, numPartitions: 1 }], waitForLeaders: false }
-  await withAdmin(bootstrap, (admin) => eventually(() => admin.createTopics(request)))
 }
 
 /** Another client of the id aborts by EndTxn while its Produce is on its way. Resolves with the answer to that Produce. */
@@ -249,7 +242,7 @@ function suite(cluster: () => { readonly bootstrap: readonly string[] }, checks:
     const { bootstrap, guarded, client, role, outcomes } = scene
     const held = await failedWrite(scene)
     const next = await client.acquire(role)
-    await makeAgain(bootstrap, guarded)
+    await remakeTopic(bootstrap, { topic: guarded, numPartitions: 1 })
     await eventually(async () => expect(await outcomes('first')).toEqual([]))
     await deliver(held)
     expect(await outcomes('late')).toEqual(checks.records ? [] : ['open'])

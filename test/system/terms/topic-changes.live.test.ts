@@ -13,6 +13,7 @@ import { tell } from '../../support/form.js'
 import { makeTopic, registrationRecord, writePlainly } from '../../support/hand-writer.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds, kindsByTurn } from '../../support/kinds.js'
+import { remakeTopic } from '../../support/topics.js'
 import { startCluster } from '../../tools/brokers/cluster.js'
 import { describeWithBrokers, describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
@@ -40,15 +41,10 @@ interface Change {
   readonly change: (admin: Admin, topic: string, bootstrap: readonly string[]) => Promise<void>
 }
 
-async function makeAgain(admin: Admin, topic: string, records: number, bootstrap: readonly string[]): Promise<void> {
+async function makeAgain(topic: string, records: number, bootstrap: readonly string[]): Promise<void> {
   const role = freshName('filler')
-  await admin.deleteTopics({ topics: [topic] })
   const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
-  // A topic's deletion is answered before every part of the broker is done with it.
-  while ((await admin.listTopics()).includes(topic)) await delay(10)
-  // With ZooKeeper the name is taken for a while longer.
-  const topics = [{ topic, numPartitions: 1, configEntries }]
-  while (!(await admin.createTopics({ topics, waitForLeaders: false }))) await delay(10)
+  await remakeTopic(bootstrap, { topic, numPartitions: 1, configEntries })
   const filler = Array.from({ length: records }, (_, index) => registrationRecord(role, `filler-${index}`))
   while (records > 0) {
     const isWritten = await writePlainly(bootstrap, topic, filler).then(
@@ -65,12 +61,12 @@ const changes: readonly Change[] = [
   {
     name: 'made again, empty',
     setting: 'topic id',
-    change: (admin, topic, bootstrap) => makeAgain(admin, topic, 0, bootstrap),
+    change: (_, topic, bootstrap) => makeAgain(topic, 0, bootstrap),
   },
   {
     name: 'made again, and longer than it was',
     setting: 'topic id',
-    change: (admin, topic, bootstrap) => makeAgain(admin, topic, 500, bootstrap),
+    change: (_, topic, bootstrap) => makeAgain(topic, 500, bootstrap),
   },
   {
     name: 'given partitions',
