@@ -38,6 +38,9 @@ declare module 'vitest' {
 /** A running cluster that is everybody's. */
 export type SharedCluster = Pick<KafkaCluster, 'bootstrap'>
 
+/** Tests judge raw logs, so the cleaner must not remove records there. A test of compaction starts its own cluster. */
+const idleCleaner = { 'log.cleaner.backoff.ms': '86400000' }
+
 const howToGetBrokers = 'Debian and Ubuntu: apt install default-jdk-headless maven. macOS: brew install maven'
 
 /** Called by vitest before any suite; what it returns is called behind the last one. */
@@ -82,7 +85,7 @@ async function handle(request: IncomingMessage, clusters: Map<string, Promise<Ka
   const key = JSON.stringify(kind)
   let cluster = clusters.get(key)
   if (cluster === undefined) {
-    cluster = archiveClasses(kind.kafkaVersion).then(() => startCluster(kind))
+    cluster = archiveClasses(kind.kafkaVersion).then(() => startCluster({ ...kind, overrides: idleCleaner }))
     clusters.set(key, cluster)
   }
   return { bootstrap: (await cluster).bootstrap }
