@@ -18,6 +18,8 @@ export class Program {
   readonly #process: ChildProcess
   readonly #watchers = new Set<() => void>()
   #stderr = ''
+  /** The exit code is known earlier, while lines may still be unread. */
+  #isClosed = false
 
   /** `brokers` is its KAFKA_BROKERS; undefined = the environment names no cluster. */
   constructor(
@@ -46,10 +48,11 @@ export class Program {
       this.#process.once('error', reject)
       this.#process.once('close', (code) => resolve(code))
     })
-    void this.ended.then(
-      () => this.#notify(),
-      () => this.#notify(),
-    )
+    const close = (): void => {
+      this.#isClosed = true
+      this.#notify()
+    }
+    void this.ended.then(close, close)
   }
 
   get output(): string {
@@ -68,7 +71,7 @@ export class Program {
     }, hangsAfterMs)
     try {
       for (;;) {
-        const ended = isOver || this.#process.exitCode !== null || this.#process.signalCode !== null
+        const ended = isOver || this.#isClosed
         for (const line of this.lines) {
           const match = pattern.exec(line)
           if (match !== null) return match
