@@ -76,7 +76,7 @@ async function startReader(
 ): Promise<JavaReader> {
   const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
   const options = [silent, ...quickStart, `-Dfollow=${follows}`, '-cp', classpath]
-  const reader = [projectPath('test', 'support', 'CommittedTopics.java'), bootstrap.join(), ...topics]
+  const reader = ['CommittedTopics', bootstrap.join(), ...topics]
   const reading = promisify(execFile)(java, [...options, ...reader], { maxBuffer: 2 ** 29 })
   // `finish` reports a failure.
   reading.catch(() => {})

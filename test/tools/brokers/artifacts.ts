@@ -21,7 +21,9 @@ const downloadTries = 3
 function sourcesOf(version: string): readonly string[] {
   const zooKeeper = version.startsWith('3.') ? ['ZooKeeperUnderWatch'] : []
   const members = version === defaultKafkaVersion ? ['JavaMember', 'ProducerPair', 'PortMember'] : []
+  const judges = version === defaultKafkaVersion ? ['support/CommittedTopics'] : []
   return [
+    ...judges,
     ...['BrokerUnderWatch', 'ParentWatch', 'LargeSegments', 'FewSettings', ...zooKeeper].map(
       (name) => `tools/brokers/java/${name}`,
     ),
