@@ -1,6 +1,6 @@
 /** One attempt of a process that has just started, as a job that is started every so often makes it. */
 import { expect, test } from 'vitest'
-import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
+import { clock, cluster, failure, newClient, useCluster } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const role = 'nightly'
@@ -37,3 +37,17 @@ test('leaves a holder alone whose clock is behind, and nothing of itself', async
   expect(leadership.signal.aborted).toBe(false)
   await clock.settle(holder.close())
 })
+
+const unanswered = ['FindCoordinator', 'DescribeTransactions', 'InitProducerId', 'AddPartitionsToTxn'] as const
+
+test.each(unanswered.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fault) => ({ api, fault }))))(
+  'withdraws its registration if no $api gets through ($fault)',
+  async ({ api, fault }) => {
+    const client = newClient({ leaseMs: 3_000, renewIntervalMs: 1_000, requestTimeoutMs: 2_000 })
+    cluster.rule({ api, times: Number.POSITIVE_INFINITY }, { do: fault })
+    expect(await failure(client.tryAcquire(role))).toMatchObject({ code: 'TRANSPORT' })
+    const [registration, ...later] = cluster.committed('__coordination_state')
+    expect(registration?.value).toBeTruthy()
+    expect(later).toMatchObject([{ key: registration?.key, value: null }])
+  },
+)

@@ -4,17 +4,14 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import type { ClientOptions } from '../../../src/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
-import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import type { Fault, RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../../support/live-member.js'
-import { silentLogger } from '../../support/logger.js'
 import { describeRoles, mintByHand } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
-import type { ApiKeyName } from '../../support/wire.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const leaseMs = 8_000
@@ -193,36 +190,6 @@ describe.each(kindsByTurn())('lifecycle: $name', ({ name, kind }) => {
         }
       },
     )
-
-    /** Throws if the client reports that it gave up the withdrawal: that has 2 s, which a busy machine can exceed. */
-    async function tryUnanswered(api: ApiKeyName, fault: Fault) {
-      const { bootstrap } = cluster()
-      const role = freshName('tried')
-      const proxy = await startFrameProxy(bootstrap)
-      const short = { leaseMs: 3_000, renewIntervalMs: 1_000, requestTimeoutMs: 2_000 }
-      const logged: object[] = []
-      const logger = { ...silentLogger, debug: (fields: object) => void logged.push(fields) }
-      const client = clientOf(proxy.bootstrap, 'trying', { ...short, logger })
-      try {
-        proxy.rule({ api, when: (request) => request.mentions(role), times: Number.POSITIVE_INFINITY }, fault)
-        const error = await client.tryAcquire(role).catch((thrown: unknown) => thrown)
-        expect(logged).not.toContainEqual(expect.objectContaining({ outcome: 'withdrawn' }))
-        return { error, log: await roleInLog(bootstrap, topic, role) }
-      } finally {
-        await client.close({ timeoutMs: 1 })
-        await proxy.close()
-      }
-    }
-
-    const unanswered = ['FindCoordinator', 'DescribeTransactions', 'InitProducerId', 'AddPartitionsToTxn'] as const
-    test.concurrent.each(
-      unanswered.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fault) => ({ api, fault }))),
-    )('of tryAcquire that gets no $api through ($fault): it leaves no registration', async ({ api, fault }) => {
-      const { error, log } = await eventually(() => tryUnanswered(api, { do: fault }))
-      expect(error).toMatchObject({ code: 'TRANSPORT' })
-      expect(log.registrations.map(({ isTombstone }) => isTombstone)).toEqual([false, true])
-      expect(log.leases).toEqual([])
-    })
 
     test('of a process: by itself, wherever its acquire stands when it closes', async () => {
       const { bootstrap } = cluster()
