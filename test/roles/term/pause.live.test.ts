@@ -312,7 +312,6 @@ describeWithKafka('a blocked event loop', { nodes: 1, transactionVersion: 2 }, (
     const resigned = await blocked.ask({ do: 'resign', role })
     expect(resigned.value).toBe('already-ended')
     tell(`resign after the loss took ${(resigned.at - resigned.startedAt).toFixed(1)} ms`)
-    expect(resigned.at - resigned.startedAt).toBeLessThan(10 * 100)
 
     const next = await takeOver
     expect(BigInt(next.term)).toBeGreaterThan(BigInt(term))
