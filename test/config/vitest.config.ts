@@ -80,7 +80,11 @@ const bundling = 'test/config/bundle-programs.ts'
 const patient = { testTimeout: 600_000, hookTimeout: 600_000 }
 
 /** More workers than a small machine has cores: most of these tests wait for leases to run out. */
-const onKafka = { ...patient, globalSetup: [bundling, 'test/tools/brokers/global-setup.ts'], maxWorkers: 4 }
+const onKafka = {
+  ...patient,
+  globalSetup: [bundling, 'test/config/scratch-folder.ts', 'test/tools/brokers/global-setup.ts'],
+  maxWorkers: 4,
+}
 
 /** These projects share their workers, so that files that compute use the cores while other files wait. */
 const pooled = { ...onKafka, maxWorkers: 7, sequence: { groupOrder: 3 } }
@@ -120,7 +124,7 @@ const config: ViteUserConfig = defineConfig({
           setupFiles: ['test/config/property-seed.ts'],
           exclude: [...promises, ...deferred],
           ...pooled,
-          globalSetup: [bundling],
+          globalSetup: [bundling, 'test/config/scratch-folder.ts'],
         },
       },
       {

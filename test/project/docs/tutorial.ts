@@ -4,16 +4,16 @@
  * A `js` block is the file that the text before it names. A `console` block begins with its terminal; in it, `$` marks a
  * command, `^C` is Ctrl-C, `...` stands for all output of a command, and every other line is the next line of output.
  */
-import { type ChildProcessByStdio, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../support/free-ports.js'
-import { projectPath } from '../../support/project-root.js'
+import { packed } from '../install/packed.js'
 
 /** Follows the page within a test. */
 export async function followTutorial(page: string): Promise<void> {
@@ -23,7 +23,7 @@ export async function followTutorial(page: string): Promise<void> {
     // These subcommands print a table by themselves only on a real terminal.
     .replace(/^\$ npx mandate (?:describe|read|fleet call) [^|\n]*$/gm, '$& --output table')
     .replace(/\b9092\b/g, String(port))
-  const desk = new Desk()
+  const desk = new Desk((await packed()).tarball)
   onTestFinished(() => desk.clear())
 
   const blocks = [...text.matchAll(/(?:Save it as `([\w.-]+)`:\n\n)?^```(\w+)\n([\s\S]*?)^```$/gm)]
@@ -48,11 +48,8 @@ class Desk {
   readonly #root = mkdtempSync(join(tmpdir(), 'mandate-tutorial-'))
   #folder = this.#root
 
-  constructor() {
-    // A copy without development packages, so that `npm pack` takes the build as it is.
-    const clone = join(this.#root, 'mandate')
-    for (const path of ['package.json', 'dist']) cpSync(projectPath(path), join(clone, path), { recursive: true })
-    execFileSync('npm', ['pack', '--silent', '--ignore-scripts'], { cwd: clone })
+  constructor(tarball: string) {
+    cpSync(tarball, join(this.#root, 'mandate', basename(tarball)))
   }
 
   save(file: string | undefined, code: string): void {

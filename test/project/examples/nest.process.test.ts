@@ -7,32 +7,27 @@ import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { packageVersion } from '../../../src/version.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 import { sectionOf } from '../docs/pages.js'
+import { packed } from '../install/packed.js'
 import { type Pod, tryWallet } from './wallet-trial.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-nest-'))
 const project = join(folder, 'project')
 const jsonOf = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
 
-async function run(command: string, words: readonly string[], cwd = project): Promise<string> {
-  const { stdout, stderr } = await promisify(execFile)(command, words, { cwd }).catch((error) => {
+async function run(command: string, words: readonly string[]): Promise<string> {
+  const { stdout, stderr } = await promisify(execFile)(command, words, { cwd: project }).catch((error) => {
     throw new Error(`${error.message}${error.stdout}`)
   })
   return stdout + stderr
 }
 
 beforeAll(async () => {
-  // Packed from a copy without scripts, because `prepare` deletes the build that other tests run.
-  const copy = join(folder, 'copy')
-  cpSync(projectPath('dist'), join(copy, 'dist'), { recursive: true })
-  writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...jsonOf(projectPath('package.json')), scripts: {} }))
-  await run('npm', ['pack', '--silent'], copy)
   cpSync(projectPath('test/project/examples/nest'), project, { recursive: true })
   cpSync(projectPath('examples/nest'), join(project, 'src'), { recursive: true })
   const flags = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund']
-  await run('npm', ['install', ...flags, join(copy, `mandate-${packageVersion}.tgz`)])
+  await run('npm', ['install', ...flags, (await packed()).tarball])
   symlinkSync(projectPath('node_modules/ws'), join(project, 'node_modules/ws'))
 })
 

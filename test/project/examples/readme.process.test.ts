@@ -1,11 +1,26 @@
-/** The programs of the README, run as they stand there on a dev broker. Only the broker's address differs. */
-import { mkdirSync, writeFileSync } from 'node:fs'
+/** The README as printed, in a project that has installed the package. Only the dev broker's address differs. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
 import ts from 'typescript'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { Program } from '../../support/program.js'
-import { projectPath } from '../../support/project-root.js'
+import { projectRoot } from '../../support/project-root.js'
 import { sectionOf, textOf } from '../docs/pages.js'
+import { packed } from '../install/packed.js'
+import { filesIn, install, runIn } from '../install/user-project.js'
+
+const user = mkdtempSync(join(tmpdir(), 'mandate-readme-'))
+const installed = join(user, 'node_modules/mandate')
+const command = join(user, 'node_modules/.bin/mandate')
+
+beforeAll(async () => install(user, [(await packed()).tarball]))
+afterAll(() => rmSync(user, { recursive: true, force: true }))
+
+function blockOf(text: string, language: string): string {
+  return text.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? ''
+}
 
 function firstProgramOf(text: string): string {
   const [, code = ''] = /```[jt]s\n([\s\S]*?)```/.exec(text) ?? []
@@ -22,12 +37,14 @@ function programOf(heading: string, result: string): string {
 }
 
 function start(name: string, code: string, bootstrap: readonly string[]): Program {
-  // Within the project, where the package is found by its name.
-  const path = `build/readme-${name}.mjs`
-  mkdirSync(projectPath('build'), { recursive: true })
+  const path = join(user, `${name}.mjs`)
   const javaScript = ts.transpile(code, { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext })
-  writeFileSync(projectPath(path), javaScript.replace('localhost:9092', bootstrap.join()))
-  const program = new Program(path, bootstrap)
+  writeFileSync(path, javaScript.replace('localhost:9092', bootstrap.join()))
+  return startFile(path, bootstrap)
+}
+
+function startFile(path: string, bootstrap: readonly string[] | undefined, words: readonly string[] = []): Program {
+  const program = new Program(relative(projectRoot, path), bootstrap, words)
   onTestFinished(() => program.end())
   return program
 }
@@ -69,8 +86,7 @@ test('the deposit to an entity is stored, and a second run adds to it', async ()
 test('the shards bill an order, on a dev broker with the flags that the README gives', async () => {
   const section = sectionOf('README.md', '## Process a topic exactly once')
   const [flags = ''] = /--topic [^`]+/.exec(section) ?? []
-  const broker = new Program('dist/cli/main.js', undefined, ['dev-broker', '--port', '0', ...flags.split(' ')])
-  onTestFinished(() => broker.end())
+  const broker = startFile(command, undefined, ['dev-broker', '--port', '0', ...flags.split(' ')])
   const bootstrap = (await broker.line(/^KAFKA_BROKERS=(.+)$/)).slice(1)
   const code = `import { CoordinationClient, gracefulShutdown } from 'mandate'
     const client = new CoordinationClient({ kafka: { brokers: 'localhost:9092' } })
@@ -82,7 +98,7 @@ test('the shards bill an order, on a dev broker with the flags that the README g
   const biller = start('biller', code, bootstrap)
   await biller.line(/^ordered$/)
   const invoices = async (): Promise<readonly string[]> => {
-    const reader = new Program('dist/cli/main.js', bootstrap, ['read', 'invoices', '--output', 'table'])
+    const reader = startFile(command, bootstrap, ['read', 'invoices', '--output', 'table'])
     await reader.ended
     return reader.lines
   }
@@ -91,4 +107,60 @@ test('the shards bill an order, on a dev broker with the flags that the README g
     .toEqual([expect.stringMatching(/invoice for a book$/)])
   biller.signal('SIGINT')
   expect(await biller.ended, biller.output).toBe(0)
+})
+
+test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
+  const isLive = fate === 'live'
+  await using broker = await startDevBroker()
+  const brokers = broker.bootstrap.join()
+  const withClient = (name: string, code: string): Program =>
+    start(
+      name,
+      `import { CoordinationClient } from 'mandate'
+      const client = new CoordinationClient({ kafka: { brokers: '${brokers}' }, memberId: '${name}' })
+      ${code.replace("'controller'", "'greeter'")}`,
+      broker.bootstrap,
+    )
+  const leader = withClient(
+    'pod-1',
+    `console.log(String((await client.acquire('greeter', { leaseMs: ${isLive ? 30_000 : 2_000} })).term))`,
+  )
+  const [term] = await leader.line(/^\d+$/)
+  if (!isLive) await leader.end()
+
+  const readme = sectionOf('README.md', '## Ask who leads')
+  const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
+  const askers = [
+    blockOf(readme, 'js'),
+    blockOf(textOf('docs/guides/who-leads.md'), 'ts'),
+    blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
+  ].map((code, index) => withClient(`asker-${index}`, `${code}await client.close()`))
+  const example = startFile(join(installed, 'examples/describe.mjs'), broker.bootstrap)
+  const { code, stdout, stderr } = await runIn(user, 'sh', [
+    '-c',
+    blockOf(readme, 'sh').replace('localhost:9092', brokers),
+  ])
+  expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
+  expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state: isLive ? 'held' : 'expired' }])
+  const told = isLive ? `pod-1 leads in term ${term}` : 'no live leader: expired'
+  for (const asker of askers) expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
+  const [line] = await example.line(/^greeter [^,]+/)
+  expect(line).toBe(isLive ? 'greeter is led by pod-1' : 'greeter has no live leader: expired')
+})
+
+test('checks the vectors, by the bundled verifiers and by a port', async () => {
+  const before = filesIn(installed)
+  writeFileSync(join(user, 'your-port'), '#!/bin/sh\ncat', { mode: 0o755 })
+  const commands = blockOf(sectionOf('README.md', "## Check another port's vectors"), 'sh')
+  expect(await runIn(user, 'sh', ['-ec', commands])).toMatchObject({
+    code: 0,
+    stdout: '672 vectors: 672 right\n'.repeat(2),
+  })
+  const check = ['node_modules/.bin/mandate', 'vectors', 'check']
+  expect(await runIn(user, process.execPath, [...check, '--fleet'])).toMatchObject({ code: 0, stderr: '' })
+  expect(filesIn(installed)).toEqual(before)
+  expect(await runIn(user, 'env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({
+    code: 127,
+    stderr: expect.stringContaining('install Python'),
+  })
 })

@@ -5,19 +5,18 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { entries, optionalPackages, requiredPackages } from '../../support/entries.js'
-import { projectPath, projectRoot } from '../../support/project-root.js'
+import { projectPath } from '../../support/project-root.js'
+import { packed } from './packed.js'
 
 const project = mkdtempSync(join(tmpdir(), 'mandate-package-'))
 const modules = join(project, 'node_modules')
 /** Outside the project, so that the program finds no package. */
 const bundle = mkdtempSync(join(tmpdir(), 'mandate-bundle-'))
 
-beforeAll(() => {
-  // `npm run build:all` has filled dist.
-  const packing = ['pack', '--ignore-scripts', '--silent', '--pack-destination', project]
-  const archive = execFileSync('npm', packing, { cwd: projectRoot, encoding: 'utf8' }).trim()
+beforeAll(async () => {
+  const { tarball } = await packed()
   mkdirSync(join(modules, 'mandate'), { recursive: true })
-  execFileSync('tar', ['-xzf', join(project, archive), '-C', join(modules, 'mandate'), '--strip-components=1'])
+  execFileSync('tar', ['-xzf', tarball, '-C', join(modules, 'mandate'), '--strip-components=1'])
   for (const name of [...requiredPackages, ...optionalPackages]) {
     mkdirSync(dirname(join(modules, name)), { recursive: true })
     symlinkSync(projectPath('node_modules', name), join(modules, name))

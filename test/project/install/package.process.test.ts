@@ -1,73 +1,25 @@
-/**
- * The package as a user installs it: packed from a clean copy by the one script that npm runs for a git URL, and installed from the registry
- * with what the tests need beside it.
- */
-import { execFile, execFileSync } from 'node:child_process'
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, relative } from 'node:path'
+import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
 import ts from 'typescript'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { startDevBroker } from '../../../src/testing/index.js'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { packageVersion } from '../../../src/version.js'
 import { entries } from '../../support/entries.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
-import { Program } from '../../support/program.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
-import { sectionOf, textOf } from '../docs/pages.js'
+import { sectionOf } from '../docs/pages.js'
 import { entityPrograms, inferredResults } from './entity-programs.js'
+import { git, packed } from './packed.js'
+import { filesIn, install, runIn } from './user-project.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-install-'))
-const copy = join(folder, 'copy')
-const tarball = join(folder, `mandate-${packageVersion}.tgz`)
+const { copy, tarball } = await packed()
 const user = join(folder, 'user')
 const installed = join(user, 'node_modules', 'mandate')
 const oldNode = `node-${process.platform}-${process.arch}`
 
-/** What a command printed, and its exit code. */
-async function run(command: string, words: readonly string[], cwd = user) {
-  try {
-    return { code: 0, ...(await promisify(execFile)(command, words, { cwd })) }
-  } catch (error) {
-    if (error instanceof Error && 'stderr' in error && 'stdout' in error && 'code' in error) return error
-    throw error
-  }
-}
-
-function git(...words: readonly string[]): string {
-  // Within a hook, git's own variables would point at the real repository.
-  const env = { PATH: process.env.PATH }
-  return execFileSync('git', words, { cwd: copy, env, encoding: 'utf8' })
-}
-
-/** Makes a project that has these packages and `service.mjs`. Like Yarn, it installs no peers. */
-function install(project: string, packages: readonly string[]): void {
-  mkdirSync(project)
-  writeFileSync(join(project, 'package.json'), '{ "private": true }')
-  cpSync(projectPath('test/project/install/service.mjs'), join(project, 'service.mjs'))
-  execFileSync('npm', ['install', '--loglevel=error', '--no-audit', '--no-fund', '--legacy-peer-deps', ...packages], {
-    cwd: project,
-  })
-}
-
-function filesIn(root: string): readonly string[] {
-  const paths = readdirSync(root, { recursive: true, encoding: 'utf8' })
-  // npm nests a dependency here if the project has another version of it.
-  return paths.filter((path) => !path.startsWith('node_modules/') && statSync(join(root, path)).isFile()).sort()
-}
+const run = (command: string, words: readonly string[], cwd = user) => runIn(cwd, command, words)
 
 /** The files of the package that come from one file of the repository. */
 function shippedFor(path: string): readonly string[] {
@@ -86,17 +38,6 @@ function shippedFor(path: string): readonly string[] {
 }
 
 beforeAll(() => {
-  const isMade = /(?:^|\/)(?:\.git|node_modules|build|dist)$/
-  cpSync(projectRoot, copy, { recursive: true, filter: (path) => !isMade.test(relative(projectRoot, path)) })
-  git('init', '--quiet', '--initial-branch=main')
-  git('add', '--all')
-  // Python leaves this behind when one verifier imports another.
-  cpSync(join(copy, 'LICENSE'), join(copy, 'golden-vectors/verify/__pycache__/mandate_vectors.pyc'))
-  // An installation without development packages has nothing to build with, and must not fail.
-  execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
-  symlinkSync(projectPath('node_modules'), join(copy, 'node_modules'))
-  execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
-  execFileSync('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder], { cwd: copy })
   install(user, [tarball, 'typescript@5.2', 'jest@30', '@babel/plugin-transform-modules-commonjs@7', `${oldNode}@18`])
   // npx would run every command on that old Node.js.
   rmSync(join(user, 'node_modules/.bin/node'))
@@ -108,15 +49,15 @@ describe('the package', () => {
   const served = { code: 0, stdout: 'holder: pod-1\nowner: pod-1\ncommitted: by the leader, by the owner\n' }
 
   test('holds the build, the sources, the docs, the examples and the vectors, and nothing else', () => {
-    expect(filesIn(installed)).toEqual(git('ls-files', '-z').split('\0').flatMap(shippedFor).sort())
+    expect(filesIn(installed)).toEqual(git(copy, 'ls-files', '-z').split('\0').flatMap(shippedFor).sort())
   })
 
   // The budget catches a large file that is shipped by mistake.
   test('stays within its size budget', () => {
-    const packed = statSync(tarball).size
+    const { size } = statSync(tarball)
     const unpacked = filesIn(installed).reduce((sum, path) => sum + statSync(join(installed, path)).size, 0)
-    tell(`${packed} bytes packed, ${unpacked} unpacked`)
-    expect(packed).toBeLessThan(4_000_000)
+    tell(`${size} bytes packed, ${unpacked} unpacked`)
+    expect(size).toBeLessThan(4_000_000)
     expect(unpacked).toBeLessThan(16_000_000)
   })
 
@@ -143,7 +84,7 @@ describe('the package', () => {
 
   // npm installs all development packages once more for this.
   testWhere(isLongForm, 'is the same from a git URL', async () => {
-    git('-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '--quiet', '--message=Copy')
+    git(copy, '-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '--quiet', '--message=Copy')
     const project = join(folder, 'git-user')
     install(project, [`git+${pathToFileURL(copy)}`])
     expect(filesIn(join(project, 'node_modules', 'mandate'))).toEqual(filesIn(installed))
@@ -164,68 +105,6 @@ describe('the package', () => {
     expect((await run(node, ['-e', client])).stderr).toContain(needed)
     const words = ['node_modules/mandate/dist/cli/main.js', 'describe', '--brokers', 'localhost:1']
     expect(await run(node, words)).toMatchObject({ code: 8, stderr: expect.stringContaining(needed) })
-  })
-})
-
-describe('the documentation, in a project that has installed the package', () => {
-  const blockOf = (text: string, language: string): string =>
-    text.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? ''
-
-  test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
-    const isLive = fate === 'live'
-    await using broker = await startDevBroker()
-    const brokers = broker.bootstrap.join()
-    const start = (path: string): Program => {
-      const program = new Program(relative(projectRoot, path), broker.bootstrap)
-      onTestFinished(() => program.end())
-      return program
-    }
-    const withClient = (name: string, code: string): Program => {
-      const path = join(user, `${name}.mjs`)
-      writeFileSync(
-        path,
-        `import { CoordinationClient } from 'mandate'
-        const client = new CoordinationClient({ kafka: { brokers: '${brokers}' }, memberId: '${name}' })
-        ${code.replace("'controller'", "'greeter'")}`,
-      )
-      return start(path)
-    }
-    const leader = withClient(
-      'pod-1',
-      `console.log(String((await client.acquire('greeter', { leaseMs: ${isLive ? 30_000 : 2_000} })).term))`,
-    )
-    const [term] = await leader.line(/^\d+$/)
-    if (!isLive) await leader.end()
-
-    const readme = sectionOf('README.md', '## Ask who leads')
-    const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
-    const askers = [
-      blockOf(readme, 'js'),
-      blockOf(textOf('docs/guides/who-leads.md'), 'ts'),
-      blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
-    ].map((code, index) => withClient(`asker-${index}`, `${code}await client.close()`))
-    const example = start(join(installed, 'examples/describe.mjs'))
-    const { code, stdout, stderr } = await run('sh', ['-c', blockOf(readme, 'sh').replace('localhost:9092', brokers)])
-    expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
-    expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state: isLive ? 'held' : 'expired' }])
-    const told = isLive ? `pod-1 leads in term ${term}` : 'no live leader: expired'
-    for (const asker of askers) expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
-    const [line] = await example.line(/^greeter [^,]+/)
-    expect(line).toBe(isLive ? 'greeter is led by pod-1' : 'greeter has no live leader: expired')
-  })
-
-  test('checks the vectors, by the bundled verifiers and by a port', async () => {
-    const before = filesIn(installed)
-    writeFileSync(join(user, 'your-port'), '#!/bin/sh\ncat', { mode: 0o755 })
-    const commands = blockOf(sectionOf('README.md', "## Check another port's vectors"), 'sh')
-    expect(await run('sh', ['-ec', commands])).toMatchObject({ code: 0, stdout: '672 vectors: 672 right\n'.repeat(2) })
-    const check = ['node_modules/.bin/mandate', 'vectors', 'check']
-    expect(await run(process.execPath, [...check, '--fleet'])).toMatchObject({ code: 0, stderr: '' })
-    expect(filesIn(installed)).toEqual(before)
-    expect(await run('env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({
-      code: 127,
-      stderr: expect.stringContaining('install Python'),
-    })
   })
 })
 
