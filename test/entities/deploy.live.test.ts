@@ -5,9 +5,12 @@ import { CoordinationClient } from '../../src/index.js'
 import { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { tell } from '../support/form.js'
+import { lastRelease } from '../system/interop/older-build.js'
+import { type Build, pathIn, prepareServices } from '../system/interop/service.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { Task } from './programs/counting.js'
 
+const program = 'test/entities/programs/counting.js'
 const entities = Array.from({ length: 24 }, (_, index) => `counter-${index}`)
 
 class Processes {
@@ -19,9 +22,9 @@ class Processes {
     this.#task = task
   }
 
-  async start(isMember: boolean): Promise<Child> {
+  async start(isMember: boolean, build: Build = 'current'): Promise<Child> {
     const task: Task = { ...this.#task, entities, isMember }
-    const child = Child.start('test/entities/programs/counting.js', { arguments: [JSON.stringify(task)] })
+    const child = Child.start(pathIn(build, program), { arguments: [JSON.stringify(task)] })
     onTestFinished(async () => void (await child.kill()))
     this.all.push(child)
     await child.nextWhere(() => true, 'outcome of a call')
@@ -59,13 +62,19 @@ class Processes {
 }
 
 describeWithKafka('calls without pause', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-  test('none fails in a rolling deploy or across a kill -9, and each takes effect once', async () => {
+  test('none fails in an upgrade, a rolling deploy, a kill -9 or a rollback, and each takes effect once', async () => {
+    await prepareServices(lastRelease, program)
     const [brokers, fleet] = [cluster().bootstrap.join(), freshName('counters')]
     const processes = new Processes({ brokers, fleet })
-    const [first, second] = await Promise.all([processes.start(true), processes.start(true)])
+    const released = await processes.start(true, lastRelease)
     const outsider = await processes.start(false)
-    await processes.untilServed(outsider, [first, second])
+    await processes.untilServed(outsider, [released])
     processes.report('start')
+
+    const [first, second] = await Promise.all([processes.start(true), processes.start(true)])
+    await processes.stop(released)
+    await processes.untilServed(outsider, [first, second])
+    processes.report(`upgrade from ${lastRelease.version}`)
 
     const killed = await processes.start(true)
     await processes.stop(first)
@@ -77,8 +86,13 @@ describeWithKafka('calls without pause', { nodes: 1, transactionVersion: 2 }, (c
     await killed.kill('SIGKILL')
     await processes.untilServed(outsider, [survivor])
     processes.report('kill -9')
-    await processes.stop(outsider)
+
+    const returned = await processes.start(true, lastRelease)
     await processes.stop(survivor)
+    await processes.untilServed(outsider, [returned])
+    processes.report(`rollback to ${lastRelease.version}`)
+    await processes.stop(outsider)
+    await processes.stop(returned)
 
     await using client = new CoordinationClient({ kafka: { brokers } })
     const stored = new Map<string, unknown>()

@@ -55,6 +55,22 @@ export const timersRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
+/** The first release of methods, calls and retry policies. */
+export const callsRelease: Release = {
+  version: '0.6.0',
+  commit: '7a3f222cf8c31de33b619196b2484ae3146c489c',
+  memberProgram: 'test/support/programs/member',
+}
+
+export const lastRelease: Release = callsRelease
+
+const releases = [firstRelease, fleetRelease, durableRelease, messagesRelease, timersRelease, callsRelease]
+
+/** This release and all later ones. */
+export function releasesSince(release: Release): readonly Release[] {
+  return releases.slice(releases.indexOf(release))
+}
+
 /** A compiled file of the release, as the path below `build/` that `Child.start` takes. */
 export function olderPath({ commit }: Release, path: string): string {
   return `older/${commit}/compiled/${path}`

@@ -8,9 +8,8 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsOfReleases } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
-import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { durableRelease, fleetRelease, messagesRelease, timersRelease } from './older-build.js'
+import { durableRelease, fleetRelease, releasesSince } from './older-build.js'
 import { prepareServices, Service } from './service.js'
 
 type Version = 'released' | 'current'
@@ -35,7 +34,7 @@ function expectNewestOf(history: unknown, owners: readonly object[], fewest: num
 }
 
 const cases = kindsOfReleases().flatMap((named) =>
-  [...byTurn([fleetRelease, durableRelease, messagesRelease]), timersRelease].map((release) => ({ ...named, release })),
+  releasesSince(fleetRelease).map((release) => ({ ...named, release })),
 )
 
 describe.each(cases)('$name', ({ kind, release }) => {

@@ -3,16 +3,15 @@ import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { keyPartition } from '../../../src/format/partition.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
-import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { messagesRelease, timersRelease } from './older-build.js'
+import { messagesRelease, releasesSince } from './older-build.js'
 import { type Build, prepareServices, Service } from './service.js'
 
 /** A member that is killed costs its test one lease. */
 const leaseMs = 12_000
 const dayMs = 86_400_000
 const patient = { timeout: 120_000, interval: 100 }
-const releases = byTurn([timersRelease, messagesRelease])
+const releases = releasesSince(messagesRelease)
 const orders = releases.flatMap((release): { name: string; first: Build; second: Build }[] => [
   { name: `${release.version}, current`, first: release, second: 'current' },
   { name: `current, ${release.version}`, first: 'current', second: release },

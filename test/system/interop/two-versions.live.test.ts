@@ -16,17 +16,8 @@ import {
   type TermText,
 } from '../../support/live-member.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { byTurn } from '../../support/turn.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import {
-  buildOlder,
-  durableRelease,
-  firstRelease,
-  fleetRelease,
-  messagesRelease,
-  olderPath,
-  timersRelease,
-} from './older-build.js'
+import { buildOlder, firstRelease, olderPath, releasesSince } from './older-build.js'
 
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
@@ -42,9 +33,7 @@ const orders: readonly (readonly [Version, Version])[] = [
 ]
 const endings: readonly Ending[] = ['resigns', 'is killed', 'is stopped and wakes']
 
-const releases = [...byTurn([firstRelease, fleetRelease, durableRelease, messagesRelease]), timersRelease]
-
-describe.each(releases)('release $version and this version', (release) => {
+describe.each(releasesSince(firstRelease))('release $version and this version', (release) => {
   const programs: Readonly<Record<Version, string>> = {
     old: olderPath(release, `${release.memberProgram}.js`),
     new: memberProgram,
