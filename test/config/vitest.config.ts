@@ -26,7 +26,6 @@ const ofTools = [
   'test/project/lint/*.process.test.ts',
   'test/support/frame-proxy.live.test.ts',
   'test/system/model/mutations.process.test.ts',
-  'test/system/sim/mutants.process.test.ts',
   'test/system/stale-replicas/limits.live.test.ts',
   'test/tools/{bench,brokers}/**/*.{live,process}.test.ts',
 ]

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { build } from 'vite'
 import { applyPatch } from '../../support/patches.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
+import type { SimulatedWorld } from './worlds.js'
 
 /** The known faults, by name. */
 export const mutants: readonly string[] = readdirSync(projectPath('test/system/sim/mutants')).map((file) =>
@@ -17,18 +18,6 @@ export const mutants: readonly string[] = readdirSync(projectPath('test/system/s
 export function patchOf(mutant: string): string {
   return projectPath('test/system/sim/mutants', `${mutant}.patch`)
 }
-
-/** What is simulated: members that lead roles, or members of a fleet, which may be durable and owned by partition, or both through an outage. */
-export type SimulatedWorld =
-  | 'roles'
-  | 'fleet'
-  | 'durable'
-  | 'partition'
-  | 'messages'
-  | 'lifecycle'
-  | 'calls'
-  | 'retries'
-  | 'outage'
 
 /** The world in which a fault can be found. */
 export function worldOf(mutant: string): SimulatedWorld {

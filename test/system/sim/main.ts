@@ -26,6 +26,7 @@ import {
 } from './minimums.js'
 import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
+import type { SimulatedWorld } from './worlds.js'
 
 const first = Number(process.env.SEED ?? 1)
 const runs = Number(process.env.RUNS ?? (process.env.SEED === undefined ? 1_000 : 1))
@@ -40,10 +41,10 @@ const worlds = {
   calls: { run: (seed: number) => runFleetSeed(seed, 'calls'), minimums: minimumsOfCalls },
   retries: { run: (seed: number) => runFleetSeed(seed, 'retries'), minimums: minimumsOfRetries },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
-}
+} satisfies Record<SimulatedWorld, unknown>
 const world = process.env.WORLD ?? 'roles'
 if (!Object.hasOwn(worlds, world)) throw new Error(`WORLD is '${world}', wanted one of ${Object.keys(worlds)}`)
-const { run, minimums } = worlds[world as keyof typeof worlds]
+const { run, minimums } = worlds[world as SimulatedWorld]
 
 let unhandled: unknown
 process.on('unhandledRejection', (error) => {

@@ -1,21 +1,13 @@
-/** Seeds of the simulation: clean, and replayed byte for byte. */
+/** The seeds that once failed, replays byte for byte, and a few seeds of every world. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { isLongForm } from '../../support/form.js'
 import { projectPath } from '../../support/project-root.js'
-import { byTurn } from '../../support/turn.js'
-import { bundleSimulation, runSimulation } from './bundle.js'
+import { mutants, patchOf, worldOf } from './bundle.js'
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
 import { minimumsOfRoles, shortfalls } from './minimums.js'
 import { runSeed } from './seed.js'
-
-let bundled: Promise<string> | undefined
-
-function cleanProgram(): Promise<string> {
-  bundled ??= bundleSimulation('clean')
-  return bundled
-}
+import { testWorlds } from './world-tests.js'
 
 describe('the simulation', () => {
   test('replays a seed byte for byte, and another seed is another world', async () => {
@@ -49,32 +41,15 @@ describe('the simulation', () => {
     expect(again.story).toEqual(first.story)
   })
 
-  const usualRuns = isLongForm ? 3_000 : 50
-  test.each([
-    [isLongForm ? 1_500 : 50, 'partition'],
-    [isLongForm ? 1_000 : 40, 'messages'],
-    [isLongForm ? 3_000 : 40, 'lifecycle'],
-    [isLongForm ? 1_500 : 30, 'calls'],
-    [isLongForm ? 1_500 : 20, 'retries'],
-    ...byTurn(['fleet', 'durable', 'outage'] as const).map((world) => [usualRuns, world] as const),
-  ] as const)(
-    'finds nothing in %i seeds of the world %s',
-    async (fleetRuns, world) => {
-      const { status, output } = await runSimulation(await cleanProgram(), fleetRuns, world)
-      if (isLongForm) console.log(output)
-      expect(output).toContain(`${fleetRuns} seed(s), 0 failed`)
-      expect(status, output).toBe(0)
-    },
-    3_600_000,
-  )
+  describe('in a few seeds', () => testWorlds('few', () => 4))
 
-  const runs = isLongForm ? 10_000 : 250
-  test(`finds nothing in ${runs} seeds, in which every fault and state occurs often enough`, async () => {
-    const { status, output } = await runSimulation(await cleanProgram(), runs)
-    if (isLongForm) console.log(output)
-    expect(output).toContain(`${runs} seed(s), 0 failed`)
-    expect(status, output).toBe(0)
-  }, 3_600_000)
+  test('knows at least twelve faults of roles, half of them in requests and reads', () => {
+    const ofRoles = mutants.filter((name) => worldOf(name) === 'roles')
+    const patches = ofRoles.map((name) => readFileSync(patchOf(name), 'utf8'))
+    expect(patches.length).toBeGreaterThanOrEqual(12)
+    const inRequests = patches.filter((patch) => /^\+\+\+ b\/src\/(kafka\/requests|topics\/read)\//m.test(patch))
+    expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
+  })
 
   test('counts a state that never came as too rare', () => {
     expect(shortfalls(new Counts(), 1_000, minimumsOfRoles)).toContain(
