@@ -1,6 +1,6 @@
 /**
  * A vitest reporter that writes the outcome and duration of each file to `--outputFile`, for `suites.mjs`. Vitest's JSON
- * reporter leaves out unhandled errors and crashed workers, so a flaky file in the same run would hide them.
+ * reporter leaves out unhandled errors and crashed workers, so a failed file in the same run would hide them.
  */
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
@@ -27,10 +27,15 @@ export default class Reporter {
     }
   }
 
+  onTestModuleEnd(module) {
+    const [seconds, { cpuSeconds = 0 }] = [secondsOf(module.diagnostic()), module.meta()]
+    const path = relative(this.#config.root, module.moduleId)
+    if (seconds >= 3) console.log(`Took ${seconds.toFixed(0)} s, with ${cpuSeconds.toFixed(0)} s of CPU: ${path}`)
+  }
+
   onTestRunEnd(modules, unhandledErrors) {
     const files = modules.map((module) => ({
       path: relative(this.#config.root, module.moduleId),
-      project: module.project.name,
       state: module.state(),
       seconds: secondsOf(module.diagnostic()),
       tests: [...module.children.allTests()].map((test) => ({ name: test.fullName, state: test.result().state })),

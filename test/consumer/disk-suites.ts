@@ -3,17 +3,17 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll } from 'vitest'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import type { KafkaCluster } from '../tools/brokers/cluster.js'
 import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 
-/** A `describe` with one broker of its own for each transaction version of this turn. `folder` is its `log.dirs`. */
+/** A `describe` with one broker of its own for each transaction version. `folder` is its `log.dirs`. */
 export function describeWithDisk(
   name: string,
   overrides: Readonly<Record<string, string>>,
   suite: (cluster: () => KafkaCluster, folder: string) => void,
 ): void {
-  for (const { name: kindName, kind } of kindsByTurn()) {
+  for (const { name: kindName, kind } of kinds()) {
     const folder = mkdtempSync(join(tmpdir(), 'mandate-reading-'))
     afterAll(() => rmSync(folder, { recursive: true, force: true }))
     const options = { ...kind, overrides: { ...overrides, 'log.dirs': folder } }

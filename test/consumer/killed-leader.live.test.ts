@@ -7,7 +7,7 @@ import { eventually } from '../support/eventually.js'
 import { rounds, tell } from '../support/form.js'
 import { type Fault, type FrameProxy, type ProxiedRequest, startFrameProxy } from '../support/frame-proxy.js'
 import { numbers } from '../support/input-topic.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import type { ApiKeyName } from '../support/wire.js'
 import { describeWithKafka } from '../tools/brokers/suites.js'
@@ -47,7 +47,7 @@ async function reach(proxy: FrameProxy, output: string, { api, fault }: Moment):
   return request
 }
 
-for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
+for (const { name, kind } of kinds({ nodes: 3 })) {
   describeWithKafka(`a leader that copies a topic, on ${name}`, kind, (cluster) => {
     test(`commits one result for each message while it is killed or frozen ${faults} times`, async () => {
       const { bootstrap } = cluster()

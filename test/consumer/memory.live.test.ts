@@ -1,14 +1,11 @@
 /** The memory use of `read` and `table`, measured in a process of its own. The long form reads more, and prints the sizes. */
 
-import { expect } from 'vitest'
+import { expect, test } from 'vitest'
 import { Child } from '../support/child.js'
 import { isLongForm, rounds, tell, testWhere } from '../support/form.js'
-import { byTurn } from '../support/turn.js'
 import { type BacklogShape, makeBacklog } from '../tools/bench/backlog.js'
 import { describeWithKafka } from '../tools/brokers/suites.js'
 import type { MemorySetup, MemoryUse } from './programs/memory.js'
-
-const inTurn = byTurn(['backlog', 'table and shards'])
 
 describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   /** Runs the scenes on one backlog, each in a new process. */
@@ -41,7 +38,7 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     return uses
   }
 
-  testWhere(inTurn.includes('backlog'), 'grows neither with the backlog nor with a slow loop', async () => {
+  test('grows neither with the backlog nor with a slow loop', async () => {
     const small = await measure({ partitions: 1, records: 100_000, bytes: 200 }, ['loop'])
     const large = await measure({ partitions: 1, records: 1_000_000, bytes: 200 }, ['loop', 'slow loop'])
     // The larger backlog has 180 MB more. The margin is for a read-ahead that a quick loop never lets fill.
@@ -50,7 +47,7 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     expect(large['slow loop'].peakMb).toBeLessThan(boundMb)
   })
 
-  testWhere(inTurn.includes('table and shards'), 'of a table is that of its newest values', async () => {
+  test('of a table is that of its newest values', async () => {
     const shape = { partitions: 1, records: rounds(400_000, 1_000_000), keys: 20_000, bytes: 100 }
     const { table } = await measure(shape, ['table'])
     // 2 MB of values, and up to 400 bytes for each key, its entry and its Buffer object. The log has 40 MB or more.
@@ -59,7 +56,7 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     expect(table.buffersMb).toBeLessThan(4)
   })
 
-  testWhere(inTurn.includes('table and shards'), 'of 100 shards is small once they have caught up', async () => {
+  test('of 100 shards is small once they have caught up', async () => {
     const shape = { partitions: 100, records: 5_000, bytes: 100 }
     const uses = await measure(shape, ['shards', 'shards that keep no batch'], 128)
     // The last batches of all loops together have at most 100,000 messages, of 500 bytes each as objects.

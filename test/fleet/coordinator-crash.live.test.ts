@@ -1,7 +1,7 @@
 /** A broker that coordinates a member's transactions crashes. With the default lease the member keeps its entities. */
 import { expect, test } from 'vitest'
 import { tell } from '../support/form.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { coordinatorPartition, leadersOf, transactionState } from '../support/placement.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
@@ -10,7 +10,7 @@ import { allServed, checkWrites, endServersAfterEach, startServer } from './serv
 
 const entities = 20
 
-for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
+for (const { name, kind } of kinds({ nodes: 3 })) {
   describeWithOwnKafka(`a fleet of two processes (${name})`, kind, (cluster) => {
     endServersAfterEach()
 

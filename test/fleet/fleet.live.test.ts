@@ -1,7 +1,7 @@
 /** Processes that share entities on a real broker, stopped, killed and replaced while they write. */
 import { expect, test } from 'vitest'
 import { rounds, tell } from '../support/form.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { ServerTask } from './programs/server.js'
@@ -11,7 +11,7 @@ import { allServed, checkWrites, endServersAfterEach, startServer } from './serv
 const entities = rounds(1_000, 3_000)
 const leaseMs = 5_000
 
-for (const { name, kind } of kindsByTurn()) {
+for (const { name, kind } of kinds()) {
   describeWithKafka(`a fleet of three processes (${name})`, kind, (cluster) => {
     endServersAfterEach()
 

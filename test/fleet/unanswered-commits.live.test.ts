@@ -4,7 +4,7 @@ import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
@@ -14,7 +14,7 @@ import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 const leaseMs = 120_000
 const requestTimeoutMs = 3_000
 
-for (const { name, kind } of kindsByTurn()) {
+for (const { name, kind } of kinds()) {
   describeWithKafka(`a write of an entity whose commit stays unanswered (${name})`, kind, (cluster) => {
     test.each([
       ['resolves, if the broker had committed it', 'holdAnswer'],

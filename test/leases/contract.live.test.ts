@@ -6,7 +6,7 @@ import { Child } from '../support/child.js'
 import { isLongForm } from '../support/form.js'
 import type { FrameProxy } from '../support/frame-proxy.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { Store } from './contract.js'
@@ -43,7 +43,7 @@ async function ready(caller: Caller): Promise<void> {
   await vi.waitFor(() => caller.heartbeat('ready', `${caller.child.pid}`, '', 600_000), { timeout: 120_000 })
 }
 
-describe.each([...kindsByTurn(), ...(isLongForm ? kindsByTurn({ nodes: 3 }) : [])])('on $name', ({ kind }) => {
+describe.each([...kinds(), ...(isLongForm ? kinds({ nodes: 3 }) : [])])('on $name', ({ kind }) => {
   describeWithKafka('a lease store', kind, (cluster) => {
     const topic = freshName('leases')
     const ttlMs = 600_000

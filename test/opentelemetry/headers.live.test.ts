@@ -4,13 +4,13 @@ import { Fleet } from '../../src/fleet/index.js'
 import { fleetTopic } from '../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../src/index.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { inSpan, pathOfHeader, recordEachTest } from './recorded-spans.js'
 
-for (const { name, kind } of kindsByTurn()) {
+for (const { name, kind } of kinds()) {
   describeWithKafka(`trace context (${name})`, kind, (cluster) => {
     recordEachTest()
 

@@ -7,7 +7,7 @@ import { SchemaRegistry } from '../../src/schema-registry/index.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { rounds } from '../support/form.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { missingServer, type Server, startServer } from '../support/servers.js'
 import { makeTopics } from '../support/topics.js'
@@ -43,7 +43,7 @@ async function stage(brokers: readonly string[]) {
 }
 
 describeUnless(missingServer(apicurio), 'Apicurio Registry', () => {
-  for (const { name, kind } of kindsByTurn()) describeWithKafka(name, kind, suite)
+  for (const { name, kind } of kinds()) describeWithKafka(name, kind, suite)
 })
 
 function suite(cluster: () => { readonly bootstrap: readonly string[] }): void {

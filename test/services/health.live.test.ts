@@ -8,7 +8,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { aborted } from '../support/aborted.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 /** Half of it is the time in which a leader is late and has not lost its lease yet. */
@@ -33,7 +33,7 @@ async function until(client: CoordinationClient, fits: (role: RoleHealth | undef
   }
 }
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('health', kind, (cluster) => {
     const topic = freshName('coordination')
 

@@ -3,7 +3,6 @@ import { defaultKafkaVersion } from '../tools/brokers/artifacts.js'
 import type { KafkaKind } from '../tools/brokers/cluster.js'
 import { chosenKafkaVersion, isKafkaBefore } from '../tools/brokers/versions.js'
 import { tell } from './form.js'
-import { versionByTurn } from './turn.js'
 
 /** Whether the brokers know transaction version 2, and so serve EndTxn 5 to whoever sends it, whatever version is finalized. */
 export const knowsTransactionVersion2: boolean = !isKafkaBefore('4.0')
@@ -26,7 +25,7 @@ export interface NamedKind {
   readonly kind: KafkaKind
 }
 
-/** Both transaction versions, for the promises that must hold on both at every commit. */
+/** Both transaction versions. */
 export function kinds(options: { readonly nodes?: 1 | 3 } = {}): readonly NamedKind[] {
   const { nodes = 1 } = options
   // Other servers are not known to have transaction version 2.
@@ -38,15 +37,10 @@ export function kinds(options: { readonly nodes?: 1 | 3 } = {}): readonly NamedK
   }))
 }
 
-/** One transaction version, so that CI tests the other one at another commit. */
-export function kindsByTurn(options: { readonly nodes?: 1 | 3 } = {}): readonly NamedKind[] {
-  return versionByTurn(kinds(options))
-}
-
-/** As `kindsByTurn`, for suites with the releases 0.1.0 and 0.2.0. Those need Kafka 3.9, and get the default in place of an older one. */
+/** As `kinds`, for suites with the releases 0.1.0 and 0.2.0. Those need Kafka 3.9, and get the default in place of an older one. */
 export function kindsOfReleases(): readonly NamedKind[] {
-  if (!isKafkaBefore('3.9')) return kindsByTurn()
-  return kindsByTurn().map(({ name, kind }) => ({
+  if (!isKafkaBefore('3.9')) return kinds()
+  return kinds().map(({ name, kind }) => ({
     name: `${name}, Kafka ${defaultKafkaVersion} because the releases refuse ${chosenKafkaVersion}`,
     kind: { ...kind, kafkaVersion: defaultKafkaVersion },
   }))

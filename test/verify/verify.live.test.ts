@@ -23,7 +23,7 @@ import {
   writePlainly,
 } from '../support/hand-writer.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { kindsByTurn } from '../support/kinds.js'
+import { kinds } from '../support/kinds.js'
 import { describeRoles } from '../support/lookup.js'
 import { mintUntil } from '../support/mints.js'
 import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
@@ -92,7 +92,7 @@ const warningsOfOneBroker = [
   'warning write-held-widely',
 ]
 
-describe.each(kindsByTurn())('$name', ({ name, kind }) => {
+describe.each(kinds())('$name', ({ name, kind }) => {
   const infos = kind.transactionVersion === 2 ? [] : ['info transaction-version']
 
   describeWithKafka('verify', kind, (cluster) => {
@@ -329,7 +329,7 @@ const tidy = {
   'compression.type': 'uncompressed',
 }
 
-describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
+describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithOwnKafka('verify', kind, (cluster) => {
     test('finds nothing but the open door in a healthy cluster, and which broker is silent', async () => {
       const { bootstrap, nodes } = cluster()

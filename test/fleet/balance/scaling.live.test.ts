@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { percentile, rounds, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -18,7 +18,7 @@ function summaryOf(times: readonly number[]): string {
   return `${times.length} calls, median ${median} ms, p99 ${p99}, slowest ${slowest}`
 }
 
-for (const { name: kindName, kind } of kindsByTurn()) {
+for (const { name: kindName, kind } of kinds()) {
   describeWithKafka(`a fleet under load (${kindName})`, kind, (cluster) => {
     test('grows from three members to six and back, and the log has exactly what callers were told', async () => {
       const brokers = cluster().bootstrap

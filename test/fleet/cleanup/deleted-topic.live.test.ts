@@ -5,12 +5,12 @@ import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { deleteTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
-for (const { name, kind } of kindsByTurn()) {
+for (const { name, kind } of kinds()) {
   describeWithKafka(`a deleted fleet topic (${name})`, kind, (cluster) => {
     test.each([
       ['alone', false],

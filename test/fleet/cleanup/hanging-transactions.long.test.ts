@@ -5,7 +5,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
@@ -16,7 +16,7 @@ const leaseMs = 15_000
 const transactionTimeoutMs = 300_000
 const patience = { timeout: 120_000, interval: 250 }
 
-for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
+for (const { name, kind } of kinds({ nodes: 3 })) {
   describeWithOwnKafka(
     `a hanging transaction on Kafka 4.4 (${name})`,
     { ...kind, kafkaVersion: '4.4.0' },

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
 import { Program } from '../../support/program.js'
-import { byTurn } from '../../support/turn.js'
 import type { Figures, Scenario } from './programs/scenario.js'
 
 const large = isLongForm ? 300_000 : 20_000
@@ -39,10 +38,7 @@ const outcomes: Record<Scenario, (count: number, figures: Figures) => void> = {
   prune: (count, figures) => expect(figures).toMatchObject({ removed: count + 1, members: [] }),
 }
 
-const scenarios = Object.keys(outcomes) as Scenario[]
-const thirds = [0, 1, 2].map((third) => scenarios.filter((_, index) => index % 3 === third))
-
-test.each(byTurn(thirds).flat())('%s', async (scenario) => {
+test.each(Object.keys(outcomes) as Scenario[])('%s', async (scenario) => {
   const tenth = await run(scenario, large / 10)
   const whole = await run(scenario, large)
   outcomes[scenario](large / 10, tenth)

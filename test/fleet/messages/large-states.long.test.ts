@@ -1,10 +1,10 @@
 /** A backlog of timers whose states together exceed the member's heap. It writes 1.2 GB to the broker. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Child } from '../../support/child.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
-for (const { name: kindName, kind } of kindsByTurn().slice(0, 1)) {
+for (const { name: kindName, kind } of kinds().slice(0, 1)) {
   describeWithKafka(`6,000 states of 100 kB, on ${kindName}`, kind, (cluster) => {
     test('receive their due timers in a heap of 400 MB', async () => {
       const names = { topic: freshName('coordination'), name: freshName('large') }

@@ -2,13 +2,13 @@
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { committedRecords } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { storeStoppedMessage } from './stopped.js'
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('a message below the mark', kind, (cluster) => {
     const liveClient = useLiveClients(cluster)
 

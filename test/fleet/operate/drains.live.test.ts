@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { mandate } from '../../cli/mandate.js'
 import { rounds, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { makeTopics } from '../../support/topics.js'
 import { untilCoordinatorsReady } from '../../tools/brokers/ready.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
@@ -36,7 +36,7 @@ async function stage(brokers: readonly string[], entities: number, ofA: Partial<
 
 endServersAfterEach()
 
-for (const { name, kind } of kindsByTurn()) {
+for (const { name, kind } of kinds()) {
   describeWithKafka(`operators of a fleet (${name})`, kind, (cluster) => {
     test('take a drain back half-way, and nothing is lost', async () => {
       const { a, b, fleet, topic } = await stage(cluster().bootstrap, entities, { stallAfter: entities / 2 })

@@ -15,7 +15,6 @@ import { keyPartition } from '../../../src/format/partition.js'
 import { isCoordinationError } from '../../../src/index.js'
 import { rounds } from '../../support/form.js'
 import { clock, cluster, failure, freshCluster, pause, useCluster, withDelays } from '../../support/memory.js'
-import { byTurn } from '../../support/turn.js'
 import { joined, type Pod, type Wallet } from '../durable/wallets.js'
 import { carryOut, membersOf } from '../operate/operator.js'
 import { add, nameIn, owners, partitions } from '../partitions/pods.js'
@@ -48,7 +47,7 @@ describe('a deploy to a newer shape', () => {
     steps: fc.array(fc.tuple(fc.constantFrom(...actions), fc.nat(5), fc.nat(1_500)), { minLength: 4, maxLength: 7 }),
   })
 
-  const placements = ['partition', ...byTurn(['load', 'count', 'here'] as const)] as const
+  const placements = ['partition', 'load', 'count', 'here'] as const
 
   test.each(placements)('by %s fails no caller, and its rollback ends', { timeout: 600_000 }, async (placement) => {
     const property = fc.asyncProperty(deploys, async ({ hasVersions, oldShape, steps }) => {

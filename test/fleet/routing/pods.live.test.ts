@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { endRunningAfterEach, mandate, startMandate } from '../../cli/mandate.js'
 import { tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -11,7 +11,7 @@ import { ask, ownerOf, startPod } from './pods.js'
 
 endRunningAfterEach()
 
-describe.each(kindsByTurn())('on $name', ({ kind }) => {
+describe.each(kinds())('on $name', ({ kind }) => {
   describeWithKafka('pods', kind, (cluster) => {
     async function pod(name: string, memberId: string) {
       const started = await startPod({ brokers: cluster().bootstrap, name, memberId, leaseMs: 30_000 })

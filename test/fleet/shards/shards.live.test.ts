@@ -9,7 +9,7 @@ import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { projectPath } from '../../support/project-root.js'
 import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { describeWithKafka, describeWithOwnKafka } from '../../tools/brokers/suites.js'
@@ -112,7 +112,7 @@ describe('shards on the dev broker', () => {
   stories(() => broker.bootstrap)
 })
 
-for (const { name, kind } of [...(isLongForm ? kindsByTurn() : []), ...kindsByTurn({ nodes: 3 })]) {
+for (const { name, kind } of [...(isLongForm ? kinds() : []), ...kinds({ nodes: 3 })]) {
   describeWithKafka(`shards on ${name}`, kind, (cluster) => {
     stories(() => cluster().bootstrap)
 

@@ -1,7 +1,7 @@
 /** The billing example, by its one command. The count of stock kafkajs depends on chance, so it is only printed. */
 import { expect, test } from 'vitest'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { Program } from '../../support/program.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
 
@@ -16,7 +16,7 @@ testWhere(isLongForm, 'the billing example starts a dev broker where no cluster 
   expectBilledOnce(undefined),
 )
 
-for (const { name, kind } of [...kindsByTurn(), ...(isLongForm ? kindsByTurn({ nodes: 3 }) : [])]) {
+for (const { name, kind } of [...kinds(), ...(isLongForm ? kinds({ nodes: 3 }) : [])]) {
   describeWithKafka(`the billing example on ${name}`, kind, (cluster) => {
     test('bills each order once, although one process is killed and one is frozen', () =>
       expectBilledOnce(cluster().bootstrap))

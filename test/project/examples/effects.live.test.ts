@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { rounds } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
 import type { Server } from '../../support/servers.js'
@@ -33,7 +33,7 @@ test('a story runs without a Kafka', async () => {
   await expectRefusals('http', undefined, 1)
 })
 
-for (const { name, kind } of kindsByTurn()) {
+for (const { name, kind } of kinds()) {
   describeWithKafka(name, kind, (cluster) => {
     test('an HTTP target refuses a woken leader after its own restart', async () => {
       await expectRefusals('http', cluster().bootstrap, takeOvers)
@@ -56,7 +56,7 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
   })
   afterAll(() => server.stop())
 
-  for (const { name, kind } of kindsByTurn()) {
+  for (const { name, kind } of kinds()) {
     describeWithKafka(name, kind, (cluster) => {
       test('refuses a woken leader', async () => {
         await expectRefusals('postgres', cluster().bootstrap, takeOvers)

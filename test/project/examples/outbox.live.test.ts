@@ -4,7 +4,7 @@ import { describeUnless } from '../../support/describe-unless.js'
 import { eventually } from '../../support/eventually.js'
 import { rounds } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { missingServer, postgresql, type Server } from '../../support/servers.js'
 import { configureTopics } from '../../support/topics.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
@@ -17,7 +17,7 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
   })
   afterAll(() => server.stop())
 
-  for (const { name, kind } of kindsByTurn()) {
+  for (const { name, kind } of kinds()) {
     describeWithKafka(name, kind, (cluster) => {
       test('each committed row is published once while relays are killed, stopped and left in doubt', async () => {
         const trial = await new Trial(cluster().bootstrap, server).prepare()

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { describeUnless } from '../../support/describe-unless.js'
 import { rounds, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { missingServer, redis } from '../../support/servers.js'
@@ -10,7 +10,7 @@ import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 const tenants = rounds(15, 1_000)
 
-describe.each(kindsByTurn())('on $name', ({ kind }) => {
+describe.each(kinds())('on $name', ({ kind }) => {
   describeWithKafka('the example of tenants', kind, (cluster) => {
     describeUnless(missingServer(redis), 'beside Redis', () => {
       /** The orders of each tenant as they lie in the log. */

@@ -10,7 +10,6 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { murmur2 } from '../../format/murmur2.js'
 import { projectPath } from '../../support/project-root.js'
-import { byTurn } from '../../support/turn.js'
 import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { brokersAvailability } from '../../tools/brokers/requirements.js'
 import { fleetVectors } from './fleet.js'
@@ -164,7 +163,7 @@ const canonical: readonly (readonly [what: string, line: string, printed: string
 ]
 
 // Every run gives each verifier the right vectors, in the test of `npm run vectors`.
-describe.each(byTurn(verifiers))('$language', ({ language, missing, prepare }) => {
+describe.each(verifiers)('$language', ({ language, missing, prepare }) => {
   describe.skipIf(missing !== undefined && !isCi)(missing === undefined ? 'is here' : `cannot run: ${missing}`, () => {
     let verifier: ReadyVerifier
     beforeAll(() => {

@@ -1,14 +1,15 @@
-/** A wrong pattern in the settings of vitest would drop suites from CI, or let CI repeat a promise, without a failure. */
+/** A wrong path or pattern in the settings of vitest would drop tests from CI without a failure. */
 import { execFileSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 import { expect, test } from 'vitest'
+import * as lists from '../../config/lists.js'
+import config from '../../config/vitest.config.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 
-test('each test file is in exactly one project besides `oldest`, and all promises are found', () => {
+test('each test file is in exactly one project besides `oldest`, and each file of a list exists', () => {
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
-  const env = { ...process.env, MANDATE_TEST_TURN: 'all' }
-  const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot, env })
+  const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot })
   const listed: { file: string; projectName: string }[] = JSON.parse(String(output))
   const files = ['test', 'examples'].flatMap((folder) =>
     readdirSync(projectPath(folder), { recursive: true })
@@ -17,6 +18,12 @@ test('each test file is in exactly one project besides `oldest`, and all promise
   )
   const once = listed.filter(({ projectName }) => projectName !== 'oldest')
   expect(once.map(({ file }) => relative(projectRoot, file)).toSorted()).toEqual(files.toSorted())
-  expect(listed.filter(({ projectName }) => projectName === 'promises')).toHaveLength(8)
-  expect(listed.filter(({ projectName }) => projectName === 'oldest')).toHaveLength(8)
+  expect(Object.values(lists).flatMap((list) => list.filter((path) => !files.includes(path)))).toEqual([])
+})
+
+test('`npm test` and `.ci/run --all` together run every project but the measures, each once', () => {
+  const { scripts } = JSON.parse(readFileSync(projectPath('package.json'), 'utf8'))
+  const commands = `${scripts.test} ${readFileSync(projectPath('.ci', 'run'), 'utf8')}`
+  const named = [...commands.matchAll(/--project ([\w-]+)/g)].map(([, name]) => ({ test: { name } }))
+  expect(config.test?.projects).toMatchObject([...named, { test: { name: 'measures' } }])
 })

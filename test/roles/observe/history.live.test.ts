@@ -2,7 +2,7 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, historyTopic, Member } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
@@ -15,7 +15,7 @@ afterEach(async () => {
   for (const client of clients.splice(0)) await client.close({ timeoutMs: 3_000 })
 })
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('the history of a role', kind, (cluster) => {
     let topic: string
     beforeAll(async () => {

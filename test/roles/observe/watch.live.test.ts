@@ -9,7 +9,7 @@ import { aborted } from '../../support/aborted.js'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord, seenWaiting } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { JavaMember } from '../../system/interop/java-member.js'
@@ -75,7 +75,7 @@ function openClient(bootstrap: readonly string[], options: Omit<ClientOptions, '
   return client
 }
 
-describe.each(kindsByTurn())('$name', ({ name, kind }) => {
+describe.each(kinds())('$name', ({ name, kind }) => {
   describeWithKafka('roles that are watched', kind, (cluster) => {
     const topic = freshName('coordination')
     const clientOf = (

@@ -1,11 +1,10 @@
 /** The contract on the dev broker, through kafkajs's sockets. */
 import { afterAll, beforeAll, describe } from 'vitest'
-import { byTurn } from '../../support/turn.js'
 import { testContract } from './contract.js'
 import type { Target } from './target.js'
 import { devBrokerKinds } from './targets.js'
 
-describe.each(byTurn(devBrokerKinds))('$name', ({ facts, start }) => {
+describe.each(devBrokerKinds)('$name', ({ facts, start }) => {
   let target: Target
   beforeAll(async () => {
     target = await start()

@@ -5,7 +5,6 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { Child } from '../../support/child.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import { projectPath } from '../../support/project-root.js'
-import { byTurn } from '../../support/turn.js'
 import { fuzz } from './fuzz.js'
 import type { Results } from './programs/feed.js'
 
@@ -21,7 +20,7 @@ async function feed<Task extends keyof Results>(task: Task, file: string): Promi
   return (await child.next('fed')).results as Results[Task][]
 }
 
-describe.each(byTurn([files.slice(0, 2), files.slice(2)]).flat())('decoders of %s', (file) => {
+describe.each(files)('decoders of %s', (file) => {
   test(`bear mutations of their samples, SEED=${seed}`, async () => {
     const tallies = await feed('mutations', file)
     const sum = (key: 'accepted' | 'refused'): number => tallies.reduce((total, tally) => total + tally[key], 0)

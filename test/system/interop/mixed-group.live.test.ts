@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type RoleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
 import { Contest, deadlineOf, shortLease, tellTimes } from './contest.js'
@@ -39,7 +39,7 @@ interface TakeOver {
   readonly to: GroupTerm
 }
 
-describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
+describe.each(kinds())('mixed group: $name', ({ name, kind }) => {
   describeWithKafka('on one role', kind, (cluster) => {
     let contest: Contest
     beforeEach(async () => {

@@ -9,10 +9,9 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { decodeKey } from '../../../src/index.js'
 import { registeredMembers, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, rounds, testWhere } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { mintByHand } from '../../support/lookup.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { byTurn } from '../../support/turn.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
 import { Contest, deadlineOf, longLease, longTurns, steadyLease, tellTimes } from './contest.js'
 import type { Implementation } from './group-member.js'
@@ -28,7 +27,7 @@ const handOvers = rounds(2, 20)
 const crashes = 6
 
 // Each test starts up to five processes.
-describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
+describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
   describeWithKafka('on one role', kind, (cluster) => {
     let contest: Contest
     beforeEach(async () => {
@@ -38,7 +37,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
     discardGroupAfterEach()
 
     // A JVM's start is the dearest thing here, and the mixed group has one on both versions.
-    const opponents = isLongForm || kind.transactionVersion === 2 ? byTurn(ports) : (['go'] as const)
+    const opponents = isLongForm || kind.transactionVersion === 2 ? ports : (['go'] as const)
     for (const port of opponents) describeWithPorts(`ours and ${port}`, [port], () => withPort(port))
 
     function withPort(port: Port): void {

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { Child } from '../../support/child.js'
 import { eventually } from '../../support/eventually.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -12,7 +12,7 @@ import { pathIn, prepareServices } from './service.js'
 
 const program = 'test/fleet/programs/mortal-receiver.js'
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('release 0.5.0 and this version under a deadly message', kind, (cluster) => {
     const liveClient = useLiveClients(cluster)
     beforeAll(() => prepareServices(timersRelease, program))

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { stateHeader } from '../../../src/format/fleet/state.js'
 import { Child } from '../../support/child.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { committedRecords } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -17,7 +17,7 @@ type Deploy = readonly [Build, LoansSetup['migration']]
 const released: Deploy = [timersRelease, 'none']
 const withDown: Deploy = ['current', 'up and down']
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('a migration with down', kind, (cluster) => {
     beforeAll(() => prepareServices(timersRelease, program))
 

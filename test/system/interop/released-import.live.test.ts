@@ -7,7 +7,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { endRunningAfterEach, mandate, startMandate } from '../../cli/mandate.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { silentLogger } from '../../support/logger.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -19,7 +19,7 @@ const labels = ['m0', 'm1', 'm2', 'm3']
 /** The import's first transaction takes only one such message. */
 const padding = 'x'.repeat(900_000)
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('an import beside release 0.4.0', kind, (cluster) => {
     beforeAll(() => prepareServices(messagesRelease))
     endRunningAfterEach()

@@ -1,7 +1,7 @@
 /** A release and the current build, each as processes: each opens the other's state by partition, messages and timers. */
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { keyPartition } from '../../../src/format/partition.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { messagesRelease, releasesSince } from './older-build.js'
@@ -21,7 +21,7 @@ const [ann = '', bob = ''] = [0, 1].map((partition) =>
   [...'abcdefgh'].find((name) => keyPartition(Buffer.from(name), 2) === partition),
 )
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('a release and this version in a fleet by partition', kind, (cluster) => {
     beforeAll(() => Promise.all(releases.map((release) => prepareServices(release))))
 

@@ -16,7 +16,7 @@ import * as clients from '../../../src/index.js'
 import { namesIn, partitions } from '../../fleet/partitions/pods.js'
 import { eventually } from '../../support/eventually.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { committedRecords } from '../../support/live-member.js'
 import { projectPath } from '../../support/project-root.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -58,7 +58,7 @@ async function listening(): Promise<{ server: Server; url: string }> {
   return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
 }
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('release 0.3.0 and a fleet by partition', kind, (cluster) => {
     /** A process of the fleet `name`. It answers a request for `/ENTITY` with its id and the balance after a debit. */
     async function pod(library: Library, name: string, options: Options = {}): Promise<Pod> {

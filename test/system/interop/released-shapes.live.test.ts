@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { keyPartition } from '../../../src/format/partition.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { committedRecords, guardedTopic, valuesOf } from '../../support/live-member.js'
 import { headerText, type RawRecord } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -29,7 +29,7 @@ async function enter(services: () => readonly Service[], ledger: string, entity:
   }
 }
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('release 0.4.0 beside named timers and shapes', kind, (cluster) => {
     beforeAll(() => prepareServices(messagesRelease))
 

@@ -5,7 +5,6 @@ import { backgroundRuntime } from '../../../src/base/runtime.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { Child } from '../../support/child.js'
 import { percentile, rounds, tell } from '../../support/form.js'
-import { byTurn } from '../../support/turn.js'
 import { compactedCluster } from './compaction.js'
 import { gaugedNode, type Holding } from './holding.js'
 
@@ -59,7 +58,7 @@ const cycles = ['acquire and resign', 'open and close a client', 'open and close
 
 describe('nothing grows', { timeout: rounds(600_000, 3_600_000) }, () => {
   test.each([
-    ...byTurn(cycles).map((scenario) => [scenario, 'real', rounds(50, 10_000)] as const),
+    ...cycles.map((scenario) => [scenario, 'real', rounds(50, 10_000)] as const),
     ...cycles.map((scenario) => [scenario, 'virtual', rounds(100, 1_000)] as const),
     ['entities with new names', 'virtual', rounds(200, 5_000)],
     ['a minute of standby', 'virtual', rounds(30, 24 * 60)],

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { makeTopics } from '../../support/topics.js'
 import type { KafkaKind } from '../../tools/brokers/cluster.js'
 import { findProgram } from '../../tools/brokers/requirements.js'
@@ -17,7 +17,7 @@ import { type SecuredBroker, startSecuredBroker } from './secured-broker.js'
 import { trustCases } from './trust-cases.js'
 
 describeUnless(findProgram('openssl') === undefined ? 'no openssl on the PATH' : undefined, 'security', () => {
-  for (const { name, kind } of kindsByTurn()) describeWithBrokers(name, () => suite(kind))
+  for (const { name, kind } of kinds()) describeWithBrokers(name, () => suite(kind))
 })
 
 function suite(kind: KafkaKind): void {

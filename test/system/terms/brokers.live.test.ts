@@ -4,7 +4,7 @@ import type { ClientOptions } from '../../../src/index.js'
 import { type CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
-import { kindsByTurn, losesMarkers } from '../../support/kinds.js'
+import { kinds, losesMarkers } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { describeRoles } from '../../support/lookup.js'
 import {
@@ -200,7 +200,7 @@ async function writing(
   }
 }
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithOwnKafka('the only broker', { ...kind, overrides }, (own) => {
     const clientOf = clientsOf(own)
 
@@ -228,7 +228,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
   })
 })
 
-describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
+describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithOwnKafka('a broker that fails', { ...kind, overrides }, (own) => {
     const clientOf = clientsOf(own)
 

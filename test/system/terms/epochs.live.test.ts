@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, CoordinationClient, FencingToken } from '../../../src/index.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { guardedTopic, Member, oneRecord } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
@@ -80,7 +80,7 @@ async function expectRisingTerms({ bootstrap, topic }: Stage, role: string, toke
   }
 }
 
-describe.each(kindsByTurn())('epochs: $name', ({ name, kind }) => {
+describe.each(kinds())('epochs: $name', ({ name, kind }) => {
   describeWithKafka('a leader under the last epoch of its producer id', kind, (cluster) => {
     const stage = staged(() => cluster().bootstrap)
 
@@ -160,7 +160,7 @@ const overrides = {
   'transaction.remove.expired.transaction.cleanup.interval.ms': '1000',
 }
 
-describe.each(kindsByTurn({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
+describe.each(kinds({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
   describeWithOwnKafka('a transactional id that expires', { ...kind, overrides }, (cluster) => {
     const stage = staged(() => cluster().bootstrap)
 

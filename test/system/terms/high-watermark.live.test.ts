@@ -7,7 +7,7 @@ import type { Kafka } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import type { LeadershipState } from '../../../src/index.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { leadersOf, placedTopic, reorderReplicas } from '../../support/placement.js'
 import { onlyPartition, WireConnection, WireWriter } from '../../support/wire.js'
@@ -30,7 +30,7 @@ async function highWatermark(connection: WireConnection, topic: string, offset: 
 }
 
 /** It takes long, so the short form runs on the first kind only. */
-const suites = kindsByTurn({ nodes: 3 })
+const suites = kinds({ nodes: 3 })
 
 describe.each(suites)('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('a leader of the coordination topic that moves', kind, (cluster) => {

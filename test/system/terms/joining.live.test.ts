@@ -6,7 +6,7 @@ import { CoordinationClient, rolePartition } from '../../../src/index.js'
 import { percentile, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const partitions = 16
@@ -25,7 +25,7 @@ function rolesOfEachPartition(): readonly string[] {
   return [...roles.values()]
 }
 
-describe.each(kindsByTurn())('$name', ({ name, kind }) => {
+describe.each(kinds())('$name', ({ name, kind }) => {
   describeWithKafka('a partition that joins a running long poll', kind, (cluster) => {
     test('is read at once, by a leader and by an observer', async () => {
       const proxy = await startFrameProxy(cluster().bootstrap)

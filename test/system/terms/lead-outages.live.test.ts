@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { isLongForm, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { committedRecords, discardMembersAfterEach, guardedTopic, Member, valuesOf } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
@@ -15,7 +15,7 @@ const outagesMs = isLongForm ? [5_000, 30_000, 90_000] : [5_000]
 /** From the first broker that answers again until somebody works: elections of the brokers, back-offs, a lease, and a busy machine. */
 const longestReturnMs = 30_000
 
-describe.each(kindsByTurn())('$name', ({ name, kind }) => {
+describe.each(kinds())('$name', ({ name, kind }) => {
   describeWithOwnKafka('all brokers away', kind, (cluster) => {
     discardMembersAfterEach()
 

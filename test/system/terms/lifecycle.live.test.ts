@@ -8,7 +8,7 @@ import { isLongForm, rounds, tell } from '../../support/form.js'
 import type { Fault, RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../../support/live-member.js'
 import { describeRoles, mintByHand } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
@@ -57,7 +57,7 @@ const faultsOfResign: readonly Fault[] = [
   ...(isLongForm ? ([{ do: 'cut' }, { do: 'cutAnswer' }, { do: 'delayAnswer', ms: 300 }] as const) : []),
 ]
 
-describe.each(kindsByTurn())('lifecycle: $name', ({ name, kind }) => {
+describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
   describeWithKafka('an end', kind, (cluster) => {
     const topic = freshName('coordination')
     discardMembersAfterEach()

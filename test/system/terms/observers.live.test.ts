@@ -8,7 +8,7 @@ import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { makeTopic } from '../../support/hand-writer.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { silentLogger } from '../../support/logger.js'
 import { mintByHand } from '../../support/lookup.js'
@@ -22,7 +22,7 @@ const shortLease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }
 /** How long a stranger's pair has to stand before it is minted over. */
 const strangerStandsMs = 1_000
 
-describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
+describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('an observer', kind, (cluster) => {
     test('that comes late cannot tell how old a lease is until it is renewed, and knows its holder all the same', async () => {
       await using clients = new LiveClients(cluster().bootstrap, longLease)

@@ -18,7 +18,7 @@ import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coord
 import { tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, Member, partitionOfRole } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
@@ -30,7 +30,7 @@ const longLease = { leaseMs: 60_000, renewIntervalMs: 20_000, staggerMs }
 /** What requests may need on a busy machine. */
 const slackMs = 5_000
 
-describe.each(kindsByTurn())('after an outage: $name', ({ name, kind }) => {
+describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
   describeWithKafka('the members of a role', kind, (cluster) => {
     const topic = freshName('coordination')
     const undo: (() => Promise<unknown>)[] = []

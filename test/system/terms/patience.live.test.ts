@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import {
   activeController,
   coordinatorPartition,
@@ -21,7 +21,7 @@ import { findingsOf, firstWritesMs, SteadyWriter } from './steady-writer.js'
 const overrides = { 'broker.session.timeout.ms': '7000', 'broker.heartbeat.interval.ms': '500' }
 const writerCount = 8
 
-describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
+describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithOwnKafka('a broker that crashes', { ...kind, overrides }, (cluster) => {
     test('ends no term of a role that another coordinates', async () => {
       const { bootstrap, nodes } = cluster()

@@ -18,7 +18,7 @@ import {
   registrationRecord,
   writePlainly,
 } from '../../support/hand-writer.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { LiveClients, type WatchedLiveClient } from '../../support/live.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { who } from './who.js'
@@ -39,7 +39,7 @@ const badValues: readonly { readonly what: string; readonly value: Buffer }[] = 
   { what: '900 KB', value: large },
 ]
 
-describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
+describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('poison', kind, (cluster) => {
     test('of every kind leaves the role and its neighbours alone, and is reported by its offset', async () => {
       const { bootstrap } = cluster()

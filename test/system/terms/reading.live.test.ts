@@ -21,7 +21,7 @@ import {
   writePlainly,
 } from '../../support/hand-writer.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Ten times the aim of two seconds. */
@@ -189,7 +189,7 @@ const holes = ({ batches }: Shape): number =>
 /** The cleaner passes all the time, and segments are rolled at once. */
 const overrides = { 'log.cleaner.backoff.ms': '200', 'log.retention.check.interval.ms': '500' }
 
-describe.each(kindsByTurn())('a partition on $name', ({ name: kindName, kind }) => {
+describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
   describeWithOwnKafka('that', { ...kind, overrides }, (cluster) => {
     test.concurrent.each(scenes)('$name is read for what is committed in it', async (scene) => {
       const { bootstrap } = cluster()

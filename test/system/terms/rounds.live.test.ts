@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { Child, type ChildEvent } from '../../support/child.js'
 import { percentile, rounds, tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import type { Holding, RoundsSetup } from './programs/rounds.js'
 
@@ -62,7 +62,7 @@ async function run(setup: RoundsSetup): Promise<Outcome> {
   }
 }
 
-describe.each(kindsByTurn())('rounds of one process: $name', ({ name, kind }) => {
+describe.each(kinds())('rounds of one process: $name', ({ name, kind }) => {
   describeWithKafka('acquire and resign', kind, (cluster) => {
     test('leave nothing behind', async () => {
       const waits = 200
@@ -83,7 +83,7 @@ describe.each(kindsByTurn())('rounds of one process: $name', ({ name, kind }) =>
   })
 })
 
-describe.each(kindsByTurn())('the measurement of rounds: $name', ({ kind }) => {
+describe.each(kinds())('the measurement of rounds: $name', ({ kind }) => {
   describeWithKafka('of a process that leaks', kind, (cluster) => {
     test('sees what it keeps, and the warning', async () => {
       const setup = { brokers: cluster().bootstrap, topic: freshName('coordination'), waits: 1, rounds: 100, leak: 500 }

@@ -20,7 +20,7 @@ import { startFrameProxy } from '../../support/frame-proxy.js'
 import type { Pair } from '../../support/hand-made.js'
 import { HandMade, untilIdle } from '../../support/hand-made.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -31,7 +31,7 @@ import { outcomesOf } from './doubt.js'
 /** Long: nobody here gets a turn because a lease expired, unless the test says so. */
 const leaseMs = 60_000
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('schedules that broke earlier designs', kind, (cluster) => {
     const topic = freshName('coordination')
     discardMembersAfterEach()

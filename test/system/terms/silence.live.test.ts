@@ -7,7 +7,7 @@ import { isLongForm, tell } from '../../support/form.js'
 import type { Direction, FrameProxy } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { describeRoles } from '../../support/lookup.js'
 import { coordinatorPartition, leadersOf, placedTopic, transactionState } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -80,7 +80,7 @@ async function openProxy(brokers: readonly string[]): Promise<FrameProxy> {
   return proxy
 }
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('a network that', kind, (cluster) => {
     test('is gone ends a term within its lease, and every call by its own deadline', async () => {
       const { bootstrap } = cluster()
@@ -157,7 +157,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
   })
 })
 
-describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
+describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithKafka('a link to one broker that is gone', kind, (cluster) => {
     test.each<Fault>(isLongForm ? ['both', 'toBroker', 'toClient', 'reset'] : ['both', 'reset'])(
       '(%s) ends the terms that need it within their leases, and no other',

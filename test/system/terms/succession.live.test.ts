@@ -9,7 +9,7 @@ import { Child } from '../../support/child.js'
 import type { RoleInLog } from '../../support/coordination-topic.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, Member, monotonicNow, partitionOfRole } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -24,7 +24,7 @@ const queueLease = { leaseMs: 8_000, renewIntervalMs: 1_000, staggerMs: 4_000 }
 /** What happens "at once" may take this long on a busy machine; a turn or a lease that was waited for would take longer still. */
 const atOnceMs = 10_000
 
-const suites = kindsByTurn()
+const suites = kinds()
 
 /** The members in the order in which they led, from their committed leases. */
 function leadersInOrder({ leases }: RoleInLog): readonly string[] {

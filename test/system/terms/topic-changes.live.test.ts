@@ -12,7 +12,7 @@ import { CoordinationClient, isCoordinationError, type Leadership, rolePartition
 import { tell } from '../../support/form.js'
 import { makeTopic, registrationRecord, writePlainly } from '../../support/hand-writer.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kinds, kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { remakeTopic } from '../../support/topics.js'
 import { startCluster } from '../../tools/brokers/cluster.js'
 import { describeWithBrokers, describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -77,7 +77,7 @@ const changes: readonly Change[] = [
   },
 ]
 
-describe.each(kindsByTurn())('$name', ({ name: kindName, kind }) => {
+describe.each(kinds())('$name', ({ name: kindName, kind }) => {
   describeWithKafka('a coordination topic', kind, (cluster) => {
     test.concurrent.each(changes)('that is $name ends leaderships, waits and answers with TOPIC', async (scene) => {
       const { bootstrap } = cluster()

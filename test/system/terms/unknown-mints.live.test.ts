@@ -9,7 +9,7 @@ import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, pairIn, untilIdle } from '../../support/hand-made.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -24,7 +24,7 @@ const requestTimeoutMs = 3_000
 const longestAfterMintMs = 10 * 3_000
 const longestWithoutLeaderMs = 10 * 1_000
 
-describe.each(kindsByTurn())('$name', ({ kind }) => {
+describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('a mint in doubt', kind, (cluster) => {
     const topic = freshName('coordination')
     const settings = { topic, leaseMs, requestTimeoutMs }

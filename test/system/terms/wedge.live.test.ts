@@ -11,7 +11,7 @@ import { tell } from '../../support/form.js'
 import type { HandMadeRecord, Pair } from '../../support/hand-made.js'
 import { HandMade, pairOf } from '../../support/hand-made.js'
 import { batchesOf, leaseRecord, makeTopic } from '../../support/hand-writer.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { describeRoles } from '../../support/lookup.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
@@ -48,7 +48,7 @@ async function forgeAs(
 const pairOfLeader = (leadership: Leadership): Pair => pairOf(leadership.token.toString())
 const recordOf = (value: string): { value: string }[] => [{ value }]
 
-describe.each(kindsByTurn())('on $name, one record', ({ name: kindName, kind }) => {
+describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
   describeWithOwnKafka('in the name of the leader', kind, (cluster) => {
     test('with the highest epoch wedges its role, which is told with its remedies, and they fix it', async () => {
       const { bootstrap, nodes } = cluster()

@@ -9,7 +9,6 @@ import { describe, expect, test } from 'vitest'
 import { rounds, tell } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { Program } from '../../support/program.js'
-import { byTurn } from '../../support/turn.js'
 import { describeWithBrokers, describeWithKafka } from '../brokers/suites.js'
 
 const demo = 'build/test/tools/demo/main.js'
@@ -147,53 +146,49 @@ describe('the demo on a dev broker', () => {
   })
 })
 
-const onKafka = byTurn(['its own', 'named'])
-
-if (onKafka.includes('its own'))
-  describeWithBrokers('the demo on a Kafka of its own', () => {
-    test('holds, and ends its Kafka and its processes', async () => {
-      tell(`the demo took ${await expectHeldOnItsOwn('--kafka')} ms`)
-    })
-
-    test('ends its Kafka and its processes when it is interrupted', async () => {
-      await expectEndedByInterruption('--kafka')
-    })
+describeWithBrokers('the demo on a Kafka of its own', () => {
+  test('holds, and ends its Kafka and its processes', async () => {
+    tell(`the demo took ${await expectHeldOnItsOwn('--kafka')} ms`)
   })
 
-if (onKafka.includes('named'))
-  describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-    const inARow = rounds(1, 20)
+  test('ends its Kafka and its processes when it is interrupted', async () => {
+    await expectEndedByInterruption('--kafka')
+  })
+})
 
-    test(`holds ${inARow} times in a row, and removes its topics`, { timeout: inARow * oneRunMs }, async () => {
-      for (let round = 1; round <= inARow; round += 1) {
-        const startedAt = performance.now()
-        const program = new Program(demo, cluster().bootstrap)
-        try {
-          const [, suffix = ''] = await program.line(/compete for 'controller-(\w+)'$/)
-          await expectHeld(program)
-          expect((await topicsOf(cluster().bootstrap)).filter((topic) => topic.includes(suffix))).toEqual([])
-          tell(`round ${round} of the demo took ${Math.round(performance.now() - startedAt)} ms`)
-        } finally {
-          await program.end()
-        }
-      }
-    })
+describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+  const inARow = rounds(1, 20)
 
-    test('leaves no process behind when it is killed', async () => {
+  test(`holds ${inARow} times in a row, and removes its topics`, { timeout: inARow * oneRunMs }, async () => {
+    for (let round = 1; round <= inARow; round += 1) {
+      const startedAt = performance.now()
       const program = new Program(demo, cluster().bootstrap)
       try {
-        const pids = await memberPids(program)
-        await program.line(/node-\d leads/)
-        program.signal('SIGKILL')
-        await program.ended
-        const giveUpAt = performance.now() + 30_000
-        while (pids.some(isAlive) && performance.now() < giveUpAt) await delay(50)
-        expect(pids.filter(isAlive)).toEqual([])
+        const [, suffix = ''] = await program.line(/compete for 'controller-(\w+)'$/)
+        await expectHeld(program)
+        expect((await topicsOf(cluster().bootstrap)).filter((topic) => topic.includes(suffix))).toEqual([])
+        tell(`round ${round} of the demo took ${Math.round(performance.now() - startedAt)} ms`)
       } finally {
         await program.end()
       }
-    })
+    }
   })
+
+  test('leaves no process behind when it is killed', async () => {
+    const program = new Program(demo, cluster().bootstrap)
+    try {
+      const pids = await memberPids(program)
+      await program.line(/node-\d leads/)
+      program.signal('SIGKILL')
+      await program.ended
+      const giveUpAt = performance.now() + 30_000
+      while (pids.some(isAlive) && performance.now() < giveUpAt) await delay(50)
+      expect(pids.filter(isAlive)).toEqual([])
+    } finally {
+      await program.end()
+    }
+  })
+})
 
 describe('the demo without a Kafka', () => {
   test('says in one line that it could not reach the cluster it was given', async () => {

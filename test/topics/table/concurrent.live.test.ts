@@ -13,7 +13,7 @@ import type { ClaimerSetup } from '../../fleet/programs/claimer.js'
 import { Child } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { kindsByTurn } from '../../support/kinds.js'
+import { kinds } from '../../support/kinds.js'
 import type { RawRecord } from '../../support/raw-log.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -24,7 +24,7 @@ const timeoutMs = 120_000
 
 type Told = readonly [entity: string, outcome: 'won' | 'lost' | 'failed', detail: string]
 
-describe.each(kindsByTurn())('on $name', ({ kind }) => {
+describe.each(kinds())('on $name', ({ kind }) => {
   describeWithKafka('processes that claim the same entities', kind, (cluster) => {
     const topic = freshName('claims')
     const members: Child[] = []

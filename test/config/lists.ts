@@ -1,0 +1,91 @@
+/** Which slow test files run when. `README.md` in this folder says how to choose the lists for a new file. */
+
+/** `npm test` runs these: fencing, takeover, handover, unknown outcomes, fleets, shards, and the last release's surface. */
+export const promises: readonly string[] = [
+  'test/roles/term/crash.live.test.ts',
+  'test/roles/term/deposed.live.test.ts',
+  'test/roles/term/handover.live.test.ts',
+  'test/system/terms/deposed-java.live.test.ts',
+  'test/system/terms/unknown-outcomes.live.test.ts',
+  'test/fleet/takeover.live.test.ts',
+  'test/fleet/shards/exactly-once.live.test.ts',
+  'test/project/surface/surface.process.test.ts',
+]
+
+/** `.ci/run` runs these after `npm test`. */
+export const gate: readonly string[] = [
+  'test/system/sim/sim.process.test.ts',
+  'test/system/model/election-model.process.test.ts',
+  // The election on real Kafka.
+  'test/system/terms/succession.live.test.ts',
+  'test/system/terms/epochs.live.test.ts',
+  'test/roles/term/pause.live.test.ts',
+  'test/system/terms/late-writes.live.test.ts',
+  'test/system/interop/mixed-group.live.test.ts',
+  // The cluster in memory and real Kafka keep the same contract.
+  'test/system/conformance/kafka.live.test.ts',
+  'test/system/conformance/memory.process.test.ts',
+  // One owner after a missed abort.
+  'test/system/stale-replicas/missed-aborts.live.test.ts',
+  // A deploy of entities, and a rollback to the last release.
+  'test/entities/deploy.live.test.ts',
+  // A feed, a restore and an erasure.
+  'test/project/examples/transfers.live.test.ts',
+  'test/fleet/backup/disaster.live.test.ts',
+  'test/fleet/durable/erasure.live.test.ts',
+  // Jobs, with `mandate forget`. `surface` and the files above run the other subcommands.
+  'test/jobs/jobs.live.test.ts',
+  // From the packed package: README with the vectors, the tutorial, and every entry point.
+  'test/project/examples/readme.process.test.ts',
+  'test/project/docs/tutorial.process.test.ts',
+  'test/project/install/loading.process.test.ts',
+]
+
+/** These run a second time, on the oldest Kafka. */
+export const onOldestKafka: readonly string[] = [
+  ...promises.filter((path) => path.endsWith('.live.test.ts')),
+  'test/system/terms/late-writes.live.test.ts',
+]
+
+/** Each keeps one core busy, and would starve a test that waits on a real clock. */
+export const computing: readonly string[] = [
+  'test/cli/console/fleet-page.process.test.ts',
+  'test/cli/console/fleets.process.test.ts',
+  'test/cli/console/page.process.test.ts',
+  'test/entities/sustained-calls.process.test.ts',
+  'test/fleet/growth/growth.process.test.ts',
+  'test/fleet/routing/as-direct.process.test.ts',
+  'test/fleet/shards/churn.process.test.ts',
+  'test/jobs/crontab.process.test.ts',
+  'test/project/docs/api.process.test.ts',
+  'test/project/docs/exported-types.process.test.ts',
+  'test/project/docs/next.process.test.ts',
+  'test/project/docs/programs.process.test.ts',
+  'test/project/examples/nest.process.test.ts',
+  'test/project/golden-vectors/append-only.process.test.ts',
+  'test/project/golden-vectors/fleet-verifier.process.test.ts',
+  'test/project/golden-vectors/verifiers.process.test.ts',
+  'test/project/install/bundling.process.test.ts',
+  'test/project/install/package.process.test.ts',
+  'test/project/lint/ci-suites.process.test.ts',
+  'test/project/lint/globals.process.test.ts',
+  'test/project/lint/layers.process.test.ts',
+  'test/schema-registry/java.process.test.ts',
+  'test/schema-registry/protobuf/confluent.process.test.ts',
+  'test/system/conformance/memory.process.test.ts',
+  'test/system/health/callers.process.test.ts',
+  'test/system/hostile-bytes/decoders.process.test.ts',
+  'test/system/hostile-bytes/limits.process.test.ts',
+  'test/system/leaks/leaks.process.test.ts',
+  'test/system/model/election-model.process.test.ts',
+  'test/system/model/mutations.process.test.ts',
+  'test/system/sim/sim.process.test.ts',
+  'test/tools/bench/revision.process.test.ts',
+]
+
+/** Each needs all cores. Beside other files it runs out of time, or health is rightly bad. */
+export const alone: readonly string[] = [
+  'test/project/examples/webhooks.live.test.ts',
+  'test/system/sim/worlds.process.test.ts',
+  'test/tools/bench/bench.live.test.ts',
+]
