@@ -14,15 +14,14 @@ concurrency:
 
 jobs:
   test:
-    name: Node.js ${{ matrix.node }}, shard ${{ matrix.shard }}
+    name: Node.js ${{ matrix.node }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
         node: ["20.19", "22", "24", "26"]
-        shard: [1, 2, 3, 4, 5]
-    # .ci/run installs its tools as root on Debian, and Debian 13 has the Java 21 that it needs.
+    # .ci/run installs its tools as root on Debian.
     container:
       image: node:${{ matrix.node }}-trixie
       # Tests kill processes and wait until they are gone, so process 1 must reap orphans.
@@ -34,9 +33,4 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run --shard ${{ matrix.shard }}/5
-      # Only the long form installs the package from a git URL.
-      - if: matrix.shard == 1
-        run: npm run test:package
-        env:
-          MANDATE_TEST_FORM: long
+      - run: .ci/run

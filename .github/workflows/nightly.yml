@@ -9,11 +9,11 @@ permissions:
   contents: read
 
 jobs:
-  # A flaky file passes CI, and fails here.
   test:
-    name: All tests and variants
+    name: All tests
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 190
+    # Debian 13 has the Java 21 that the tests need.
     container:
       image: node:24-trixie
       # Tests kill processes and wait until they are gone, so process 1 must reap orphans.
@@ -25,7 +25,11 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run --all --no-repeat
+      - run: .ci/run --all
+      # Only the long form installs the package from a git URL.
+      - run: npm run test:package
+        env:
+          MANDATE_TEST_FORM: long
 
   faults:
     name: Known faults and long suites
@@ -53,7 +57,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        flags: [--wallets-only, --eager-cleaner, --transfers]
+        flags: [--wallets-only, --eager-cleaner, --transfers, --calls]
     container:
       image: node:24-trixie
       options: --init
@@ -96,23 +100,30 @@ jobs:
           name: soak
           path: build/soak/
 
+  worlds:
+    name: List the worlds of the simulation
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    container: node:24-trixie
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: node -p "'names=' + JSON.stringify(require('./test/system/sim/worlds.ts').worlds)" >> "$GITHUB_OUTPUT"
+
   # CI always runs the same seeds.
   seeds:
     name: New seeds of ${{ matrix.world }}
+    needs: worlds
     runs-on: ubuntu-latest
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { world: roles, runs: 5000 }
-          - { world: fleet, runs: 1000 }
-          - { world: durable, runs: 1000 }
-          - { world: partition, runs: 1000 }
-          - { world: messages, runs: 1000 }
-          - { world: lifecycle, runs: 1000 }
-          - { world: calls, runs: 1000 }
-          - { world: outage, runs: 1000 }
+        world: ${{ fromJSON(needs.worlds.outputs.names) }}
     container:
       image: node:24-trixie
       options: --init
@@ -125,7 +136,7 @@ jobs:
       - run: SEED=$(shuf -i 1000000-2000000000 -n 1) npm run test:sim
         env:
           WORLD: ${{ matrix.world }}
-          RUNS: ${{ matrix.runs }}
+          RUNS: ${{ matrix.world == 'roles' && 5000 || 1000 }}
           KEEP_GOING: 1
 
   coverage:
@@ -144,6 +155,7 @@ jobs:
       - shell: bash
         run: |
           source .ci/install
+          source .ci/install-more
           npm run test:coverage
       - if: ${{ !cancelled() }}
         run: cat coverage/folders.md >> "$GITHUB_STEP_SUMMARY"
