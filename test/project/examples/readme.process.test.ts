@@ -164,3 +164,8 @@ test('checks the vectors, by the bundled verifiers and by a port', async () => {
     stderr: expect.stringContaining('install Python'),
   })
 })
+
+test('prints the vectors, and verifies them', async () => {
+  const piped = await runIn(user, 'sh', ['-c', '"$0" vectors | "$0" vectors verify -', command])
+  expect(piped).toMatchObject({ code: 0, stdout: '672 vectors: 672 right\n' })
+})
