@@ -125,7 +125,13 @@ def bytes_():
 
 def files():
     again = [RECORDS[4], {"kind": "again", "entity": "acme"}, RECORDS[0], {"kind": "end", "isSnapshot": False}]
-    for name, entries in (("an empty fleet", [HEAD, END]), ("each record", [HEAD, *RECORDS, END]), ("live", [HEAD, *again])):
+    for name, entries in (
+        ("an empty fleet", [HEAD, END]),
+        ("each record", [HEAD, *RECORDS, END]),
+        ("live", [HEAD, *again]),
+        ("with terms", [HEAD, {**END, "termsBelow": 2**40, "fleetTopicId": "5f0c1d2e3a4b4c5d8e6f708192a3b4c5"}]),
+        ("with terms of a topic without an id", [HEAD, {**END, "termsBelow": 0}]),
+    ):
         text = encode_file(entries)
         expect(name, read_file(text.replace("\n", "\r\n")), f"{HEAD['id']}-{text[-11:-3]}")
         yield {"name": name, "entries": entries, "text": text, "identity": read_file(text)}

@@ -163,6 +163,8 @@ def loads():
             fields.append((4, struct.pack(">qq", due["due"], due["paused"]) + entities))
         value = load_bytes(*fields)
         yield {"name": name, "messages": {**counts, "stuckMessages": [stuck], **due}, "value": value.hex()}
+    messages = {**counts, "stuckMessages": [{**stuck, "method": "charge"}]}
+    yield {"name": "with a method", "messages": messages, "value": load_bytes((3, report), (5, string("charge"))).hex()}
 
 
 if __name__ == "__main__":

@@ -343,6 +343,19 @@ def attempts():
             '{"version":0,"failures":1,"caused":1,"deaths":1,"unfinished":2,"retryAt":1800000015000,"error":"ended",'
             '"policy":{"step":1,"error":"ended","nextAt":1800000060000}}',
         ),
+        (
+            "the sole suspect",
+            (0, 0, 0, 3),
+            {"isSoleSuspect": True},
+            '{"version":0,"failures":0,"caused":0,"deaths":0,"unfinished":3,"isSoleSuspect":true}',
+        ),
+        (
+            "alone beside slow calls",
+            (0, 0, 0, 4),
+            {"isSoleSuspect": True, "aloneIn": "c0ffee", "isBesideSlow": True},
+            '{"version":0,"failures":0,"caused":0,"deaths":0,"unfinished":4,"isSoleSuspect":true,"aloneIn":"c0ffee",'
+            '"isBesideSlow":true}',
+        ),
     ):
         fields = {**dict(zip(counts, given)), **more}
         expect(name, json.dumps({"version": 0, **fields}, separators=(",", ":"), ensure_ascii=False), text)

@@ -521,14 +521,14 @@ export function programOf(
     act: async (_, flags) => (await import('./subcommands/vectors.js')).printVectors(flags),
   })
   add<CheckVectorsFlags>(vectors, 'check', {
-    description: 'Lets another implementation recompute the vectors, and prints the differences.',
+    description: 'Lets this library or another implementation recompute the vectors, and prints the differences.',
     operands: {
-      '[command...]':
-        'reads the vectors and prints them recomputed (default: the bundled verifier, which needs python3)',
+      '[command...]': 'reads the vectors and prints them recomputed (default: check this library against every set)',
     },
     flags: {
       fleet: given("check those of the fleet's format"),
       partial: given('check only the vectors that it prints'),
+      timeoutMs: timeoutMs(60_000),
     },
     example: 'mandate vectors check -- ./port-vectors',
     // commander gives --fleet to `vectors`, wherever it stands.

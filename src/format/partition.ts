@@ -24,5 +24,10 @@ export function rolePartition(role: string, partitions: number): number {
 
 /** The partition in which Java's default partitioner puts a record with this key. */
 export function keyPartition(key: Uint8Array, partitions: number): number {
-  return (murmurhash.v2(key, kafkaSeed) & 0x7fffffff) % partitions
+  return (murmur2(key) & 0x7fffffff) % partitions
+}
+
+/** Kafka's hash, as a signed integer. */
+export function murmur2(bytes: Uint8Array): number {
+  return murmurhash.v2(bytes, kafkaSeed) | 0
 }

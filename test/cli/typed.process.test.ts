@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { describe, expect, test } from 'vitest'
+import { projectPath } from '../support/project-root.js'
 import { mandate } from './mandate.js'
 
 describe('without a broker', () => {
@@ -90,15 +91,35 @@ describe('what was typed', () => {
     }
   })
 
+  const python = `python3 -B '${projectPath('golden-vectors/verify/mandate_vectors.py')}' verify`
+  // It takes the vectors of one kind from its input.
+  const copying = (kind: string) => [
+    '--',
+    'sh',
+    '-c',
+    `v=$(cat); echo "$v" | ${python} | grep -v ^${kind}/; echo "$v" | grep ^${kind}/`,
+  ]
+
   test.each([
     ['a wrong vector', ['--', 'sed', '-e', 's/4242/4243/'], 1, 'leases/given: producer_id: 4243'],
+    ['an echo', ['--', 'cat'], 1, '672 vectors: 0 right, 672 differ'],
+    ["an echo of the fleet's vectors", ['--fleet', '--', 'cat'], 1, 'vectors: 0 right'],
+    ['a port that copies one kind', copying('leases'), 1, 'leases/given: bytes: a wrong result came back'],
+    ['a port that refuses all input', copying('malformed'), 1, 'a valid input came back as refused'],
+    [
+      'a port that hangs',
+      ['--timeout-ms', '200', '--', 'sh', '-c', 'sleep 600; :'],
+      1,
+      'keys/given-registration: not printed\nmandate: "sh" did not end within 200 ms',
+    ],
+    ['a port with its own inputs', ['--', 'cat', projectPath('golden-vectors/v0/vectors.tsv')], 0, '672 right'],
     ['a part', ['--', 'head', '-n', '3'], 1, '672 vectors: 2 right'],
-    ['a part, with --partial', ['--partial', '--', 'head', '-n', '3'], 0, '670 not checked'],
+    ['a part, with --partial', ['--partial', '--', 'sh', '-c', `${python} | sed 4,999d`], 0, '670 not checked'],
     ['a port that fails', ['--', 'sh', '-c', 'cat; exit 5'], 1, '"sh" ended with the exit code 5'],
     ['a port that prints nothing', ['true'], 1, 'The output of "true"'],
     ['a missing port', ['./no-such-port'], 127, '"./no-such-port" cannot be started'],
     ["a part of the fleet's vectors", ['--fleet', '--', 'sed', '$d'], 1, 'fleet-malformed/'],
-    ['the flags of a port', ['--', 'sh', '-c', 'cat', '--fleet', '--version'], 0, '672 vectors: 672 right'],
+    ['the flags of a port', ['--', 'sh', '-c', python, '--fleet', '--version'], 0, '672 vectors: 672 right'],
     ['--notes', ['--notes'], 2, 'cannot be checked'],
   ])('vectors check judges %s', async (_what, words, exitCode, text) => {
     const { code, stdout, stderr } = await mandate(['vectors', 'check', ...words])

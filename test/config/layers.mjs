@@ -16,7 +16,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,names}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/{discard,forget}.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/{discard,forget}.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,stream,tls,tty,zlib}'
 
 const layers = {
@@ -88,6 +88,7 @@ const layers = {
   'testing/': `${allOfClient} entities/ fleet/{durable,messages}/ fleet/internals.ts fleet/entities/handle.ts fleet/shards/shard-set.ts testing/** ${recordBuffer}`,
   'cli/console/page/': '',
   'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
+  'cli/vectors/library/': `${sendsRequests} fleet/** testing/index.ts node:assert`,
   'cli/': `${inCli} ${nodeOfCli} npm:{commander,pino}`,
 }
 

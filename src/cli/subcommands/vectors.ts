@@ -1,13 +1,12 @@
-/** `mandate vectors`: prints the golden vectors of a format, or compares those of another implementation with them. Needs no cluster. */
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { thrownMessage } from '../../base/errors.js'
 import { CommandError, exitCodes, usageError } from '../exit-codes.js'
-import { writeError } from '../output/standard-error.js'
 import { writeOutput } from '../output/standard-output.js'
+import { alterVectors } from '../vectors/altered.js'
 import { compareVectors, folderOf, summaryOf, type VectorsReport } from '../vectors/compare.js'
+import { runPort } from '../vectors/port.js'
 
 export interface VectorsFlags {
   readonly fleet?: boolean
@@ -18,9 +17,7 @@ export interface VerifyVectorsFlags {
   readonly partial?: boolean
 }
 
-export type CheckVectorsFlags = VerifyVectorsFlags & Pick<VectorsFlags, 'fleet'>
-
-const longestOutputBytes = 2 ** 27
+export type CheckVectorsFlags = VerifyVectorsFlags & Pick<VectorsFlags, 'fleet'> & { readonly timeoutMs: number }
 
 /** Prints the file of the published vectors: those of the coordination format, of the fleet's, or of notes. */
 export function printVectors({ fleet, notes }: VectorsFlags): number {
@@ -43,43 +40,44 @@ export function verifyVectors(file: string, flags: VerifyVectorsFlags): number {
   return printReport(report)
 }
 
-/** Gives the vectors to the command of a port, or else to the bundled verifier, and compares what it prints. */
-export function checkVectors(port: readonly string[], flags: CheckVectorsFlags & VectorsFlags): number {
+/** Checks the command of a port, or else this library. */
+export async function checkVectors(port: readonly string[], flags: CheckVectorsFlags & VectorsFlags): Promise<number> {
   if (flags.notes)
-    throw usageError('The vectors of --notes cannot be checked; print them with: mandate vectors --notes')
-  const isBundled = port.length === 0
-  const verifier = shipped('verify', flags.fleet ? 'fleet_vectors.py' : 'mandate_vectors.py')
-  // -B keeps Python from writing its cache into the package.
-  const [command = '', ...words] = isBundled ? ['python3', '-B', verifier, 'verify'] : port
-  if (command === '') throw usageError('The command is empty; give the command of your port after --')
-  const name = JSON.stringify(command)
+    throw usageError('The vectors of --notes cannot be checked alone; print them with: mandate vectors --notes')
+  if (port.length === 0) return await checkLibrary(flags)
+  if (port[0] === '') throw usageError('The command is empty; give the command of your port after --')
+  const name = JSON.stringify(port[0])
   const input = published(flags.fleet ? 'fleet-v0' : 'v0')
-  const { pid, error, status, signal, stdout, stderr } = spawnSync(command, words, {
-    input,
-    stdio: ['pipe', 'pipe', isBundled ? 'pipe' : 'inherit'],
-    maxBuffer: longestOutputBytes,
-  })
-  const { code }: Partial<NodeJS.ErrnoException> = error ?? {}
-  if (!pid) {
-    const wayOut = isBundled
-      ? 'install Python 3.8 or newer, or give the command of a port after --'
-      : 'give an executable file or a command of PATH, with each argument as its own word'
-    throw new CommandError(
-      code === 'ENOENT' ? exitCodes.notFound : exitCodes.notExecutable,
-      `${name} cannot be started (${code}); ${wayOut}`,
-    )
-  }
-  if (code === 'ENOBUFS')
-    throw new CommandError(exitCodes.failed, `${name} printed over ${longestOutputBytes} bytes; print each vector once`)
-  // A broken pipe is no failure: a port may have its own copy of the inputs.
-  const report = compareVectors(input, stdout, flags)
-  const outcome = report.kind === 'compared' ? printReport(report) : exitCodes.failed
-  if (status !== 0) {
-    if (isBundled) writeError(String(stderr))
-    throw new CommandError(exitCodes.failed, `${name} ended with ${signal ?? `the exit code ${status}`}`)
+  const { printed, problem } = await runPort(port, input, flags.timeoutMs, 'inherit')
+  const report = compareVectors(input, printed, { partial: flags.partial === true && problem === undefined })
+  if (problem !== undefined) {
+    if (report.kind === 'compared') printReport(report)
+    else writeOutput(`${/\n([^\t]*)/.exec(input)?.[1]}: not printed\n`)
+    throw new CommandError(exitCodes.failed, `${name} ${problem}`)
   }
   if (report.kind === 'unreadable') throw new CommandError(exitCodes.failed, `The output of ${name}: ${report.reason}`)
-  return outcome
+  if (report.findings.length > 0) return printReport(report)
+  const altered = alterVectors(input)
+  // A correct port may complain of these lines, and fail.
+  const again = await runPort(port, altered.text, flags.timeoutMs, 'ignore')
+  if (again.isCut) throw new CommandError(exitCodes.failed, `With wrong results in its input, ${name} ${again.problem}`)
+  const findings = altered.copiesIn(again.printed)
+  return printReport({ ...report, right: report.right - findings.length, findings })
+}
+
+async function checkLibrary({ fleet }: VectorsFlags): Promise<number> {
+  const { checkSet, checksOfSets, vectorsOfSet } = await import('../vectors/library/sets.js')
+  let code: number = exitCodes.ok
+  for (const set of fleet ? ['fleet-v0'] : Object.keys(checksOfSets)) {
+    const vectors = vectorsOfSet(set, published)
+    const { right, improved, faults } = await checkSet(set, vectors)
+    const counts = [`${right} right`]
+    if (faults.length > 0) counts.push(`${faults.length} differ`)
+    if (improved > 0) counts.push(`${improved} left out, because this library improves their rules`)
+    writeOutput([...faults, `${set}: ${vectors.length} vectors: ${counts.join(', ')}\n`].join('\n'))
+    if (faults.length > 0) code = exitCodes.failed
+  }
+  return code
 }
 
 function printReport(report: VectorsReport): number {
@@ -88,11 +86,7 @@ function printReport(report: VectorsReport): number {
   return report.findings.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-function published(folder: 'v0' | 'fleet-v0' | 'notes-v0', file = 'vectors.tsv'): string {
-  return readFileSync(shipped(folder, file), 'utf8')
-}
-
-function shipped(folder: string, file: string): string {
+function published(folder: string, file = 'vectors.tsv'): string {
   const manifest = createRequire(import.meta.url).resolve('mandate/package.json')
-  return join(manifest, '..', 'golden-vectors', folder, file)
+  return readFileSync(join(manifest, '..', 'golden-vectors', folder, file), 'utf8')
 }

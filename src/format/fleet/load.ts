@@ -23,9 +23,11 @@ import { formatVersion, readVersion } from '../version.js'
 import {
   encodeDueReport,
   encodeMessageReport,
+  encodeStuckMethods,
   type MessageReport,
   readDueReport,
   readMessageReport,
+  readStuckMethods,
 } from './message-report.js'
 import {
   atLeast,
@@ -74,7 +76,7 @@ export function utilisationOf(row: Pick<LoadRow, 'axes'> | undefined): number {
 const steps = 1000
 const entitySteps = 1_000_000
 /** The golden vectors use the tag 2 as one that no reader knows. */
-const tags = ['stranded', 'hottest', undefined, 'messages', 'due'] as const
+const tags = ['stranded', 'hottest', undefined, 'messages', 'due', 'methods'] as const
 
 /** The bytes of a load row. Throws `CONFIG` for a field that does not fit. */
 export function encodeLoadRow(row: LoadRow): Uint8Array {
@@ -84,6 +86,7 @@ export function encodeLoadRow(row: LoadRow): Uint8Array {
     undefined,
     row.messages && encodeMessageReport(row.messages),
     row.messages && encodeDueReport(row.messages),
+    row.messages && encodeStuckMethods(row.messages),
   ])
   const writer = byteWriter(34 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -118,7 +121,10 @@ export function decodeLoadRow(bytes: Uint8Array): LoadRow {
   const hottest = contentOf(fields, 'hottest', readHottest) ?? []
   const messages = contentOf(fields, 'messages', readMessageReport)
   const due = contentOf(fields, 'due', readDueReport)
-  return { ...row, stranded, hottest, ...(messages !== undefined && { messages: { ...messages, ...due } }) }
+  const methods = contentOf(fields, 'methods', readStuckMethods) ?? []
+  if (messages === undefined) return { ...row, stranded, hottest }
+  const stuckMessages = messages.stuckMessages.map((one, at) => (methods[at] ? { ...one, method: methods[at] } : one))
+  return { ...row, stranded, hottest, messages: { ...messages, ...due, stuckMessages } }
 }
 
 function writeRate(writer: ByteWriter, field: string, rate: number): void {

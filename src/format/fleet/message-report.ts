@@ -10,6 +10,8 @@ export interface StuckMessage {
   readonly entity: string
   /** Identifies the message. Pass it to `Fleet.discard` to delete the message. */
   readonly id: string
+  /** The method that the message runs, if it names one. */
+  readonly method?: string
   /** How many attempts to receive the message have failed, at least. */
   readonly attempts: number
   /** The first 300 characters of the last error's message. It may hold your users' data. */
@@ -116,6 +118,35 @@ export function readDueReport(reader: ByteReader, field: string): DueReport {
   return { due, mostDue, paused }
 }
 
+/** The methods of the stuck messages, in their order. A message without one has an empty text. */
+export function encodeStuckMethods({ stuckMessages }: MessageReport): Uint8Array | undefined {
+  if (stuckMessages.every(({ method }) => method === undefined)) return undefined
+  const names = stuckMessages.map(({ method = '' }) => utf8(method))
+  const writer = byteWriter(names.reduce((size, name) => size + 2 + name.byteLength, 0))
+  for (const name of names) writeString(writer, name)
+  return writer.bytes
+}
+
+/** Uses up the reader. @throws `FORMAT` */
+export function readStuckMethods(reader: ByteReader, field: string): readonly string[] {
+  const methods: string[] = []
+  while (reader.offset < reader.end) methods.push(readText(reader, field, maxErrorBytes))
+  return methods
+}
+
+/** Names a message for people, as in `4fQz (deposit) to 'carol'`. */
+export function messageText({
+  entity,
+  id,
+  method,
+}: {
+  readonly entity: string
+  readonly id: string
+  readonly method?: string | undefined
+}): string {
+  return `${id}${method === undefined ? '' : ` (${method})`} to '${entity}'`
+}
+
 export function mostDueOf(entities: readonly DueEntity[]): readonly DueEntity[] {
   return entities
     .toSorted((one, next) => next.due - one.due || (one.entity < next.entity ? -1 : 1))
@@ -123,8 +154,8 @@ export function mostDueOf(entities: readonly DueEntity[]): readonly DueEntity[] 
 }
 
 /** A sentence without its full stop, for people. */
-export function stuckText({ entity, id, attempts, error }: StuckMessage): string {
-  return `The message ${id} to '${entity}' has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${error}`
+export function stuckText({ attempts, error, ...message }: StuckMessage): string {
+  return `The message ${messageText(message)} has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${error}`
 }
 
 /** A sentence without its full stop, for people. */

@@ -27,3 +27,9 @@ export function instructionIn(body: unknown): Instruction | undefined {
   if (typeof method === 'string') return { kind: 'method', method, input }
   return typeof erase === 'string' ? { kind: 'erase', digest: erase } : { kind: 'unknown' }
 }
+
+/** The start of the name of the method that a body runs, for people. */
+export function methodIn(body: unknown): string | undefined {
+  const instruction = instructionIn(body)
+  return instruction?.kind === 'method' ? [...instruction.method.slice(0, 200)].slice(0, 100).join('') : undefined
+}

@@ -148,21 +148,22 @@ test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
   expect(line).toBe(isLive ? 'greeter is led by pod-1' : 'greeter has no live leader: expired')
 })
 
-test('checks the vectors, by the bundled verifiers and by a port', async () => {
+test('checks the vectors, of this library and of a port', async () => {
   const before = filesIn(installed)
-  writeFileSync(join(user, 'your-port'), '#!/bin/sh\ncat', { mode: 0o755 })
+  writeFileSync(
+    join(user, 'your-port'),
+    `#!/bin/sh\npython3 -B '${installed}/golden-vectors/verify/mandate_vectors.py' verify`,
+    { mode: 0o755 },
+  )
   const commands = blockOf(sectionOf('README.md', "## Check another port's vectors"), 'sh')
   expect(await runIn(user, 'sh', ['-ec', commands])).toMatchObject({
     code: 0,
-    stdout: '672 vectors: 672 right\n'.repeat(2),
+    stdout: expect.stringMatching(/^(\S+: \d+ vectors: \d+ right.*\n){11}672 vectors: 672 right\n$/),
   })
   const check = ['node_modules/.bin/mandate', 'vectors', 'check']
   expect(await runIn(user, process.execPath, [...check, '--fleet'])).toMatchObject({ code: 0, stderr: '' })
   expect(filesIn(installed)).toEqual(before)
-  expect(await runIn(user, 'env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({
-    code: 127,
-    stderr: expect.stringContaining('install Python'),
-  })
+  expect(await runIn(user, 'env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({ code: 0, stderr: '' })
 })
 
 test('prints the vectors, and verifies them', async () => {

@@ -6,52 +6,25 @@
  * hand for each rule, and no rule may be left out.
  */
 import { describe, expect, it } from 'vitest'
-import { type DecisionOutcome, ourDecision, ourFold, type Staging, usualStaging } from './ours.js'
+import {
+  type DecisionOutcome,
+  type DecisionVector,
+  type FoldVector,
+  improvedRules,
+  ourDecision,
+  ourFold,
+} from '../../../src/cli/vectors/library/shared-rules.js'
 import { type Parity, readParity } from './parity.js'
-import { type DecisionVector, type FoldVector, vectorsOf } from './vectors.js'
+import { vectorsOf } from './vectors.js'
 
 const parity = readParity()
 const folds = vectorsOf<FoldVector>('folds')
 const decisions = vectorsOf<DecisionVector>('decisions')
 const rules = [...new Set([...folds, ...decisions].map((vector) => vector.rule))]
 
-const stagings: Readonly<Record<string, Partial<Staging>>> = {
-  register: { registered: 'not-yet', leaseOf: 'predecessor' },
-  'register-again': { registered: 'gone', leaseOf: 'self' },
-  'restarted-member': { registered: 'not-yet' },
-  hold: { leaseOf: 'self' },
-  'own-live-lease': { leaseOf: 'predecessor' },
-  'own-id-other-token': {},
-  'own-token-other-name': {},
-  'slot-after-lease': {},
-  'holder-not-registered': {},
-  'names-as-bytes': {},
-  'expired-own-lease': { leaseOf: 'self' },
-  'late-registration': {},
-  'far-rank': {},
-  'deadline-before-grant': {},
-  'long-lease': {},
-  'wall-clock': { leaseRead: 'now' },
-  'vacant-first': {},
-  'vacant-rank': {},
-  'after-resignation': { resigned: true },
-}
-
-function ours(vector: DecisionVector): DecisionOutcome {
-  const staging = stagings[vector.rule]
-  if (staging === undefined) throw new Error(`No staging is known for the rule ${vector.rule}`)
-  return ourDecision(vector, { ...usualStaging, ...staging })
-}
-
-const isEqual = ({ rule }: { readonly rule: string }): boolean => parity.get(rule)?.ours === 'equal'
-
 describe('the parity table', () => {
   it('has one row for each rule that vectors have, and no other', () => {
     expect([...parity.keys()].sort()).toStrictEqual(rules.toSorted())
-  })
-
-  it('knows of each rule what its decisions leave open', () => {
-    expect(Object.keys(stagings).sort()).toStrictEqual([...new Set(decisions.map(({ rule }) => rule))].sort())
   })
 
   it('calls each rule equal that is, and no other', () => {
@@ -61,6 +34,7 @@ describe('the parity table', () => {
     ])
     const said = rules.filter((rule) => parity.get(rule)?.ours === 'differs')
     expect([...differing].sort()).toStrictEqual(said.toSorted())
+    expect([...improvedRules].sort()).toStrictEqual(said.toSorted())
   })
 
   it('holds enough vectors', () => {
@@ -77,21 +51,9 @@ function sameFold(vector: FoldVector): boolean {
 }
 
 function sameDecision(vector: DecisionVector): boolean {
-  const outcome = ours(vector)
+  const outcome = ourDecision(vector)
   return outcome.decision === vector.decision && outcome.instant === vector.instant
 }
-
-describe('folds of the rules that are equal', () => {
-  it.each(folds.filter(isEqual))('$rule: $id', (vector) => {
-    expect(ourFold(vector)).toStrictEqual({ lease: vector.lease, roster: vector.roster })
-  })
-})
-
-describe('decisions of the rules that are equal', () => {
-  it.each(decisions.filter(isEqual))('$rule: $id', (vector) => {
-    expect(ours(vector)).toStrictEqual({ decision: vector.decision, instant: vector.instant })
-  })
-})
 
 /** What the library decides on the vector that a row names. Written by hand, next to what the vector says. */
 const shown: Readonly<Record<string, DecisionOutcome>> = {
@@ -131,7 +93,7 @@ describe('a rule that differs is seen to', () => {
     if (found?.rule !== rule) throw new Error(`${vector} is no vector of ${rule}`)
     const expected = shown[vector]
     if (expected === undefined) throw new Error(`What the library does with ${vector} is not written down`)
-    expect(ours(found)).toStrictEqual(expected)
+    expect(ourDecision(found)).toStrictEqual(expected)
     expect(expected.decision).not.toBe(found.decision)
   })
 

@@ -12,41 +12,6 @@ export function vectorsOf<T>(file: string): (T & { id: string })[] {
   return JSON.parse(readVectorsFile('v0', `${file}.json`))
 }
 
-export interface LeaseFields {
-  readonly member: string
-  readonly producer_id: string
-  readonly producer_epoch: number
-  readonly granted_at: string
-  readonly deadline: string
-}
-
-export interface FoldVector {
-  readonly id: string
-  readonly rule: string
-  readonly role: string
-  readonly records: readonly { readonly offset: string; readonly key: string; readonly value: string | null }[]
-  readonly lease: (LeaseFields & { readonly offset: string }) | null
-  readonly roster: readonly {
-    readonly member: string
-    readonly offset: string
-    readonly registered_at: string
-    readonly rank: number | null
-  }[]
-}
-
-export interface DecisionVector {
-  readonly id: string
-  readonly rule: string
-  readonly self: string
-  readonly holds: string | null
-  readonly lease: LeaseFields | null
-  readonly roster: readonly { readonly member: string; readonly offset: string; readonly registered_at: string }[]
-  readonly now: string
-  readonly stagger_ms: number
-  readonly decision: 'register' | 'hold' | 'challenge' | 'wait'
-  readonly instant: string | null
-}
-
 /** Bytes of lower-case hex. */
 export function unhex(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, 'hex'))

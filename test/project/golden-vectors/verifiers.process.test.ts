@@ -340,3 +340,18 @@ describe('npm run vectors', () => {
     expect(vectors(['verify', dirname(folder)]).code).toBe(2)
   })
 })
+
+test.for([...verifiers, fleetVerifier])('mandate vectors check passes $language', (verifier, { skip }) => {
+  skip(verifier.missing !== undefined)
+  const words = [
+    'vectors',
+    'check',
+    ...(verifier === fleetVerifier ? ['--fleet'] : []),
+    '--',
+    ...verifier.prepare().command,
+  ]
+  const { status, stdout } = spawnSync(process.execPath, [projectPath('dist/cli/main.js'), ...words], {
+    encoding: 'utf8',
+  })
+  expect([status, stdout]).toEqual([0, expect.stringMatching(/^(\d+) vectors: \1 right\n$/)])
+})

@@ -20,6 +20,7 @@ export interface VerifierRun {
 
 /** A verifier that can be run here. */
 export interface ReadyVerifier {
+  readonly command: readonly string[]
   /** Runs it over the bytes of a `vectors.tsv`, given on its standard input, or over a file that `more` arguments name. */
   run(lines: Uint8Array, more?: readonly string[]): VerifierRun
 }
@@ -103,6 +104,7 @@ function verifierOf(recipe: Recipe): Verifier {
       const folder = compiled(recipe, source)
       const [program, ...args] = recipe.command(source, folder, classpath)
       return {
+        command: [findProgram(program) ?? program, ...args],
         run: (lines, more = []) => {
           const { error, stdout, stderr, status } = spawnSync(findProgram(program) ?? program, [...args, ...more], {
             input: lines,

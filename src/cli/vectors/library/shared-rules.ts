@@ -1,24 +1,75 @@
 /**
- * What this library makes of a fold or a decision of the shared rules, in the words of the vectors.
+ * Computes a fold or a decision of the shared rules with this library's code, in the words of the vectors.
  *
  * A vector knows offsets and wall clocks; the library goes by receipts on its own monotonic clock and by the headers of batches and
  * records. The staging says what of that a vector leaves open. Nothing here computes an expected value.
  */
-import { expiryOf } from '../../../src/election/lease-entry.js'
-import type { Receipt } from '../../../src/election/receipt.js'
-import { type LogRecord, readRecord } from '../../../src/election/record.js'
-import { applyRecord, emptyRoleState, type RoleState } from '../../../src/election/role-state.js'
-import { evaluate, holderOf, roster, type Self } from '../../../src/election/succession.js'
-import { encodeIncarnation, type Incarnation, incarnationHeader } from '../../../src/format/headers.js'
-import { decodeKey, encodeKey } from '../../../src/format/key.js'
-import { decodeLease, encodeLease } from '../../../src/format/lease.js'
-import { parseMemberId, parseRole } from '../../../src/format/names.js'
-import { encodeRegistration } from '../../../src/format/registration.js'
-import { FencingToken } from '../../../src/format/token.js'
-import { isTombstone } from '../../../src/format/tombstone.js'
-import { type DecisionVector, type FoldVector, unhex } from './vectors.js'
+import { expiryOf } from '../../../election/lease-entry.js'
+import type { Receipt } from '../../../election/receipt.js'
+import { type LogRecord, readRecord } from '../../../election/record.js'
+import { applyRecord, emptyRoleState, type RoleState } from '../../../election/role-state.js'
+import { evaluate, holderOf, roster, type Self } from '../../../election/succession.js'
+import { encodeIncarnation, type Incarnation, incarnationHeader } from '../../../format/headers.js'
+import { decodeKey, encodeKey } from '../../../format/key.js'
+import { decodeLease, encodeLease } from '../../../format/lease.js'
+import { parseMemberId, parseRole } from '../../../format/names.js'
+import { encodeRegistration } from '../../../format/registration.js'
+import { FencingToken } from '../../../format/token.js'
+import { isTombstone } from '../../../format/tombstone.js'
+import { unhex } from './check.js'
 
-/** What a fold vector says came out. */
+export interface LeaseFields {
+  readonly member: string
+  readonly producer_id: string
+  readonly producer_epoch: number
+  readonly granted_at: string
+  readonly deadline: string
+}
+
+export interface FoldVector {
+  readonly id: string
+  readonly rule: string
+  readonly role: string
+  readonly records: readonly { readonly offset: string; readonly key: string; readonly value: string | null }[]
+  readonly lease: (LeaseFields & { readonly offset: string }) | null
+  readonly roster: readonly {
+    readonly member: string
+    readonly offset: string
+    readonly registered_at: string
+    readonly rank: number | null
+  }[]
+}
+
+export interface DecisionVector {
+  readonly id: string
+  readonly rule: string
+  readonly self: string
+  readonly holds: string | null
+  readonly lease: LeaseFields | null
+  readonly roster: readonly { readonly member: string; readonly offset: string; readonly registered_at: string }[]
+  readonly now: string
+  readonly stagger_ms: number
+  readonly decision: 'register' | 'hold' | 'challenge' | 'wait'
+  readonly instant: string | null
+}
+
+/** The rules in which this library differs on purpose. `docs/reference/port-rules.md` says how. */
+export const improvedRules: ReadonlySet<string> = new Set([
+  'holder-registered-again',
+  'register-again',
+  'restarted-member',
+  'own-id-other-token',
+  'own-token-other-name',
+  'expired-own-lease',
+  'late-registration',
+  'far-rank',
+  'deadline-before-grant',
+  'long-lease',
+  'wall-clock',
+  'vacant-rank',
+  'after-resignation',
+])
+
 export type FoldOutcome = Pick<FoldVector, 'lease' | 'roster'>
 
 /** The library's fold of the vector's records, each written as its own port would: leases in a transaction under their token. */
@@ -72,8 +123,8 @@ function foldOutcome(state: RoleState): FoldOutcome {
   }
 }
 
-/** What a decision vector leaves open, and this library asks. */
-export interface Staging {
+/** The facts that a decision vector leaves open, and that this library needs. */
+interface Staging {
   /** Who wrote the lease: another port, `self`, an earlier process of the same id. */
   readonly leaseOf: 'other-port' | 'self' | 'predecessor'
   /** Whether this process registered. `gone`: it did, and the registration in the vector's roster is no more, if there is one. */
@@ -84,18 +135,30 @@ export interface Staging {
   readonly resigned: boolean
 }
 
-export const usualStaging: Staging = {
+const usualStaging: Staging = {
   leaseOf: 'other-port',
   registered: 'yes',
   leaseRead: 'when-granted',
   resigned: false,
 }
 
-/** What a decision vector says came out. */
+/** By rule, where the usual staging does not fit. */
+const stagings: Readonly<Record<string, Partial<Staging>>> = {
+  register: { registered: 'not-yet', leaseOf: 'predecessor' },
+  'register-again': { registered: 'gone', leaseOf: 'self' },
+  'restarted-member': { registered: 'not-yet' },
+  hold: { leaseOf: 'self' },
+  'own-live-lease': { leaseOf: 'predecessor' },
+  'expired-own-lease': { leaseOf: 'self' },
+  'wall-clock': { leaseRead: 'now' },
+  'after-resignation': { resigned: true },
+}
+
 export type DecisionOutcome = Pick<DecisionVector, 'decision' | 'instant'> | { readonly decision: 'superseded' }
 
 /** The library's decision. Registrations are read at the instant that they name. */
-export function ourDecision(vector: DecisionVector, staging: Staging): DecisionOutcome {
+export function ourDecision(vector: DecisionVector): DecisionOutcome {
+  const staging = { ...usualStaging, ...stagings[vector.rule] }
   const own = vector.roster.find((entry) => entry.member === vector.self)
   // Instants are counted from one near those that matter, since the library's are no 64-bit integers.
   const origin = BigInt(vector.lease?.granted_at ?? own?.registered_at ?? vector.now)

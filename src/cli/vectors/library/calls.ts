@@ -1,0 +1,66 @@
+/** Checks this library against the vectors of calls. */
+import {
+  type CallRequest,
+  type CallResponse,
+  callPath,
+  decodeCallRequest,
+  decodeCallResponse,
+  encodeCallRequest,
+  encodeCallResponse,
+  failureIdOf,
+  fingerprintOf,
+  refusalSubject,
+  signatureOf,
+} from '../../../format/fleet/call.js'
+import { decodeLoadRow, encodeLoadRow } from '../../../format/fleet/load.js'
+import { decodeMemberRow, encodeMemberRow } from '../../../format/fleet/member.js'
+import { erasureBody, erasureTimer, instructionIn, methodBody } from '../../../format/fleet/method-body.js'
+import { fingerprintDigest } from '../../../format/fleet/state.js'
+import { bothWays, type Checks, type Fields, refuses, same, unhex } from './check.js'
+
+type Signed = Fields<'key' | 'body' | 'signature'> & { readonly fields: Readonly<Record<string, unknown>> }
+
+export const callChecks: Checks = {
+  requests({
+    fleet,
+    member,
+    key,
+    fields,
+    path,
+    body,
+    ...wanted
+  }: Signed & Fields<'fleet' | 'member' | 'path' | 'failureId' | 'digest'>) {
+    const request = { ...fields, input: JSON.stringify(fields.input) } as CallRequest
+    bothWays(encodeCallRequest, decodeCallRequest, request, body)
+    same([callPath(fleet, member), signatureOf(key, path, Buffer.from(body))], [path, wanted.signature])
+    same([failureIdOf(request.call), fingerprintDigest(fingerprintOf(request))], [wanted.failureId, wanted.digest])
+  },
+  responses({ key, request, fields: { now, callMs, ...ended }, body, signature }: Signed & Fields<'request'>) {
+    bothWays(encodeCallResponse, decodeCallResponse, { now, callMs, ended } as CallResponse, body)
+    same(signatureOf(key, request, Buffer.from(body)), signature)
+  },
+  refusals({ token, reason, request, body, signature }: Signed & Fields<'token' | 'reason' | 'request'>) {
+    same(signatureOf(token, refusalSubject(reason, request), Buffer.from(body)), signature)
+  },
+  malformed: ({ part, body }: Fields<'part' | 'body'>) =>
+    refuses(part.startsWith('call.') ? decodeCallRequest : decodeCallResponse, body, { part }),
+  bodies({ body, instruction }: { body: string; instruction: unknown }) {
+    const found = instructionIn(JSON.parse(body))
+    same(found ?? null, instruction)
+    if (found?.kind === 'method') same(JSON.stringify(methodBody(found.method, found.input)), body)
+  },
+  erasures: ({ state, timer, body }: Fields<'state' | 'timer' | 'body'>) =>
+    same([erasureTimer, JSON.stringify(erasureBody(fingerprintDigest(unhex(state))))], [timer, body]),
+  members({ calls, value }: { calls: unknown; value: string }) {
+    const row = decodeMemberRow(unhex(value))
+    same([row.calls, encodeMemberRow(row)], [calls, value])
+  },
+  shapes({ shapes, value }: { shapes: unknown; value: string }) {
+    const row = decodeMemberRow(unhex(value))
+    same([{ shape: row.shape ?? 0, readableShape: row.readableShape }, encodeMemberRow(row)], [shapes, value])
+  },
+  loads({ messages, value }: { messages: unknown; value: string }) {
+    const row = decodeLoadRow(unhex(value))
+    same([row.messages, encodeLoadRow(row)], [messages, value])
+  },
+}
