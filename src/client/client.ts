@@ -107,7 +107,7 @@ export class CoordinationClient implements AsyncDisposable {
       services: this.#services,
       closing: this.#closing.signal,
       ask: (options, what, question) => this.#ask(options, what, question),
-      acquire: (role, signal) => this.#campaigns.acquire(role, { signal }),
+      acquire: (role, signal) => this.#campaigns.acquire(role, { signal }, role.split('/', 1)[0]),
       onClose: (closer) => addUntilUndone(this.#closers, closer),
       busyCallers: new Set(),
       refusesCalls: false,
@@ -169,7 +169,8 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Tries once to lead the role, without waiting for another member. If another member leads or is ahead in the queue,
-   * this member leaves the queue again, and the call resolves with undefined.
+   * this member leaves the queue again, and the call resolves with undefined. So does a call for a role that this
+   * client already leads or waits for.
    *
    * A loop of `tryAcquire` therefore never gets a rank in the queue, and any member that waits in `acquire` or `lead`
    * goes first. To wait for your turn, use `acquire`.
@@ -298,7 +299,7 @@ export class CoordinationClient implements AsyncDisposable {
    *
    * - `removed`: the note and the runs are gone.
    * - `nothing`: the role had neither a note nor runs.
-   * - `not-free`: another member leads the role, or is ahead in its queue.
+   * - `not-free`: this client or another member leads the role, or is ahead in its queue.
    * - `no-topic`: the notes topic does not exist.
    *
    * @throws the errors of `tryAcquire` and `Leadership.note`.

@@ -33,6 +33,7 @@ export {
 export { tracedSend } from '../producer/traced-send.js'
 export { TransactionSize } from '../producer/transaction-size.js'
 export { type LeadTools, leadForEver } from '../roles/campaign/lead.js'
+export { readLateMarkers } from '../roles/late-markers.js'
 export { describeRole, statusOf } from '../roles/observe/describe.js'
 export { isProven, untilProven } from '../roles/observe/proof.js'
 export { Watch } from '../roles/observe/watch.js'

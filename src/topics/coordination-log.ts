@@ -109,14 +109,18 @@ export class CoordinationLog {
   newestLeaseOffset(role: Role): bigint | undefined {
     const state = this.stateOf(role)
     if (state === undefined) return undefined
-    const leaseKey = encodeKey({ kind: 'lease', role })
     let newest = newestLeaseOffset(state)
-    for (const batches of this.#follower.openTransactions(this.partitionOf(role)).values()) {
-      for (const { key, offset } of batches.flatMap(({ records }) => records)) {
-        if (offset > newest && key !== null && isSameBytes(key, leaseKey)) newest = offset
-      }
-    }
+    for (const offset of this.unmarkedLeaseOffsets(role)) if (offset > newest) newest = offset
     return newest
+  }
+
+  /** The offsets of the records under the role's lease key whose markers were not read yet. */
+  unmarkedLeaseOffsets(role: Role): readonly bigint[] {
+    const leaseKey = encodeKey({ kind: 'lease', role })
+    return [...this.#follower.openTransactions(this.partitionOf(role)).values()]
+      .flatMap((batches) => batches.flatMap(({ records }) => records))
+      .filter(({ key }) => key !== null && isSameBytes(key, leaseKey))
+      .map(({ offset }) => offset)
   }
 
   partitionOf(role: Role): number {

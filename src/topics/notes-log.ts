@@ -1,5 +1,6 @@
 /** Follows the partitions of the notes topic that a client has asked for. It writes nothing, and sends no request before its first use. */
 import type { CoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
 import type { Role } from '../format/names.js'
 import { notesPartitions } from '../format/notes/topic.js'
 import { rolePartition } from '../format/partition.js'
@@ -29,6 +30,7 @@ export interface NotesListener {
 export type NotesTable = TableView<NotesView, Role>
 
 export class NotesLog {
+  readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
   readonly #topic: LazyTopic<Follower>
   /** By partition. */
@@ -39,6 +41,7 @@ export class NotesLog {
     const open = async (create: boolean): Promise<Follower> =>
       await follow(notesTopicSpec(settings, create), 'notes', cluster.deadline(2))
     const topic = (): string => notesTopicSpec(settings, false).topic
+    this.#runtime = cluster.runtime
     this.#diagnostics = diagnostics
     this.#topic = new LazyTopic({ cluster, topic, open })
   }
@@ -63,7 +66,9 @@ export class NotesLog {
     const follower = await this.#topic.find(deadline.signal)
     if (follower === undefined) return false
     const partitions = roles === undefined ? Array(notesPartitions).keys() : new Set([...roles].map(partitionOf))
-    await Promise.all([...partitions].map((partition) => this.#tableOf(follower, partition).readToEnd(deadline)))
+    await Promise.all(
+      [...partitions].map((partition) => this.#tableOf(follower, partition).readCommits(this.#runtime, deadline)),
+    )
     return true
   }
 

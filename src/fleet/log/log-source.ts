@@ -40,11 +40,11 @@ export class LogSource extends LazyTopic<FleetLog> {
    * Returns the log, or undefined if its topic is missing. Routing calls this for every request. So once the topic was
    * found missing, Kafka is not asked again for one second.
    */
-  override async find(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
+  async findForRouting(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
     signal?.throwIfAborted()
     const now = this.#runtime.monotonicNow()
     if (!this.isUsed && now < this.#missedAt + pollIntervalMs) return undefined
-    const log = await super.find(signal)
+    const log = await this.find(signal)
     if (log === undefined) this.#missedAt = now
     return log
   }

@@ -1,6 +1,6 @@
 /** Implements `Fleet.describe` and `Fleet.members`. Each call reads the newest rows and leases, and writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
-import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
+import { type ClientInternals, describeRole, readLateMarkers, statusOf } from '../../client/internals.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { type EntityName, type FleetName, memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
 import { type MemberId, parseRole } from '../../format/names.js'
@@ -33,7 +33,7 @@ export async function describeEntity(
 ): Promise<EntityStatus> {
   const log = await source.find(deadline.signal)
   if (log === undefined) return vacantStatus(entity)
-  await log.readToEnd(deadline)
+  await log.readCommits(client.services.runtime, deadline)
   for (;;) {
     const row = rowNameOf(log.view, entity)
     const member = log.ownerOf(row)?.member
@@ -63,13 +63,14 @@ export async function memberRoles(
   log: FleetLog,
   deadline: Deadline,
 ): Promise<ReadonlyMap<MemberId, LeadershipStatus>> {
-  await log.readToEnd(deadline)
+  await log.readCommits(services.runtime, deadline)
   const { fleet, members, requests } = log.view
   const ids = [...new Set([...members.newest.keys(), ...requests.decommission.newest.keys()])].sort()
   if (ids.length === 0) return new Map()
   const roles = ids.map((member) => memberRole(fleet, member))
   const leases = await services.log(deadline)
   await leases.readAllToEnd(roles, deadline)
+  await readLateMarkers(services, leases, roles, deadline)
   for (const [role, lookup] of await describeTransactions(services.cluster, roles, deadline)) {
     if (isCoordinationError(lookup)) throw lookup
     leases.applyLookup(parseRole(role), lookup)

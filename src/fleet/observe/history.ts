@@ -42,7 +42,7 @@ export async function ownersOverTime(
 ): Promise<readonly PastOwner[]> {
   const log = await source.find(deadline.signal)
   if (log === undefined) return []
-  await log.readToEnd(deadline)
+  await log.readCommits(services.runtime, deadline)
   const key = encodeFleetKey({ kind: 'entity', fleet: source.fleet, entity: rowNameOf(log.view, entity) })
   const owners: PastOwner[] = []
   const take = (records: readonly SettledRecord[]): void => {

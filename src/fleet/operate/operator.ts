@@ -126,7 +126,7 @@ export class Operator {
       const message = `The fleet '${fleet}' has never had a member; check the brokers and the topic`
       throw coordinationError('CONFIG', message, { option: 'name' })
     }
-    await log.readToEnd(deadline)
+    await log.readCommits(this.#client.services.runtime, deadline)
     return log
   }
 

@@ -165,7 +165,10 @@ export class Router {
     const { runtime, cluster } = this.#client.services
     const deadline = cluster.deadline(1)
     try {
-      return (await withinTime(runtime, this.#source.find(signal), deadline)) ?? unserved('the fleet has no member')
+      return (
+        (await withinTime(runtime, this.#source.findForRouting(signal), deadline)) ??
+        unserved('the fleet has no member')
+      )
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
       return unserved("the fleet's log has not been read yet")

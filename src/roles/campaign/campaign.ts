@@ -26,6 +26,7 @@ import { nextIncarnation } from '../../services/role-memory.js'
 import type { ClientServices } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { registrationRecord, registrationTombstone } from '../../topics/coordination-records.js'
+import { readLateMarkers } from '../late-markers.js'
 import { stuckError } from '../stuck-transaction.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
@@ -135,6 +136,7 @@ export class Campaign {
     for (;;) {
       try {
         const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#stepDeadline()))
+        if (this.#isOnePass) await readLateMarkers(this.#services, this.#log, [this.#role], this.#stepDeadline())
         const { memberId } = this.#services.settings
         const incarnation = nextIncarnation(this.#services.memory, this.#services.runtime, this.#role, end)
         this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }

@@ -34,6 +34,8 @@ interface CampaignRules {
   readonly onePass: boolean
   /** Called when the leadership that came of the campaign has ended. */
   readonly onEnd: () => void
+  /** Set if the role stands for the membership in this fleet. */
+  readonly fleet: string | undefined
 }
 
 /** The longest time that an aborted caller waits for what its campaign left behind to be taken back. */
@@ -62,13 +64,13 @@ export class Campaigns {
    *
    * @throws `CONFIG` while this client campaigns for the role or leads it; the signal's reason; a permanent error.
    */
-  async acquire(role: Role, options: AcquireOptions): Promise<Leadership> {
-    const leadership = await this.#run(role, options, false)
+  async acquire(role: Role, options: AcquireOptions, fleet?: string): Promise<Leadership> {
+    const leadership = await this.#run(role, options, false, fleet)
     if (leadership === undefined) throw new Error('a campaign without end was given up')
     return leadership
   }
 
-  /** Leads the role if the rules allow it now. Undefined if another member leads or goes first. @throws any failure */
+  /** Leads the role if the rules allow it now. Undefined if anybody leads or goes first, also this client. @throws any failure */
   tryAcquire(role: Role, options: AcquireOptions): Promise<Leadership | undefined> {
     return this.#run(role, options, true)
   }
@@ -98,17 +100,25 @@ export class Campaigns {
     for (const term of [...this.#terms]) term.abandon(error)
   }
 
-  #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
+  #run(role: Role, options: AcquireOptions, onePass: boolean, fleet?: string): Promise<Leadership | undefined> {
     const { diagnostics, settings } = this.#services
     const subject = { role, member: settings.memberId }
-    const campaign = traced(diagnostics, 'acquire', subject, () => this.#runOnlyOne(role, options, onePass))
+    const campaign = traced(diagnostics, 'acquire', subject, () => this.#runOnlyOne(role, options, onePass, fleet))
     this.#track(campaign)
     return campaign
   }
 
-  async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
+  async #runOnlyOne(
+    role: Role,
+    options: AcquireOptions,
+    onePass: boolean,
+    fleet?: string,
+  ): Promise<Leadership | undefined> {
     options.signal?.throwIfAborted()
+    const resigning = this.#taken.has(role) && [...this.#terms].find((term) => term.role === role && term.isResigning)
+    if (resigning) await withSignal(Promise.allSettled([resigning.resign()]), options.signal)
     if (this.#taken.has(role)) {
+      if (onePass) return undefined
       throw coordinationError(
         'CONFIG',
         `This client campaigns for '${role}' already, or leads it; wait for that to end, or use a second client`,
@@ -125,7 +135,7 @@ export class Campaigns {
     const campaign = (async () => {
       if (previous !== undefined) await withSignal(previous, signal)
       const policy = leasePolicy({ ...this.#services.settings.leaseOptions, ...leaseOptionsOf(options) })
-      return await this.#openLogAndRun(role, { policy, signal, onePass, onEnd: letGo })
+      return await this.#openLogAndRun(role, { policy, signal, onePass, onEnd: letGo, fleet })
     })()
     const woundUp = this.#windUp(campaign, signal).finally(unlink)
     this.#track(woundUp)
@@ -157,7 +167,10 @@ export class Campaigns {
     if (signal.aborted) await term?.resign()
   }
 
-  async #openLogAndRun(role: Role, { policy, signal, onePass, onEnd }: CampaignRules): Promise<Term | undefined> {
+  async #openLogAndRun(
+    role: Role,
+    { policy, signal, onePass, onEnd, fleet }: CampaignRules,
+  ): Promise<Term | undefined> {
     let opened: CoordinationLog | undefined
     const registry = this.#services.health.campaign(role, policy, {
       at: () => opened?.lastAnswerAt(role),
@@ -168,7 +181,7 @@ export class Campaigns {
         return expiry !== undefined && this.#services.runtime.monotonicNow() < expiry ? lease.member : undefined
       },
     })
-    const health = withStallAlert(this.#services, role, registry)
+    const health = withStallAlert(this.#services, role, fleet, registry)
     try {
       const log = await this.#openLog(signal, onePass, health)
       opened = log
@@ -253,6 +266,7 @@ const stalledAfterMs = 20_000
 function withStallAlert(
   { runtime, diagnostics, failures }: Pick<Services, 'runtime' | 'diagnostics' | 'failures'>,
   role: string,
+  fleet: string | undefined,
   health: CampaignHealth,
 ): CampaignHealth {
   let succeededAt = runtime.monotonicNow()
@@ -266,10 +280,11 @@ function withStallAlert(
       hasAlerted = true
       const reason = thrownMessage(error)
       const seconds = Math.round(stalledForMs / 1_000)
-      diagnostics.alert(
-        { role },
-        `Role '${role}' could not be led or waited for in ${seconds} s: ${reason}; trying again`,
-      )
+      const problem =
+        fleet === undefined
+          ? `Role '${role}' could not be led or waited for`
+          : `This process could not get its lease as a member of '${fleet}'`
+      diagnostics.alert({ role }, `${problem} in ${seconds} s: ${reason}; trying again`)
     },
     succeeded() {
       health.succeeded()

@@ -18,6 +18,7 @@ import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
 import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
+import { readLateMarkers } from '../late-markers.js'
 
 interface ObservedRole {
   readonly log: CoordinationLog
@@ -32,8 +33,6 @@ interface KnownRole {
   readonly lookup?: TransactionLookup | undefined
 }
 
-/** How often the newest lease is read again while the coordinator is writing the markers of a transaction. */
-const newestLeaseAttempts = 4
 /** How long the markers of a transaction are waited for. */
 const longestMarkerWaitMs = 1_000
 
@@ -61,6 +60,7 @@ export async function describeAll(services: Services, deadline: Deadline): Promi
       log.readAllToEnd(undefined, deadline),
       services.transactionVersion(deadline),
     ])
+    await readLateMarkers(services, log, log.knownRoles(), deadline)
     const roles = log.knownRoles().filter((role) => {
       const state = log.stateOf(role)
       return state === undefined || holdsAnything(state)
@@ -79,7 +79,7 @@ export async function describeAll(services: Services, deadline: Deadline): Promi
       if (state !== undefined && !holdsAnything(state)) continue
       const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
       const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
-      const isPlain = observed !== undefined && agrees(observed, authority) && !isBeingFinished(observed.lookup)
+      const isPlain = observed !== undefined && agrees(observed, authority)
       statuses.push(
         isPlain
           ? statusOf(services, log, role, { state, authority, lookup })
@@ -147,10 +147,8 @@ async function observe(
     for (let attempt = 0; ; attempt++) {
       const observed = await observeOnce(services, role, deadline)
       const authority = judge(observed, tokenOf(observed.state))
+      if (agrees(observed, authority)) return { ...observed, authority }
       const isFinishing = isBeingFinished(observed.lookup)
-      if (agrees(observed, authority) && (!isFinishing || attempt >= newestLeaseAttempts)) {
-        return { ...observed, authority }
-      }
       // The transaction may have been finished between the reading and the lookup, so a single mismatch proves nothing.
       if (isFinishing ? runtime.monotonicNow() >= giveUpAt : ++mismatches > 1) return { ...observed, authority }
       if (isFinishing) await pause(runtime, concurrentTransactionsDelayMs(attempt), deadline)
@@ -176,6 +174,7 @@ async function observeOnce(services: Services, role: Role, deadline: Deadline): 
     log.readToEnd(role, deadline),
     services.transactionVersion(deadline),
   ])
+  await readLateMarkers(services, log, [role], deadline)
   const lookup = await services.lookups.lookUp(role, deadline)
   log.applyLookup(role, lookup)
   const state = log.stateOf(role)

@@ -11,6 +11,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { transportError } from '../../kafka/requests/failures.js'
 import type { Services } from '../../services/services.js'
 import { scanPartition } from '../../topics/read/scan.js'
+import { readLateMarkers } from '../late-markers.js'
 
 /** Limits the memory for a role that changes hands all the time. */
 const maxTerms = 1_000
@@ -21,6 +22,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
   try {
     const log = await services.log(deadline)
     await log.readToEnd(role, deadline)
+    await readLateMarkers(services, log, [role], deadline)
     // The lookup names the role's producer id. Leases under an id that nobody has named do not count (I7).
     log.applyLookup(role, await lookups.lookUp(role, deadline))
     const history = new TermHistory(role, log.stateOf(role)?.named ?? [], maxTerms)

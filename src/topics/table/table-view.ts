@@ -7,6 +7,8 @@
  */
 
 import type { CoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import type { Runtime } from '../../base/runtime.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { EndReached, PartitionReader } from '../read/followed.js'
@@ -41,6 +43,9 @@ export interface TablePlace {
   /** The `fleet` field of the diagnostic events that this view emits. */
   readonly fleet?: string
 }
+
+/** The marker of a commit follows within milliseconds. A transaction that is open for longer has a dead or a slow writer. */
+const markerWaitMs = 1_000
 
 export class TableView<View, Key> {
   readonly topic: string
@@ -116,6 +121,22 @@ export class TableView<View, Key> {
    */
   readToEnd(deadline: Deadline): Promise<EndReached> {
     return this.#place.follower.readToEnd(this.partition, deadline)
+  }
+
+  /** As `readToEnd`, and waits briefly for the open transactions, because Kafka acknowledges a commit before its marker. */
+  async readCommits(runtime: Runtime, deadline: Deadline): Promise<void> {
+    await this.readToEnd(deadline)
+    const halfTime = (runtime.monotonicNow() + deadline.expiresAt) / 2
+    const lastRows = new Map([...this.openRows()].map((row) => [row.producerId, row]))
+    for (const { producerId, offset, receivedAt } of lastRows.values()) {
+      const expiresAt = Math.min(receivedAt + markerWaitMs, halfTime)
+      if (expiresAt <= runtime.monotonicNow()) continue
+      await withSignal(
+        this.readMarker(producerId, offset, { expiresAt }).catch(() => undefined),
+        deadline.signal,
+      )
+    }
+    this.throwIfEnded()
   }
 
   /** Resolves when the log has been read up to the caller's own uncommitted row at `offset`. Throws as `readToEnd`. */

@@ -8,6 +8,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { percentile, rounds, tell } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
+import { LiveClients } from '../../support/live.js'
 import { Member } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
@@ -38,6 +39,16 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
   afterAll(async () => {
     await observer?.close()
     await Promise.all(members.map((member) => member.discard()))
+  })
+
+  test('tryAcquire and describe see the resignation that another client has just awaited', async () => {
+    await using clients = new LiveClients(cluster().bootstrap, { topic })
+    const [role, three] = [freshName('lock'), [clients.newClient(), clients.newClient(), clients.newClient()]]
+    for (let turn = 0; turn < 45; turn++) {
+      const leadership = await three[turn % 3]?.tryAcquire(role)
+      expect(await leadership?.resign(), `turn ${turn}`).toBe('resigned')
+      if (turn % 5 === 0) expect((await observer.describe(role)).state).toBe('vacant')
+    }
   })
 
   async function handOver(role: string, between: typeof members, count: number): Promise<readonly number[]> {
