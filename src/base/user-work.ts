@@ -7,6 +7,7 @@ export type WorkKind =
   | '`start` of the entity'
   | '`finish` of the entity'
   | 'an update or `receive` of the entity'
+  | 'a method of the entity'
 
 export interface RunningCall {
   readonly kind: WorkKind
@@ -19,7 +20,8 @@ export class UserWork {
   #cutOff: Map<WorkKind, Set<string>> | undefined
 
   get isUpdating(): boolean {
-    for (const { kind } of this.#running.values()) if (kind === 'an update or `receive` of the entity') return true
+    for (const { kind } of this.#running.values())
+      if (kind === 'an update or `receive` of the entity' || kind === 'a method of the entity') return true
     return false
   }
 
@@ -64,6 +66,11 @@ export class UserWork {
   /** Notes a call that is given up or skipped. It counts even if it settles later, because it can no longer write. */
   noteCutOff(kind: WorkKind, name: string): void {
     this.#cutOff?.set(kind, (this.#cutOff.get(kind) ?? new Set<string>()).add(name))
+  }
+
+  /** Forgets the work that was cut off and has ended since. */
+  excuseEnded(): void {
+    this.#cutOff?.clear()
   }
 
   /** Call it when a shutdown begins. The returned function names the work that was cut off since or still runs, if any. */

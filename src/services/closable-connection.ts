@@ -11,7 +11,7 @@ import { type ChannelName, type ClusterConnection, RequestFailure } from '../kaf
 export interface RequestObserver {
   /** A broker that gets the requests for a seed, on the channel `probe`. */
   inPlaceOfSeed(): Node | undefined
-  sent(to: Node | 'seed', channel: ChannelName): void
+  sent(to: Node | 'seed', channel: ChannelName, api: string): void
   answered(by: Node | 'seed'): void
   /** The broker cannot be reached or did not answer in time. */
   silent(broker: Node | 'seed', failure: RequestFailure): void
@@ -24,7 +24,7 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; create a new one', {}))
       const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
       const channel = node === given ? givenChannel : 'probe'
-      observer.sent(node, channel)
+      observer.sent(node, channel, request.api)
       return cluster.request(node, channel, request, options).then(
         (answer) => {
           observer.answered(node)

@@ -14,6 +14,7 @@ export class RequestFailures {
   #last: { readonly error: Error; readonly at: number } | undefined
   #failingSince: number | undefined
   #hasAlerted = false
+  #waitingSince: number | undefined
 
   constructor(runtime: Runtime, diagnostics: Diagnostics) {
     this.#runtime = runtime
@@ -35,6 +36,16 @@ export class RequestFailures {
     return this.#hasAlerted
   }
 
+  /** For how long requests have waited without any answer, in ms. It shows a frozen cluster before they time out. */
+  get unansweredMs(): number {
+    return this.#waitingSince === undefined ? 0 : this.#runtime.monotonicNow() - this.#waitingSince
+  }
+
+  /** A Fetch does not count, because a healthy broker may hold it. */
+  noteSent(api: string): void {
+    if (api !== 'Fetch') this.#waitingSince ??= this.#runtime.monotonicNow()
+  }
+
   /** A request got no answer. */
   note(error: Error): void {
     const now = this.#runtime.monotonicNow()
@@ -49,6 +60,7 @@ export class RequestFailures {
   /** A broker answered. An answer to the address in the user's list does not count: the addresses that brokers advertise may still be wrong. */
   noteAnswer(from: Node | 'seed'): void {
     if (from === 'seed') return
+    this.#waitingSince = undefined
     this.#failingSince = undefined
     this.#hasAlerted = false
   }

@@ -87,7 +87,8 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
   const removedBrokers = new RemovedBrokers({ runtime, cluster: () => cluster, removed: forget })
   const connection: ClusterConnection = closableConnection(opened, {
     inPlaceOfSeed: () => removedBrokers.answering,
-    sent: (to, channel) => {
+    sent: (to, channel, api) => {
+      failures.noteSent(api)
       if (to !== 'seed') removedBrokers.noteRequest(to, channel)
     },
     answered: (by) => {

@@ -1,5 +1,5 @@
 /** `gracefulShutdown`: the steps that stop a service, their order, and the share of the time that each gets. */
-import { type Runtime, waitAtMost } from '../base/runtime.js'
+import { type Runtime, sleep, waitAtMost } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { checkOptions, type ShutdownOptions, type ShutdownResult } from './options.js'
 import { exitOnSignals } from './process-exit.js'
@@ -9,6 +9,10 @@ import { ServerDrain } from './server-drain.js'
 const defaultTimeoutMs = 20_000
 /** The part of the timeout by which each step ends. A step that ends early leaves its time to the next. */
 const shares = { leave: 0.5, drain: 0.8, close: 0.9 }
+
+/** After so long without any response, Kafka counts as unreachable. */
+const outageMs = 1_000
+const unwindMs = 100
 
 /** The drains that have begun, by client. The requests of one call's server need the client that another call closes. */
 const drainsOf = new WeakMap<ClientInternals, Promise<number>[]>()
@@ -64,7 +68,7 @@ async function shutDown(
   timeoutMs: number,
   cleanup: ShutdownOptions['cleanup'],
 ): Promise<ShutdownResult> {
-  const { runtime, diagnostics, userWork } = client.services
+  const { runtime, diagnostics, userWork, failures } = client.services
   const beganAt = runtime.monotonicNow()
   const describeCutWork = userWork.watch()
   const msUntil = (share: number): number => Math.max(0, beganAt + share * timeoutMs - runtime.monotonicNow())
@@ -88,7 +92,18 @@ async function shutDown(
   if (calls.length > 0) await waitAtMost(runtime, msUntil(shares.drain), Promise.all(calls))
 
   await waitAtMost(runtime, msUntil(1), client.closeWithin(msUntil(shares.close)))
-  const cutWork = describeCutWork()
+  let cutWork = describeCutWork()
+  if (cutWork !== undefined && failures.unansweredMs >= outageMs) {
+    // Work that waits for Kafka ends now, because the closed client has rejected its calls.
+    await sleep(runtime, Math.min(unwindMs, msUntil(1) / 2))
+    userWork.excuseEnded()
+    cutWork = describeCutWork()
+    if (cutWork === undefined)
+      diagnostics.alert(
+        {},
+        'Kafka did not respond during the shutdown, so the last writes of this process may be missing',
+      )
+  }
   if (cutWork !== undefined) {
     diagnostics.alert(
       {},

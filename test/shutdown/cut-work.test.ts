@@ -4,7 +4,8 @@ import { sleep } from '../../src/base/runtime.js'
 import { Fleet } from '../../src/fleet/index.js'
 import { type CoordinationClient, gracefulShutdown } from '../../src/index.js'
 import { parseCron } from '../../src/jobs/cron.js'
-import { clock, cluster, pause, until, useCluster, watchedClient, withOrders } from '../support/memory.js'
+import type { Leadership } from '../../src/roles/term/leadership.js'
+import { clock, cluster, pause, record, until, useCluster, watchedClient, withOrders } from '../support/memory.js'
 
 useCluster(withOrders)
 // The parser is imported at its first use, which takes real time.
@@ -133,4 +134,26 @@ test('an outage of Kafka alone leaves the shutdown clean', async () => {
   link.cut()
   await clock.advance(1_500)
   expect(await clock.settle(stopOf(client)())).toMatchObject({ isClean: true })
+})
+
+describe.each([4_000, 20_000])('while Kafka is frozen, a shutdown of %d ms', (timeoutMs) => {
+  const sending = async (given: { readonly signal: AbortSignal }): Promise<void> => {
+    while (!given.signal.aborted) await (given as Leadership).send(record('tick')).then(() => pause(50))
+  }
+  async function isClean(begin: Begin, work: Work): Promise<boolean> {
+    const { client } = watchedClient()
+    begin(client, work).catch(() => undefined)
+    await clock.advance(10_000)
+    cluster.pauseBroker(1)
+    await clock.advance(100)
+    return (await clock.settle(stopOf(client, timeoutMs)())).isClean
+  }
+
+  test.each(ofRoles)('is clean if %s only waits for Kafka', async (_name, _named, begin) => {
+    expect(await isClean(begin, sending)).toBe(true)
+  })
+
+  test.each(ofRoles)('is not clean if %s hangs', async (_name, _named, begin) => {
+    expect(await isClean(begin, () => pause(600_000))).toBe(false)
+  })
 })
