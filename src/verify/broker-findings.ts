@@ -42,6 +42,22 @@ export function judgeBrokers(
   return [...findings, ...judgeTransactionVersion(brokers)]
 }
 
+/** Redpanda puts its name before each cluster id. Kafka's protocol does not show its cluster properties. */
+export function judgeServer(clusterId: string | null): readonly Judgement[] {
+  if (clusterId?.startsWith('redpanda.') !== true) return []
+  return [
+    {
+      code: 'not-checked',
+      severity: 'warning',
+      found:
+        'the server is Redpanda, whose clusters clear the transactional bit by default if they were created with 26.1.1 or later',
+      wanted: 'log_compaction_tx_batch_removal_enabled = false',
+      remedy:
+        'check it with `rpk cluster config get`, or processes stop after the first compaction; see docs/operations/servers.md#cleared-transactional-bits',
+    },
+  ]
+}
+
 function unreachable(node: Node, reason: string): Judgement {
   return {
     code: 'broker-unreachable',

@@ -10,7 +10,7 @@ import type { Deadline } from '../kafka/requests/deadline.js'
 import { type Asked, Survey } from '../kafka/requests/survey.js'
 import { sentVersions } from '../services/connect.js'
 import type { Services } from '../services/services.js'
-import { type BrokerFacts, judgeBrokers, reachableBroker, settingOf } from './broker-findings.js'
+import { type BrokerFacts, judgeBrokers, judgeServer, reachableBroker, settingOf } from './broker-findings.js'
 import { orderedFindings, type VerifyFinding } from './finding.js'
 import { type GrowthFacts, judgeGrowth } from './growth-findings.js'
 import { fleetFindings, readLog, roleFacts } from './log-checks.js'
@@ -71,6 +71,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     { kind: 'notes', check: notesCheck, partitions: sizes[2], broker },
   ]
   return orderedFindings([
+    ...judgeServer(metadata.value.clusterId),
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
       create: settings.createTopic,

@@ -41,6 +41,9 @@ export const gate: readonly string[] = [
   'test/project/install/loading.process.test.ts',
 ]
 
+/** These run a second time, on a Kafka that can lose a marker. */
+export const onNewestKafka: readonly string[] = ['test/system/terms/brokers.live.test.ts']
+
 /** These run a second time, on the oldest Kafka. */
 export const onOldestKafka: readonly string[] = [
   ...promises.filter((path) => path.endsWith('.live.test.ts')),
@@ -49,6 +52,7 @@ export const onOldestKafka: readonly string[] = [
 
 /** Each keeps one core busy, and would starve a test that waits on a real clock. */
 export const computing: readonly string[] = [
+  'test/producer/idle-roles.process.test.ts',
   'test/cli/console/fleet-page.process.test.ts',
   'test/cli/console/fleets.process.test.ts',
   'test/cli/console/page.process.test.ts',

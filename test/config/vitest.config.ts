@@ -2,8 +2,8 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
 import { entries } from '../support/entries.js'
-import { oldestKafkaVersion } from '../tools/brokers/versions.js'
-import { alone, computing, gate, onOldestKafka, promises } from './lists.js'
+import { newestKafkaVersion, oldestKafkaVersion } from '../tools/brokers/versions.js'
+import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
 
 const slowFiles = 'test/**/*.{process,live}.test.ts'
@@ -43,6 +43,7 @@ const projects: readonly TestProjectInlineConfiguration['test'][] = [
   { name: 'gate-computing', ...onePerCore, include: gate.filter((path) => computing.includes(path)) },
   { name: 'waiting', ...waiting, include: [slowFiles], exclude: [...promises, ...gate, ...computing, ...alone] },
   { name: 'oldest', ...waiting, include: [...onOldestKafka], env: { MANDATE_KAFKA_VERSION: oldestKafkaVersion } },
+  { name: 'newest', ...waiting, include: [...onNewestKafka], env: { MANDATE_KAFKA_VERSION: newestKafkaVersion } },
   { name: 'computing', ...onePerCore, include: [...computing], exclude: [...gate] },
   { name: 'alone', ...oneAtATime, include: [...alone] },
   { name: 'measures', ...oneAtATime, include: [measures] },

@@ -14,7 +14,7 @@ import type { SettledRecord } from '../../src/topics/read/markers.js'
 import type { PartitionScan } from '../../src/topics/read/scan.js'
 import { scanPartition } from '../../src/topics/read/scan.js'
 import type { BrokerFacts } from '../../src/verify/broker-findings.js'
-import { judgeBrokers } from '../../src/verify/broker-findings.js'
+import { judgeBrokers, judgeServer } from '../../src/verify/broker-findings.js'
 import type { Judgement } from '../../src/verify/finding.js'
 import { notChecked, orderedFindings } from '../../src/verify/finding.js'
 import type { LogContext, RoleLookup } from '../../src/verify/log-findings.js'
@@ -734,3 +734,12 @@ describe('questions', () => {
 function bytesOf(value: Uint8Array | string | null): Uint8Array | null {
   return typeof value === 'string' ? new TextEncoder().encode(value) : value
 }
+
+test('warns of the compaction of Redpanda, which its cluster id shows', () => {
+  const findings = ['redpanda.5f0c1d2e', 'M8XbVDmITl6ZTs4WNdt8eg', null].map(judgeServer)
+  expect(findings).toMatchObject([
+    [{ severity: 'warning', wanted: expect.stringContaining('tx_batch_removal') }],
+    [],
+    [],
+  ])
+})

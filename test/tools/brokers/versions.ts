@@ -20,6 +20,7 @@ export interface KafkaKind {
 }
 
 export const oldestKafkaVersion = '3.0.2'
+export const newestKafkaVersion = '4.4.0'
 
 /** The version of every cluster that asks for none. */
 export const chosenKafkaVersion: string = process.env.MANDATE_KAFKA_VERSION || defaultKafkaVersion
