@@ -7,6 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { performance as nodePerformance } from 'node:perf_hooks'
+import * as timers from 'node:timers'
 import { usableCores } from './cores.js'
 import { whenAborted } from './linked-signal.js'
 
@@ -192,8 +193,13 @@ export function waitAtMost<T>(runtime: Runtime, delayMs: number, task: Promise<T
   })
 }
 
-// Kept here, since a test may replace the global by a fake.
-const soon = setImmediate
+// Fake timers replace the globals, and Vitest's also the properties of `node:timers`.
+const soon = timers.setImmediate
+
+/** As `queueMicrotask`, which Jest's fake timers replace. */
+export function inMicrotask(callback: () => void): void {
+  void Promise.resolve().then(callback)
+}
 
 /** Resolves when everything has run that is ready to run. No time has to pass for it. */
 export function nextTurn(): Promise<void> {

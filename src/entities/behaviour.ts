@@ -9,6 +9,7 @@ import {
   durableSettingsOf,
   type EntityTurn,
   type FailedMessage,
+  optionsOfDefinitions,
 } from '../fleet/durable/options.js'
 import { UpdateTurn } from '../fleet/durable/turn.js'
 import type { MethodRules } from '../fleet/durable/update.js'
@@ -56,6 +57,7 @@ export function behaviourOf(options: AnyEntityOptions): Behaviour {
           : giveUp,
     },
   }
+  optionsOfDefinitions.add(durable)
   const checkTimerBody = (body: unknown): void => {
     const instruction = instructionIn(body)
     if (instruction?.kind === 'method' ? methods.has(instruction.method) : (instruction ?? receive)) return

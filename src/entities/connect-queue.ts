@@ -3,6 +3,7 @@
  * their timeouts have passed, and so do their retries. A request that waits for its response does not count.
  */
 import { AsyncResource } from 'node:async_hooks'
+import { inMicrotask } from '../base/runtime.js'
 
 const maxConnecting = 32
 
@@ -33,6 +34,6 @@ export function leaveQueue(origin: string, connect: () => void): void {
     queue.waiting.delete(next)
     queue.connecting.add(next)
     // One signal may be ending all requests of the queue.
-    queueMicrotask(() => queue.connecting.has(next) && caller.runInAsyncScope(next))
+    inMicrotask(() => queue.connecting.has(next) && caller.runInAsyncScope(next))
   } else if (queue.connecting.size === 0) queues.delete(origin)
 }

@@ -26,7 +26,7 @@ export const checkOptionsOf: OptionChecks<Calls> = {
   define: optionChecker(
     'defineEntity',
     { name: required(aString), ...durableTable, methods: required(anObject), reads: anObject },
-    // The fleet's errors give advice such as "raise durable.timeoutMs".
+
     { remedy: (name) => (name === 'durable' ? 'put the options of durable beside name and methods' : undefined) },
   ),
   serve: optionChecker('serve', {

@@ -59,6 +59,7 @@ export interface TopicHead {
 export interface WantedLayout {
   readonly partitions: number | undefined
   readonly isByPartition: boolean | undefined
+  readonly isDefinition?: boolean
 }
 
 /**
@@ -88,7 +89,7 @@ export async function ensureLayout(
   const { partitions, isByPartition } = stored
   if (wanted.isByPartition === !isByPartition) {
     const isUnused = await isEmptyTopic(cluster, topic, partitionCount, deadline, layoutRecords(stored).length)
-    throw otherPlacementError(topic, stored, isUnused)
+    throw wanted.isDefinition ? unfitForDefinitionError(topic, isUnused) : otherPlacementError(topic, stored, isUnused)
   }
   if (partitions === partitionCount || (partitions === wanted.partitions && partitions < partitionCount)) return stored
   throw otherCountError(topic, partitionCount, partitions)
@@ -126,7 +127,7 @@ export async function countForMessages(cluster: Cluster, found: FoundTopic, dead
 }
 
 export function unjoinedError(topic: string, cause?: Error): Error {
-  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and serve its definition or give it to testEntities, or let a member with placement: 'partition' join first`
+  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and start a member of that fleet first, or give its definition to testEntities`
   return coordinationError(
     'TOPIC',
     message,
@@ -184,6 +185,14 @@ function otherPlacementError(topic: string, stored: StateLayout, isUnused: boole
   return coordinationError('TOPIC', message, { topic, setting: 'placement', found, wanted })
 }
 
+function unfitForDefinitionError(topic: string, isUnused: boolean): Error {
+  const wayOut = isUnused
+    ? 'as it holds no state yet, delete it, and let serve() create it again, or create it as in docs/operations/topics.md'
+    : 'give the definition another name, and copy the state as in docs/operations/backup.md#copy-a-fleet'
+  const message = `The topic '${topic}' was created for another kind of fleet, so a definition cannot use it; ${wayOut}`
+  return coordinationError('TOPIC', message, { topic, setting: 'placement', found: 'entity', wanted: 'partition' })
+}
+
 function disagreementError(topic: string): Error {
   const message = `The records '${partitionsKey}' and '${placementKey}' of topic '${topic}' disagree on whether it is owned by partition, so one of them was overwritten; ${stateRunbook}`
   return coordinationError('TOPIC', message, {
@@ -206,7 +215,7 @@ function noCountError(topic: string): Error {
 
 function otherCountError(topic: string, partitionCount: number, stored: number): Error {
   const remedy =
-    stored < partitionCount ? `set durable.partitions to ${stored}, which leaves the others unused` : stateRunbook
+    stored < partitionCount ? `set the option partitions to ${stored}, which leaves the others unused` : stateRunbook
   const message = `Topic '${topic}' has ${partitionCount} partitions, but its state was written to ${stored}; ${remedy}`
   const details = { topic, setting: 'partitions', found: String(partitionCount), wanted: String(stored) }
   return coordinationError('TOPIC', message, details)

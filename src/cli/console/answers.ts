@@ -6,6 +6,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isCoordinationError } from '../../base/errors.js'
+import { methodIn } from '../../format/fleet/method-body.js'
 import { versioned } from '../output/results.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
@@ -67,7 +68,10 @@ const fleetAnswers: ReadonlyMap<string, FleetAnswer> = new Map<string, FleetAnsw
     async (fleet, query, signal) => {
       const { total, messages } = await fleet.messages(query.get('entity') ?? '', { signal })
       // The console has no authentication, so it gives no body away.
-      return { total, messages: messages.map(({ id, dueAt, sender }) => ({ id, dueAt, sender })) }
+      return {
+        total,
+        messages: messages.map(({ id, dueAt, sender, body }) => ({ id, dueAt, sender, method: methodIn(body) })),
+      }
     },
   ],
 ])

@@ -75,7 +75,10 @@ export class FleetRegistry {
     const before = roles.map(placeText)
     const unserved = this.unserved.join()
     for (const status of roles) {
-      if (isHeldByNamesake(status) && this.#asked.size < maxFleets) this.#asked.add(prefixOf(status))
+      if (!isHeldByNamesake(status) || this.#asked.has(prefixOf(status)) || this.#asked.size >= maxFleets) continue
+      this.#asked.add(prefixOf(status))
+      // A first member has its role before its row, so only its new topic shows the fleet.
+      this.#topicsListedAt = Number.NEGATIVE_INFINITY
     }
     await this.#findDurable(options)
     await Promise.all([...this.#asked].map((fleet) => this.#read(fleet, options)))

@@ -49,7 +49,7 @@ export async function init(flags: InitFlags): Promise<number> {
     const withStates = stateTopics
       .map(
         (state) =>
-          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions, owned by ${state.ownedBy}.`,
+          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions, owned by ${state.ownedBy}.${state.ownedBy === 'entity' ? ' A definition of defineEntity cannot use it: that needs --placement partition.' : ''}`,
       )
       .join('')
     const scope = fleetTopic !== undefined ? '' : ' That holds for roles only: for fleets, run this again with --fleet.'

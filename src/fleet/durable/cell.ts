@@ -11,7 +11,7 @@ import { innermostOwner, isCalledWithin, type TrackedCallback, trackCallback } f
 import { nextTurn, nextTurnOf } from '../../base/runtime.js'
 import type { RunningCall, UserWork } from '../../base/user-work.js'
 import { committedEntity } from './committed-entity.js'
-import { encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
+import { aTurnOf, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
 import { EntityWrites, type WritesContext, type WritesOwner } from './entity-writes.js'
 import { LoopBudget } from './loop-budget.js'
 import { charactersOfTimers } from './named-timers.js'
@@ -208,7 +208,8 @@ export class Cell implements WritesOwner {
 
   /** Lets `write` change the entity's records directly. Updates wait for it, and then load them again. */
   async whileUnloaded<T>(write: () => Promise<T>): Promise<T> {
-    if (!this.isAtRest) throw retriableError(`An update of ${named(this.storage.names)} is running; retry the call`)
+    if (!this.isAtRest)
+      throw retriableError(`${aTurnOf(this.#context.settings, this.storage.names)} is running; retry the call`)
     this.#isRunning = true
     this.#writes.committed = undefined
     try {
@@ -253,7 +254,7 @@ export class Cell implements WritesOwner {
   }
 
   get #subject(): string {
-    return `updates of '${this.storage.names.entity}'`
+    return `${this.#context.settings.isDefinition ? 'methods' : 'updates'} of '${this.storage.names.entity}'`
   }
 
   #checkAdmission(signal: AbortSignal | undefined): void {
@@ -280,7 +281,7 @@ export class Cell implements WritesOwner {
 
   #cancel(update: Update, outer: Call): void {
     const { names } = this.storage
-    const message = `An update of ${named(names)} had no effect, because it was called inside an update of ${named(outer.cell.storage.names)}, which was given up or waits for itself`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside an update of ${named(outer.cell.storage.names)}, which was given up or waits for itself`
     const role = `${names.fleet}/${names.entity}`
     const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.update.signal.reason })
     this.#dequeue(update)
@@ -406,8 +407,8 @@ export class Cell implements WritesOwner {
     const { maxIds, idMs } = this.#context.settings
     const { count, characters } = this.#writes.idsSize(update.calledAt)
     if (count < maxIds && characters < maxIdCharacters) return false
-    const remedy = count < maxIds ? 'return smaller results' : 'raise durable.maxIds'
-    const message = `An update of ${named(this.storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten durable.idMs, or ${remedy}`
+    const remedy = count < maxIds ? 'return smaller results' : 'raise the option maxIds'
+    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten idMs, or ${remedy}`
     const error = finalRefusal(retriableError(message))
     update.endTurn()
     update.resolve(this.#refuse(error))
@@ -418,7 +419,7 @@ export class Cell implements WritesOwner {
     if (digest === undefined || known.digest === undefined || digest === known.digest) {
       return { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) }
     }
-    const message = `An update of ${named(this.storage.names)} was refused: its id ${JSON.stringify(known.id)} was used with another fingerprint; give each request an id of its own`
+    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: its id ${JSON.stringify(known.id)} was used with another ${this.#context.settings.isDefinition ? 'method or input' : 'fingerprint'}; give each request an id of its own`
     return { kind: 'threw', result: coordinationError('CONFIG', message, { option: 'fingerprint' }) }
   }
 
@@ -477,7 +478,7 @@ export class Cell implements WritesOwner {
     const { runtime, settings, budget, deadlines, userWork } = this.#context
     const { fleet, entity } = this.storage.names
     const pending: PendingFunction = {
-      kind: 'an update or `receive` of the entity',
+      kind: settings.isDefinition ? 'a method of the entity' : 'an update or `receive` of the entity',
       name: `${fleet}/${entity}`,
       deadline: this.#pending?.deadline ?? runtime.monotonicNow() + settings.timeoutMs,
       leave: this.#pending?.leave ?? budget.occupy(),
@@ -513,14 +514,14 @@ export class Cell implements WritesOwner {
     const { names } = this.storage
     const overdue = this.#current?.update
     const isMessage = overdue?.caller.delivery !== undefined
-    const error = overdueError(names, settings.timeoutMs, isMessage)
+    const error = overdueError(names, settings, isMessage)
     if (!isMessage || settings.retry === undefined) this.#noteFailure(error, deadline - settings.timeoutMs)
     this.#cancelRing(this, new Set())
     if (overdue !== undefined) overdue.fault = { error }
     overdue?.fail(error)
     // Otherwise the last of a queue of such functions would wait for the time of all the others.
     const last = this.#waiting.findLastIndex(({ update }) => update.calledAt < (this.#gaveUpAt ?? update.calledAt))
-    const message = `An update of ${named(names)} had no effect, because two functions before it ran for more than ${settings.timeoutMs} ms each; retry it`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because two functions before it ran for more than ${settings.timeoutMs} ms each; retry it`
     for (const { update } of this.#waiting.splice(0, last + 1)) update.fail(abortedError(names, message))
     this.#gaveUpAt = runtime.monotonicNow()
     this.#stopWaiting()
@@ -545,7 +546,7 @@ export class Cell implements WritesOwner {
   }
 
   #tooManyError(): Error {
-    const message = `An update of ${named(this.storage.names)} was refused: ${maxWaiting} updates of that entity wait already; retry it when they have settled`
+    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: ${maxWaiting} updates of that entity wait already; retry it when they have settled`
     return finalRefusal(retriableError(message))
   }
 

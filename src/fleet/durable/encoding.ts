@@ -34,8 +34,8 @@ const maxBytes = 1_000_000
 /** The words of a refusal, for each kind of value. */
 const refusals = {
   state: {
-    subject: 'An update of',
-    ifNoJson: 'store text or a number, or set durable.codec',
+    subject: 'A change of',
+    ifNoJson: 'store text or a number, or set the option codec',
     ifLarge: 'split it over several entities',
   },
   answer: { subject: 'An update of', ifNoJson: 'return text or a number', ifLarge: 'return less' },
@@ -61,6 +61,11 @@ export function named({ fleet, entity }: EntityNames): string {
   return `'${entity}' of '${fleet}'`
 }
 
+/** The start of a sentence about one turn, in the words of the entity's author. */
+export function aTurnOf({ isDefinition }: Pick<DurableSettings, 'isDefinition'>, names: EntityNames): string {
+  return `${isDefinition ? 'A method' : 'An update'} of ${named(names)}`
+}
+
 /** @throws what the codec throws; `SCHEMA`, `CONFIG` */
 function encodeState({ codec }: DurableSettings, names: EntityNames, state: unknown): Encoded {
   return withinLimit(names, 'state', codec === undefined ? jsonOf(names, 'state', state) : encodedValue(state, codec))
@@ -76,7 +81,8 @@ export function encodeInitial(settings: DurableSettings, names: EntityNames): Sh
   const state = settings.initial(names.entity)
   if (state instanceof Promise) state.catch(() => undefined)
   else if (isObject(state)) return inOwnShape(settings, encodeState(settings, names, state))
-  throw badValueError('durable.initial()', state, `an object or a list, and no promise, for ${named(names)}`)
+  const { message } = badValueError('initial()', state, `an object or a list, and no promise, for ${named(names)}`)
+  throw coordinationError('CONFIG', message, { option: 'durable.initial()' })
 }
 
 /** `encoded` has the newest shape. */

@@ -10,10 +10,11 @@ import { Notifier } from '../../base/notifier.js'
 import { bytesOfSends, noStamp, type PreparedSend } from '../../client/internals.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
 import { type CommittedEntity, type PlannedWrite, planWrite } from './committed-entity.js'
-import { named, type ShapedState } from './encoding.js'
+import { aTurnOf, named, type ShapedState } from './encoding.js'
 import { type IrreversibleContext, reportIfIrreversible } from './irreversible-states.js'
 import type { LoopBudget } from './loop-budget.js'
 import { noTimers } from './named-timers.js'
+import type { DurableSettings } from './options.js'
 import { charactersOf, type NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
 import { appended, type Update } from './update.js'
@@ -21,6 +22,7 @@ import type { UpdateOutcome } from './update-outcome.js'
 
 export interface WritesContext extends IrreversibleContext {
   readonly budget: LoopBudget
+  readonly settings: DurableSettings
 }
 
 export interface WritesOwner {
@@ -232,7 +234,7 @@ export class EntityWrites {
   #fail(write: Write, error: unknown): void {
     const { names } = this.#owner.storage
     const why = thrownMessage(error)
-    const message = `An update of ${named(names)} had no effect, because a write that it waited for failed; retry it. ${why}`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because a write that it waited for failed; retry it. ${why}`
     const role = `${names.fleet}/${names.entity}`
     const behind = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: error })
     if (isCoordinationError(error, 'COMMIT_UNKNOWN')) this.committed = undefined

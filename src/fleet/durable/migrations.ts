@@ -59,7 +59,7 @@ export function migrationSettingsOf(
 
 function refuse(place: string, fault: string | undefined): void {
   if (fault === undefined) return
-  throw coordinationError('CONFIG', `durable.migrations${place} ${fault}`, { option: 'durable.migrations' })
+  throw coordinationError('CONFIG', `migrations${place} ${fault}`, { option: 'durable.migrations' })
 }
 
 /** Matches only parameters without a call, a text or a comment, in which a bracket could hide. */

@@ -251,7 +251,12 @@ export interface DurableSettings extends MigrationSettings {
   readonly partitions: number | undefined
   readonly cacheBytes: number
   readonly isByPartition: boolean
+  /** Errors then speak of methods, and of the options of `defineEntity`. */
+  readonly isDefinition: boolean
 }
+
+/** The options that `defineEntity` has made for its fleets. */
+export const optionsOfDefinitions: WeakSet<object> = new WeakSet()
 
 const maxIdLength = 255
 const anId = `a text of 1 to ${maxIdLength} characters`
@@ -310,7 +315,20 @@ export function durableSettingsOf<Stored, Body>(
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
   const shapes = migrationSettingsOf(options.migrations ?? [], codec !== undefined)
   const retry = retryOf(options)
-  return { initial, ...shapes, receive, retry, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
+  return {
+    initial,
+    ...shapes,
+    receive,
+    retry,
+    codec,
+    idMs,
+    maxIds,
+    timeoutMs,
+    partitions,
+    cacheBytes,
+    isByPartition,
+    isDefinition: optionsOfDefinitions.has(options),
+  }
 }
 
 function retryOf<Stored, Body>({ retry, receive }: DurableOptions<Stored, Body>): DurableSettings['retry'] {

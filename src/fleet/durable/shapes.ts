@@ -42,7 +42,7 @@ export function currentState(
 ): object | Promise<object> {
   const { migrations } = settings
   if (shape > migrations.length) {
-    const message = `The state of ${named(names)} has shape ${shape}, and this process knows only shape ${migrations.length}; deploy code with ${shape} or more durable.migrations. Nothing is lost until then`
+    const message = `The state of ${named(names)} has shape ${shape}, and this process knows only shape ${migrations.length}; deploy code with ${shape} or more migrations. Nothing is lost until then`
     throw coordinationError('SCHEMA', message, names)
   }
   const state = decodeState(settings, names, encoded)
@@ -59,10 +59,10 @@ function migrated(settings: ShapeSettings, names: EntityNames, shape: number, st
   try {
     for (const [index, migration] of migrations.entries()) {
       if (index < shape) continue
-      step = `durable.migrations[${index}] has failed`
+      step = `migrations[${index}] has failed`
       state = checkedState(migration(state as never))
     }
-    step = 'the result of durable.migrations cannot be encoded'
+    step = 'the result of migrations cannot be encoded'
     return encodeMigrated(settings, state)
   } catch (cause) {
     const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because ${step}: ${thrownMessage(cause)}. Deploy a corrected migration; nothing is lost until then`

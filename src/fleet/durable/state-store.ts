@@ -43,7 +43,7 @@ export async function openStateStore(
     cacheBytes > 0 ? { header: stateHeader } : { keysAndValuesOf: [markKey, timersKeyPrefix] },
   )
   try {
-    const layout = await ensureLayout(services.cluster, follower, { partitions, isByPartition }, deadline)
+    const layout = await ensureLayout(services.cluster, follower, settings, deadline)
     const store = new StateStore(services, fleet, follower, layout.partitions, settings)
     // A load has a deadline of its own, but `join` outlasts an outage.
     const watch = (): Promise<void> => withSignal(store.watchLayout(), deadline.signal)

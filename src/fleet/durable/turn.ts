@@ -140,7 +140,7 @@ export class UpdateTurn implements ReceiveTurn {
 
   #checkOpen(method: string): void {
     if (this.#update.isTurnOpen) return
-    const message = `turn.${method}() was called after the function of an update of ${named(this.#storage.names)} had ended; await all work inside the function`
+    const message = `turn.${method}() was called after its function had ended in ${named(this.#storage.names)}; await all work inside the function`
     throw coordinationError('CLOSED', message, { retriable: false })
   }
 }

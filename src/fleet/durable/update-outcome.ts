@@ -1,5 +1,6 @@
 /** Derives the outcome of an update from its function's result and changes. */
-import { type EntityNames, encodeAnswer, named, type ShapedState } from './encoding.js'
+import { aTurnOf, type EntityNames, encodeAnswer, type ShapedState } from './encoding.js'
+import type { DurableSettings } from './options.js'
 import type { NewId } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
 import type { Update } from './update.js'
@@ -22,6 +23,7 @@ export interface GivenState {
 }
 
 export interface OutcomeContext {
+  readonly settings: DurableSettings
   warn(fields: { readonly fleet: string; readonly err?: unknown }, message: string): void
   hasWarnedOfNewState?: boolean
 }
@@ -40,7 +42,7 @@ export function outcomeOf(
     const state = update.resetsTo ?? encode()
     if (state === before && context.hasWarnedOfNewState !== true && looksLikeNewState(decoded, answer, change)) {
       context.hasWarnedOfNewState = true
-      const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
+      const message = `${aTurnOf(context.settings, names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
       context.warn(names, message)
     }
     if (id !== undefined) {

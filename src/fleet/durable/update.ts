@@ -6,7 +6,7 @@ import type { PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
 import { type EntityNames, named, type ShapedState } from './encoding.js'
-import type { EntityChange, UpdateOptions } from './options.js'
+import type { DurableSettings, EntityChange, UpdateOptions } from './options.js'
 
 /** The handle through which an update was called. */
 export interface UpdateCaller {
@@ -164,10 +164,15 @@ export function isFinalRefusal(error: unknown): boolean {
 }
 
 /** The error with which a function is given up. */
-export function overdueError(names: EntityNames, timeoutMs: number, isReceive: boolean): Error {
-  const [what, subject] = isReceive ? ['`receive`', 'this attempt'] : ['The function of an update', 'it']
+export function overdueError(
+  names: EntityNames,
+  { timeoutMs, isDefinition }: DurableSettings,
+  isReceive: boolean,
+): Error {
+  const [plain, subject] = isReceive ? ['`receive`', 'this attempt'] : ['The function of an update', 'it']
+  const what = isDefinition ? 'A method' : plain
   return abortedError(
     names,
-    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was given up and has no effect; give turn.signal to what it awaits, or raise durable.timeoutMs`,
+    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was given up and has no effect; give turn.signal to what it awaits, or raise the option timeoutMs`,
   )
 }

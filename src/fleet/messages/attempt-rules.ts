@@ -22,7 +22,7 @@ const longestHoldMs = 4 * 3_600_000
 const firstAloneMs = 500
 /** The search does not wait longer for a `receive` to end its process. */
 export const longestTrialMs = 30_000
-const deathText = 'the process ended or lost its lease while `receive` ran for this message and no other'
+const deathText = 'the process ended or lost its lease while it ran this message and no other'
 /** MESSAGE_TOO_LARGE and RECORD_LIST_TOO_LARGE. */
 const tooLarge: ReadonlySet<unknown> = new Set([10, 18])
 

@@ -12,7 +12,7 @@ import { afterFailure, isSuspect, mayShareAttempt } from './attempt-rules.js'
 import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './batch.js'
 import { discardMessage, type Recipients } from './discarding.js'
 import type { MessageFailure, MessageHealth } from './message-health.js'
-import { type LoadedMessage, loadMessages } from './message-loading.js'
+import { type LoadedMessage, loadMessages, methodOfMessage } from './message-loading.js'
 import { isPausing, withPolicy } from './retry-policy.js'
 import type { Search, Trial } from './search.js'
 import type { SlotQueue } from './slots.js'
@@ -222,9 +222,10 @@ export class Mailbox implements BatchOwner {
   }
 
   /** Undefined if the attempt of the next message may begin now. */
-  #waitBefore({ id, entity }: MessageKey, attempts: Attempts): Wait | undefined {
+  #waitBefore(message: MessageKey, attempts: Attempts): Wait | undefined {
+    const { id } = message
     const { membership, search, health } = this.#context
-    if (attempts.failures > 0 && this.#failure?.id !== id) this.#setFailure({ entity, id, attempts })
+    if (attempts.failures > 0 && this.#failure?.id !== id) this.#setFailure(failureOf(message, attempts))
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - membership.brokerNow()
     if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
     const until = attempts.policy?.nextAt
@@ -307,8 +308,8 @@ export class Mailbox implements BatchOwner {
     }
   }
 
-  #pauseAfter({ entity, id }: MessageKey, attempts: Attempts, error: unknown): Wait {
-    this.#setFailure({ entity, id, attempts }, error)
+  #pauseAfter(message: MessageKey, attempts: Attempts, error: unknown): Wait {
+    this.#setFailure(failureOf(message, attempts), error)
     const until = attempts.policy?.nextAt
     if (until !== undefined) return { queue: 'retry', until }
     const pauseMs = backoffMs(this.#context.runtime, unplannedFailures(attempts) - 1, pauses)
@@ -321,4 +322,8 @@ export class Mailbox implements BatchOwner {
     this.#failure = failure
     this.#context.health.noteFailure(this, failure, error)
   }
+}
+
+function failureOf(message: MessageKey, attempts: Attempts): MessageFailure {
+  return { entity: message.entity, id: message.id, method: methodOfMessage(message), attempts }
 }

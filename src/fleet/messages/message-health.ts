@@ -4,7 +4,7 @@ import type { Runtime } from '../../base/runtime.js'
 import type { MessageStats } from '../../client/internals.js'
 import { type Attempts, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
-import { type MessageReport, mostDueOf, stoppedText } from '../../format/fleet/message-report.js'
+import { type MessageReport, messageText, mostDueOf, stoppedText } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Inbox } from '../durable/inbox.js'
@@ -30,6 +30,7 @@ interface IndexedPartition {
 export interface MessageFailure {
   readonly entity: EntityName
   readonly id: string
+  readonly method: string | undefined
   readonly attempts: Attempts
 }
 
@@ -81,9 +82,10 @@ export class MessageHealth {
     const { pending, overdueMs, stuck, stopped, paused } = this.stats
     const [now, indexed] = [this.#options.membership.brokerNow(), this.#indexed()]
     const lagMs = indexed.reduce((ms, partition) => Math.max(ms, partition.lagMsAt(now)), 0)
-    const stuckMessages = this.#firstStuck.map(({ entity, id, attempts }) => ({
+    const stuckMessages = this.#firstStuck.map(({ entity, id, method, attempts }) => ({
       entity,
       id,
+      ...(method !== undefined && { method }),
       attempts: attempts.failures,
       error: attempts.error ?? '',
     }))
@@ -114,7 +116,7 @@ export class MessageHealth {
     if (deaths === 0 && policy?.nextAt !== undefined) {
       this.#failing.delete(mailbox)
       const next = isExhausted(retry, failure.attempts) ? 'it is given up' : 'it is tried again after its pause'
-      const message = `Attempt ${policy.step} of the message ${failure.id} to '${failure.entity}' has failed, and ${next}: ${policy.error}`
+      const message = `Attempt ${policy.step} of the message ${messageText(failure)} has failed, and ${next}: ${policy.error}`
       if (error !== undefined) diagnostics.warn(fields, message)
       return
     }
@@ -180,12 +182,12 @@ export class MessageHealth {
     return undefined
   }
 
-  #explain({ entity, id, attempts }: MessageFailure): string {
+  #explain({ attempts, ...message }: MessageFailure): string {
     const { failures, error } = attempts
     const retryAt = nextAttemptAt(attempts)
     const times = failures === 1 ? 'once' : `${failures} times`
     const restMs = retryAt === undefined ? 0 : retryAt - this.#options.membership.brokerNow()
     const when = restMs > 0 ? ` in ${Math.ceil(restMs / 1_000)} s` : ''
-    return `The message ${id} to '${entity}' has failed ${times}: ${error}. It is tried again${when}, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
+    return `The message ${messageText(message)} has failed ${times}: ${error}. It is tried again${when}, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
   }
 }

@@ -1,5 +1,7 @@
 /** Reads the due messages of one entity from its partition, with its named timers in their places. */
 import { utf8 } from '../../format/bytes.js'
+import { decodeMessageValue, type MessageKey } from '../../format/fleet/message.js'
+import { methodIn } from '../../format/fleet/method-body.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { keyOfTimer, type StoredTimer, timersKey, timersOrUnknown } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -19,6 +21,8 @@ export interface LoadingContext {
 export interface LoadedMessage extends PendingMessage {
   /** Undefined for a named timer, whose body its turn takes from the entity. */
   readonly value: Uint8Array | undefined
+  /** The body that a named timer had when it was loaded. */
+  readonly timerBody?: string
 }
 
 /** Returns those of `batch` that are still pending, in their order. Named timers may make them more. */
@@ -53,7 +57,8 @@ async function withNamedTimers(
     for (const message of await withValues(context, missing)) insert(loaded, message, message.ref.dueAt)
   }
   const ref = { isTimer: true, dueAt: first.dueAt, offset, hash: inbox.hashOf(key) }
-  for (const { id, dueAt } of due) insert(loaded, { ...keyOfTimer(entity, id), ref, key, value: undefined }, dueAt)
+  for (const { id, dueAt, body } of due)
+    insert(loaded, { ...keyOfTimer(entity, id), ref, key, value: undefined, timerBody: body }, dueAt)
   return loaded
 }
 
@@ -93,4 +98,16 @@ export async function namedTimersOf(
   // The index may have read any time from a record that cannot be decoded, and that one must still fail.
   const timers = record?.value ? timersOrUnknown(record.value, 0) : []
   return { key, offset: Number(record?.offset ?? -1), timers }
+}
+
+/** Undefined also for a message that was not loaded, or cannot be decoded. */
+export function methodOfMessage({
+  value,
+  timerBody = 'null',
+}: MessageKey & Partial<LoadedMessage>): string | undefined {
+  try {
+    return methodIn(value === undefined ? JSON.parse(timerBody) : decodeMessageValue(value))
+  } catch {
+    return undefined
+  }
 }

@@ -6,6 +6,7 @@
  */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import { inMicrotask } from '../../base/runtime.js'
 import type { Attempts } from '../../format/fleet/attempts.js'
 import { groupSizeOf, longestTrialMs, mustRunAlone } from './attempt-rules.js'
 
@@ -151,7 +152,7 @@ export class Search {
   #reviewSoon(): void {
     if (this.#isReviewQueued) return
     this.#isReviewQueued = true
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#isReviewQueued = false
       inNoCallersContext(() => this.#review())
     })

@@ -5,6 +5,7 @@
  */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import { inMicrotask } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/loop-budget.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { Search, Workload } from './search.js'
@@ -79,7 +80,7 @@ export class Slots implements Workload {
   /** Set while so many mailboxes are slow that further ones keep their slots. */
   get problem(): string | undefined {
     if (this.#hasRoomForSlow || !this.#isFull) return undefined
-    return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been receiving for over a second, so other messages wait; give what \`receive\` awaits a timeout, or lower durable.timeoutMs`
+    return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been receiving for over a second, so other messages wait; give what they await a timeout, or lower the option timeoutMs`
   }
 
   get isQuiet(): boolean {
@@ -124,7 +125,7 @@ export class Slots implements Workload {
   enqueue(holder: SlotHolder, queue: SlotQueue): Timer {
     this.#queues[queue].add(holder)
     // The caller stores the result before its holder is resumed.
-    queueMicrotask(() => this.grant())
+    inMicrotask(() => this.grant())
     return { cancel: () => void this.#queues[queue].delete(holder) }
   }
 

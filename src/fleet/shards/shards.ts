@@ -11,6 +11,7 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import type { Timer } from '../../base/runtime.js'
+import { inMicrotask } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -198,7 +199,7 @@ export class Shards {
     for (const set of this.#sets.values()) set.forgetPlan()
     if (this.#isRoundQueued) return
     this.#isRoundQueued = true
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#isRoundQueued = false
       if (!this.#isLeaving && this.#member.session !== undefined) this.#round()
     })

@@ -241,7 +241,7 @@ describe('Jest runs a test of the documentation', () => {
     writeFileSync(join(user, 'jest.config.json'), block('json', 0))
     writeFileSync(
       join(user, 'import.test.mjs'),
-      `import { defineEntity } from 'mandate/entities'\nimport { fakeLeadership, testEntities } from 'mandate/testing'\n${body}`,
+      `import { defineEntity } from 'mandate/entities'\nimport { fakeLeadership, testEntities } from 'mandate/testing'\nimport.meta.jest.useFakeTimers()\n${body}`,
     )
     const ended = await run('sh', ['-c', `${block('sh', 0).trim()} import.test.mjs`])
     expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('1 passed, 1 total') })

@@ -22,7 +22,7 @@ import { clock, commandLine, linkToFleet, shownName, stateMeanings } from './tex
  *   readonly troubles?: Node[], readonly summary: string, readonly columns: string[], readonly rows: (Node | string | undefined)[][],
  *   readonly more?: Node[],
  * }} Content
- * @typedef {{ readonly id: string, readonly dueAt: number, readonly sender?: string }} PendingMessage
+ * @typedef {{ readonly id: string, readonly method?: string, readonly dueAt: number, readonly sender?: string }} PendingMessage
  * @typedef {{ total: number, messages: readonly PendingMessage[], readAt: number } | { problem: string }} Queue
  */
 
@@ -153,11 +153,11 @@ function stoppedBanners(members) {
 }
 
 /** @param {string} fleet @param {import('./model.js').StuckMessage} message */
-function stuckBanner(fleet, { entity, id, attempts, error }) {
+function stuckBanner(fleet, { entity, id, method, attempts, error }) {
   const failed = ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(error)}`
   return banner(
     'error',
-    `The message ${shownName(id)} to `,
+    `The message ${messageName(id, method)} to `,
     link(entity, { fleet, entity }),
     failed,
     make('span', 'Correct the cause, or delete the message for good:', 'advice'),
@@ -176,15 +176,20 @@ function queuePart(fleet, { entity, id }, queue) {
   return element
 }
 
+/** @param {string} id @param {string | undefined} method */
+function messageName(id, method) {
+  return method === undefined ? shownName(id) : `${shownName(id)} (${shownName(method)})`
+}
+
 /** @param {string} stuckId @param {Queue} queue */
 function messagesBehind(stuckId, queue) {
   if ('problem' in queue) return [`The messages behind it cannot be read: ${shownName(queue.problem)}`]
   const others = queue.messages.filter(({ id }) => id !== stuckId)
   const count = queue.total - (queue.messages.length - others.length)
   const list = make('ol')
-  for (const { id, dueAt, sender } of others.slice(0, maxMessagesBehind)) {
+  for (const { id, method, dueAt, sender } of others.slice(0, maxMessagesBehind)) {
     const from = sender === undefined ? '' : ` from ${shownName(sender)}`
-    list.append(make('li', `${shownName(id)}${from}, due at ${clock(dueAt)}`))
+    list.append(make('li', `${messageName(id, method)}${from}, due at ${clock(dueAt)}`))
   }
   const cut = count > maxMessagesBehind ? ` The first ${maxMessagesBehind} are:` : ''
   return [`Messages and timers behind it: ${count.toLocaleString()}, as of ${clock(queue.readAt)}.${cut}`, list]
