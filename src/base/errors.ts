@@ -217,6 +217,8 @@ export interface ErrorDetails {
   TRANSPORT: {
     /** True if a retry of the call may succeed. */
     readonly retriable: boolean
+    /** True if a call or an update was refused because too many wait, or its entity remembers too many. Kafka is not at fault. */
+    readonly overloaded?: boolean
     /** Kafka's numeric error code, if a broker sent one. */
     readonly kafkaCode?: number
   }
@@ -275,6 +277,10 @@ export function coordinationError<Code extends ErrorCode>(
 /** A `TRANSPORT` error after which the caller may try again. */
 export function retriableError(message: string, cause?: unknown): CoordinationErrorOf<'TRANSPORT'> {
   return coordinationError('TRANSPORT', message, { retriable: true }, { cause })
+}
+
+export function overloadError(message: string): CoordinationErrorOf<'TRANSPORT'> {
+  return coordinationError('TRANSPORT', message, { retriable: true, overloaded: true })
 }
 
 /** The message of a thrown value, which need not be an `Error`. */

@@ -3,13 +3,16 @@ import { CoordinationError, type ErrorCode, isCoordinationError, thrownMessage }
 import type { DurableSettings } from '../fleet/durable/options.js'
 import type { CallError } from '../format/fleet/call.js'
 
-/** For one fleet, in a caller and in an owner alike. */
-export const maxWaitingCalls = 10_000
 const maxTextLength = 4_000
 
 /** Leaves time for a failover and a slow method. The call's id lasts at least twice as long. */
 export function callMsOf(leaseMs: number, { timeoutMs, idMs }: Pick<DurableSettings, 'timeoutMs' | 'idMs'>): number {
   return Math.ceil(Math.min(2 * leaseMs + timeoutMs, idMs / 2))
+}
+
+/** A step ends this much before the wait for it, so that its outcome arrives in time. */
+export function marginOf(waitMs: number): number {
+  return Math.min(1_000, waitMs / 10)
 }
 
 /** All attempts with one deadline run within less than `idMs`, so each finds the id of an earlier one. */
@@ -36,4 +39,20 @@ export function raisedByLibrary(error: unknown): CallError {
 export function errorFrom({ name, message, code, details }: CallError): Error {
   if (details !== undefined) return CoordinationError.of(code as ErrorCode, message, details, {})
   return Object.assign(new Error(message), name !== 'Error' && { name }, code !== undefined && { code })
+}
+
+/** An error with a code is meant for the caller, unless Node has raised it. */
+export function isMeantForCaller(thrown: unknown): boolean {
+  const { code, syscall, stack, [Symbol.toStringTag]: kind }: Readonly<Record<PropertyKey, unknown>> = Object(thrown)
+  if (thrownByMethod(thrown).code === undefined || syscall !== undefined || kind === 'DOMException') return false
+  if (typeof stack !== 'string' || isCoordinationError(thrown)) return true
+  // Node puts its code into the first line, or else has its own file in the first frame.
+  return !stack.includes(` [${code}]: `) && !/[ (]node:/.test(/^\s+at .*/m.exec(stack)?.[0] ?? '')
+}
+
+/** For the error of a call whose method has called other entities. The text of the method's own error stays as it is. */
+export function withInnerCalls(error: CallError): CallError {
+  if (error.details === undefined) return error
+  const message = error.message.replace(/ha[sd] no effect/, 'has not changed its own entity')
+  return { ...error, message: `${message}. Its inner calls to other entities stand` }
 }

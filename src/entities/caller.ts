@@ -1,5 +1,5 @@
 /** Makes the calls of one process to one fleet. It retries each under one id, until the call has an outcome or its deadline. */
-import { coordinationError, isRetriableTransport, retriableError, thrownMessage } from '../base/errors.js'
+import { coordinationError, isRetriableTransport, overloadError, thrownMessage } from '../base/errors.js'
 import { noteNoEffect, noteUnknownEffect } from '../base/http-errors.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { nextTurnOf } from '../base/runtime.js'
@@ -8,46 +8,48 @@ import { encodeInput, named } from '../fleet/durable/encoding.js'
 import { checkId, durableDefaults } from '../fleet/durable/options.js'
 import type { FleetInternals } from '../fleet/internals.js'
 import { refusalText } from '../fleet/routing/destination.js'
-import type { Carrier } from '../fleet/routing/router.js'
+import type { Hop } from '../fleet/routing/router.js'
 import { noTrail } from '../fleet/routing/trail.js'
-import type { CallError, CallOutcome, CallRequest, CallResponse } from '../format/fleet/call.js'
+import type { CallOutcome, CallRequest } from '../format/fleet/call.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
-import { backoffMs } from '../kafka/requests/retry.js'
 import { isTraced, traced } from '../telemetry/tracing.js'
 import type { Behaviour } from './behaviour.js'
-import { callMsOf, errorFrom, maxWaitingCalls } from './call-rules.js'
+import { isDefinedIn } from './behaviour.js'
+import { callMsOf, marginOf } from './call-rules.js'
 import { type Endpoint, endpointOf } from './endpoint.js'
-import type { Flight } from './network.js'
+import { MethodRun } from './method-run.js'
 import { checkOptionsOf } from './options.js'
-import type { Owner } from './owner.js'
-import { callMember } from './remote-call.js'
+import type { Done, Owner } from './owner.js'
+import { Places } from './places.js'
+import { RemoteMembers } from './remote-call.js'
+import { RetryPauses } from './retry-pauses.js'
 import type { CallOptions } from './types.js'
-import { type Waiting, WaitingCalls } from './waiting-calls.js'
+import {
+  type Attempt,
+  cancelAttempts,
+  errorAtEnd,
+  expired,
+  mayHaveEffect,
+  rejectedWith,
+  type WaitingCall,
+  whenEnded,
+} from './waiting-call.js'
+import { WaitingCalls } from './waiting-calls.js'
 
-/** It is also the request of its current attempt. */
-interface WaitingCall extends CallRequest, Flight, Waiting<WaitingCall> {
-  readonly entity: EntityName
-  deadline: number
-  isInDoubt: boolean
-  retries: number
-  /** Why the last attempt did not end the call. */
-  why: string
-  unlink: (() => void) | undefined
-  onEnd: (() => void)[] | undefined
-  resolve(result: unknown): void
-  reject(error: unknown): void
-}
-
-const pauses = { firstMs: 10, longestMs: 500 }
 const idBytes = 9
-/** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
-const expired = 0
+/** A call that harms its owner must not go through the whole fleet. */
+const maxLostOwners = 3
+/** The pause of a call whose owner lacks the method. A move ends it. */
+const deployPauseMs = 2_000
+const gone: CallOutcome = { outcome: 'retry', why: 'its caller has stopped waiting' }
 
 export class Caller {
   readonly #client: ClientInternals
   readonly #fleet: FleetName
   readonly #internals: FleetInternals
-  readonly #secrets: readonly string[]
+  readonly #members: RemoteMembers
+  readonly #places: Places
+  readonly #pauses: RetryPauses
   readonly #behaviour: Behaviour | undefined
   readonly #endpoint: Endpoint
   readonly #waiting: WaitingCalls<WaitingCall>
@@ -55,10 +57,9 @@ export class Caller {
   readonly #idPrefix: string
   #count = 0
   #unlinkClosing: (() => void) | undefined
-  /** Each response corrects this, and the time limit of the waiting calls. */
-  #brokerAheadMs: number
-  /** Set until a caller without the definition has had a response. A deadline from its guess could lie beyond `idMs`. */
-  #isGuessing: boolean
+  /** Undefined until the first response. Each response corrects this, and the time limit of the waiting calls. */
+  #brokerAheadMs: number | undefined
+  #hasWarnedOfDeploy = false
 
   /** A caller that knows only the type of the definition has no `behaviour`. */
   constructor(client: ClientInternals, fleet: FleetInternals, secrets: readonly string[], behaviour?: Behaviour) {
@@ -66,14 +67,15 @@ export class Caller {
     this.#client = client
     this.#fleet = fleet.settings.fleet
     this.#internals = fleet
-    this.#secrets = secrets
+    this.#places = new Places((entity) => fleet.router.partitionOf(entity as EntityName))
+    this.#pauses = new RetryPauses(runtime, fleet.router)
     this.#behaviour = behaviour
-    this.#isGuessing = behaviour === undefined
+
     this.#idPrefix = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
     this.#endpoint = endpointOf(client)
+    this.#members = new RemoteMembers(client.services, this.#fleet, this.#endpoint.network, secrets)
     const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
     this.#waiting = new WaitingCalls(runtime, callMs, (call) => this.#expire(call))
-    this.#brokerAheadMs = (this.#endpoint.ownerOf(this.#fleet)?.now ?? runtime.wallNow()) - runtime.monotonicNow()
   }
 
   /** A `method` of null forgets the entity. */
@@ -86,8 +88,7 @@ export class Caller {
       fleet: this.#fleet,
       entity,
       method: method ?? 'forget',
-      isDefined:
-        method === null || this.#behaviour?.methods.has(method) === true || this.#behaviour?.reads.has(method) === true,
+      isDefined: method === null || isDefinedIn(this.#behaviour, method),
       isIncoming: false,
       headers,
     }
@@ -95,11 +96,7 @@ export class Caller {
   }
 
   untilCallsEnd(): Promise<unknown> {
-    const endOf = (call: WaitingCall): Promise<void> =>
-      new Promise((resolve) => {
-        call.onEnd = [...(call.onEnd ?? []), resolve]
-      })
-    return Promise.all(this.#waiting.all().map(endOf))
+    return Promise.all(this.#waiting.all().map((call) => new Promise<void>((resolve) => whenEnded(call, resolve))))
   }
 
   // A local call awaits nothing: each promise that lives until the commit costs a few percent of its CPU time.
@@ -118,116 +115,265 @@ export class Caller {
       noteNoEffect(signal)
       signal?.throwIfAborted()
       this.#client.closing.throwIfAborted()
-      if (this.#client.refusesCalls || this.#waiting.size >= maxWaitingCalls) return resolve(this.#refuse())
+      const run = MethodRun.current
+      const inner = run?.innerCall(this.#fleet, entity, method, input)
+      const place = this.#client.refusesCalls ? undefined : this.#places.take({ entity, input })
+      if (place === undefined) return resolve(this.#refuse(entity))
+      const beganAt = this.#client.services.runtime.monotonicNow()
       const call: WaitingCall = {
+        fleet: this.#fleet,
         entity,
         method,
         input,
-        id,
         trace,
-        call: this.#idPrefix + (this.#count++).toString(36).padStart(4, '0'),
+        place,
+        beganAt,
+        id: id ?? inner?.origin,
+        origin: inner?.origin,
+        within: inner?.within,
+        outer: run && { run, endsAt: beganAt + run.control.msLeft - marginOf(run.control.msLeft) },
+        isRead: method !== null && this.#behaviour?.reads.has(method) === true,
+        call: this.#nextId(),
         deadline: expired,
-        beganAt: this.#client.services.runtime.monotonicNow(),
         isOver: false,
         older: undefined,
         newer: undefined,
         isInDoubt: false,
-        isSent: false,
+        hasCalled: false,
+        attempt: undefined,
         retries: 0,
+        lostOwners: 0,
+        suspect: undefined,
+        wasLookedUp: false,
         why: 'its owner has not responded',
-        cancel: undefined,
         onEnd: undefined,
-        unlink: signal && whenAborted(signal, () => this.#abort(call, signal)),
         resolve,
         reject,
       }
-      this.#add(call)
-      this.#attempt(call, call.beganAt)
+      this.#add(call, signal)
+      this.#attempt(call, beganAt)
     })
   }
 
-  async #refuse(): Promise<never> {
-    // A caller that repeats at once then does not block the event loop.
-    await nextTurnOf(this.#client.services.runtime)
-    if (this.#client.refusesCalls)
-      throw coordinationError('CLOSED', `A call to '${this.#fleet}' was not made, because this process is stopping`, {})
-    throw retriableError(`${maxWaitingCalls} calls of this process to '${this.#fleet}' wait already; await some first`)
+  #nextId(): string {
+    return this.#idPrefix + (this.#count++).toString(36).padStart(4, '0')
   }
 
-  #attempt(call: WaitingCall, now: number): void {
-    // All attempts that may run must share their deadline. A later one could outlast the id of an earlier one.
-    if (!call.isInDoubt && !this.#isGuessing) call.deadline = this.#deadlineOf(call)
+  async #refuse(entity: EntityName): Promise<never> {
+    const { runtime } = this.#client.services
+    // A caller that repeats at once then does not block the event loop.
+    await nextTurnOf(runtime)
+    if (this.#client.refusesCalls) throw this.#stoppingError()
+    const why = `Too many calls of this process wait for ${named({ fleet: this.#fleet, entity })} or for its owner; await some first`
+    this.#internals.participation.calls.noteFailed(entity, why, runtime.monotonicNow())
+    throw overloadError(why)
+  }
+
+  #stoppingError(): Error {
+    return coordinationError('CLOSED', `A call to '${this.#fleet}' was not made, because this process is stopping`, {})
+  }
+
+  #attempt(call: WaitingCall, now: number, earlier?: Attempt): void {
     const owner = this.#endpoint.ownerOf(this.#fleet)
-    if (owner?.serves(call.entity) === true) {
-      call.isSent = true
-      owner.begin(call, (response) => this.#afterAttempt(call, this.#learnFrom(response, now)))
-    } else {
-      this.#route(call, owner, now).then(
-        (ended) => this.#afterAttempt(call, ended),
+    const isLocal = owner?.serves(call.entity) === true
+    const attempt: Attempt = { isSent: false, cancel: undefined, earlier }
+    call.attempt = attempt
+    if (isLocal) this.#learn(owner.now, owner.callMs, now, now)
+    if (!this.#setDeadline(call, now)) return
+    if (isLocal) this.#beginHere(call, attempt, owner, (ended) => this.#afterAttempt(call, attempt, ended))
+    else {
+      this.#route(call, attempt, owner, now).then(
+        (ended) => this.#afterAttempt(call, attempt, ended),
         (error: unknown) => this.#fail(call, error),
       )
     }
   }
 
-  #afterAttempt(call: WaitingCall, ended: CallOutcome): void {
-    const { runtime } = this.#client.services
-    call.isSent = false
-    if (call.isOver) return
-    if (ended.outcome === 'returned' || ended.outcome === 'failed') {
-      this.#internals.participation.calls.noteResponded(call.entity)
-      this.#remove(call)?.resolve(ended.outcome === 'returned' ? ended.result : rejectedWith(ended.error))
-      return
-    }
-    call.isInDoubt ||= ended.outcome === 'unknown' && call.deadline !== expired
-    call.why = ended.why
-    const pause = runtime.setTimer(backoffMs(runtime, call.retries++, pauses), () =>
-      this.#attempt(call, runtime.monotonicNow()),
+  /** False if it is too late for an attempt. The owner's deadline comes first, so that it can say that the call did not begin. */
+  #setDeadline(call: WaitingCall, now: number): boolean {
+    const { beganAt, outer } = call
+    const waitMs = Math.min(
+      this.#waiting.limitMs,
+      outer?.run.control.isOpen ? outer.endsAt - beganAt : Number.POSITIVE_INFINITY,
     )
-    call.cancel = () => pause.cancel()
+    const runMs = waitMs - marginOf(waitMs)
+    // Attempts that may run share their deadline, by which an owner finds the library's id. An inner call has a derived id.
+    if (this.#brokerAheadMs !== undefined && (!call.isInDoubt || outer !== undefined)) {
+      call.deadline = Math.max(1, Math.floor((this.#client.testTime?.now ?? beganAt + this.#brokerAheadMs) + runMs))
+    }
+    if (now < beganAt + runMs) return true
+    // The method may yet return, and its call then has more time.
+    if (outer !== undefined) this.#pause(call, 0)
+    return false
   }
 
-  async #route(call: WaitingCall, owner: Owner | undefined, sentAt: number): Promise<CallOutcome> {
-    const { router } = this.#internals
-    const { entity } = call
-    const target = { fleet: this.#fleet, network: this.#endpoint.network, secrets: this.#secrets }
-    const gone: CallOutcome = { outcome: 'retry', why: 'its caller has stopped waiting' }
-    const carrier: Carrier<CallResponse | CallOutcome> = {
-      here: async () => {
-        if (call.isOver) return gone
-        call.isSent = owner !== undefined
-        return await owner?.respond(call)
-      },
-      there: async (hop) => (call.isOver ? gone : await callMember(target, hop, call)),
+  #beginHere(call: WaitingCall, attempt: Attempt, owner: Owner, done: Done): void {
+    if (!this.#mayGoTo(call, undefined)) return void done(gone)
+    attempt.isSent = true
+    const work = owner.begin(call, done, false)
+    if (work === undefined) return
+    attempt.cancel = () => {
+      if (owner.withdraw(work, done)) attempt.isSent = false
     }
+  }
+
+  async #route(call: WaitingCall, attempt: Attempt, owner: Owner | undefined, sentAt: number): Promise<CallOutcome> {
+    const there = (hop: Hop): Promise<CallOutcome | undefined> => this.#send(call, attempt, hop, sentAt)
+    const here =
+      owner &&
+      (() =>
+        new Promise<CallOutcome>((done) => {
+          if (this.#internals.participation.parts !== undefined || this.#brokerAheadMs === undefined)
+            this.#learn(owner.now, owner.callMs, sentAt)
+          this.#beginHere(call, attempt, owner, done)
+        }))
     try {
-      const delivery = await router.deliver(entity, noTrail, owner ? carrier : { there: carrier.there })
-      if (delivery.kind === 'unserved') {
-        return { outcome: 'retry', why: [delivery.why, ...(delivery.refusals ?? []).map(refusalText)].join('. ') }
-      }
-      return 'ended' in delivery.result ? this.#learnFrom(delivery.result, sentAt) : delivery.result
+      const delivery = await this.#internals.router.deliver(call.entity, noTrail, here ? { here, there } : { there })
+      if (delivery.kind === 'delivered') return delivery.result
+      return { outcome: 'retry', why: [delivery.why, ...(delivery.refusals ?? []).map(refusalText)].join('. ') }
     } catch (error) {
       if (isRetriableTransport(error)) return { outcome: 'retry', why: thrownMessage(error) }
       throw error
     }
   }
 
-  #learnFrom({ ended, now, callMs }: CallResponse, sentAt: number): CallOutcome {
-    // The owner has read its clock at some time between the request and the response.
-    const least = now - this.#client.services.runtime.monotonicNow()
-    this.#brokerAheadMs = Math.min(Math.max(this.#brokerAheadMs, least), now - sentAt)
+  /** Undefined if nothing was sent. */
+  async #send(call: WaitingCall, attempt: Attempt, hop: Hop, sentAt: number): Promise<CallOutcome | undefined> {
+    if (call.attempt !== attempt || !this.#mayGoTo(call, hop)) return gone
+    const reply = await this.#members.send(hop, call, attempt, this.#waiting.limitMs, () => this.#repeat(call, attempt))
+    if (reply !== undefined && 'ended' in reply) {
+      this.#learn(reply.now, reply.callMs, sentAt)
+      call.suspect = undefined
+      return reply.ended
+    }
+    if (reply?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired) call.suspect = hop
+    return reply
+  }
+
+  /** Call it when the response to the attempt may have been lost. */
+  #repeat(call: WaitingCall, attempt: Attempt): void {
+    if (call.isOver || call.attempt !== attempt) return
+    call.isInDoubt ||= call.deadline !== expired
+    this.#attempt(call, this.#client.services.runtime.monotonicNow(), attempt)
+  }
+
+  /** Ends a call that has lost too many owners. `next` is undefined for this process. */
+  #mayGoTo(call: WaitingCall, next: Hop | undefined): boolean {
+    const { suspect, entity } = call
+    if (suspect !== undefined && (suspect.silence?.aborted === true || suspect.calls?.token !== next?.calls?.token)) {
+      call.suspect = undefined
+      if (!this.#internals.router.wasHandedOverBy(suspect.member, entity)) call.lostOwners += 1
+    }
+    if (call.lostOwners >= maxLostOwners) {
+      call.isInDoubt = true
+      this.#giveUp(
+        call,
+        `${maxLostOwners} owners have died or lost their lease while they had it, so it may be the cause`,
+      )
+    }
+    return !call.isOver
+  }
+
+  #afterAttempt(call: WaitingCall, attempt: Attempt, ended: CallOutcome): void {
+    // The failure of an earlier attempt says nothing of its repeat.
+    if (call.isOver || (call.attempt !== attempt && ended.outcome !== 'returned')) return
+    attempt.isSent = false
+    attempt.cancel = undefined
+    call.hasCalled ||= ended.hasCalled === true
+    if (ended.outcome === 'returned' || ended.outcome === 'failed') {
+      if (ended.outcome === 'failed' && this.#goesOnWithoutMethod(call, ended)) return
+      if (ended.outcome === 'returned' || Object(ended.error.details).overloaded !== true)
+        this.#internals.participation.calls.noteResponded(call.entity)
+      call.isInDoubt = false
+      this.#remove(call, ended.outcome === 'returned')?.resolve(
+        ended.outcome === 'returned' ? ended.result : rejectedWith(ended.error, call.hasCalled),
+      )
+      return
+    }
+    if (call.deadline === expired && this.#brokerAheadMs !== undefined) {
+      cancelAttempts(attempt)
+      return void this.#attempt(call, this.#client.services.runtime.monotonicNow())
+    }
+    call.isInDoubt ||= ended.outcome === 'unknown' && call.deadline !== expired
+    call.why = ended.why
+    if (ended.hasBlocked === true) call.lostOwners += 1
+    if (ended.isSettled === true) this.#beginAnew(call)
+    if (this.#hasOutlivedFleet) this.#fail(call, this.#stoppingError())
+    else if (this.#mayGoTo(call, call.suspect)) this.#pause(call, 0)
+  }
+
+  /** Whether this process is stopping, and was the last member. */
+  get #hasOutlivedFleet(): boolean {
+    return (
+      this.#client.isShuttingDown() &&
+      this.#endpoint.ownerOf(this.#fleet) !== undefined &&
+      !this.#internals.router.hasMembers
+    )
+  }
+
+  /** An owner that lacks a method of this process's definition is behind in a deploy. */
+  #goesOnWithoutMethod(call: WaitingCall, { error, isSettled }: CallOutcome & { readonly outcome: 'failed' }): boolean {
+    const { option }: Readonly<Record<string, unknown>> = Object(error.details)
+    if (error.code !== 'CONFIG' || option !== 'method') return false
+    // An owner of 0.6.0 looks for the id only if the call is in doubt.
+    const needsLookup =
+      call.id !== undefined && !call.isRead && !call.wasLookedUp && !call.isInDoubt && isSettled !== true
+    if (!needsLookup && !isDefinedIn(this.#behaviour, call.method ?? '')) return false
+    if (call.isInDoubt) this.#beginAnew(call)
+    call.wasLookedUp = true
+    call.isInDoubt = needsLookup
+    call.why = `its owner runs older code: ${error.message}`
+    if (!needsLookup && !this.#hasWarnedOfDeploy) {
+      this.#hasWarnedOfDeploy = true
+      this.#client.services.diagnostics.warn({ fleet: this.#fleet }, `A call waits for a deploy, because ${call.why}`)
+    }
+    this.#pause(call, needsLookup ? 0 : deployPauseMs)
+    return true
+  }
+
+  /** The owner has stored a failure under the library's id, so the call needs another. */
+  #beginAnew(call: WaitingCall): void {
+    call.origin ??= call.call
+    call.call = this.#nextId()
+    call.isInDoubt = false
+  }
+
+  #pause(call: WaitingCall, leastMs: number): void {
+    const retry = (): void => this.#attempt(call, this.#client.services.runtime.monotonicNow())
+    cancelAttempts(call.attempt)
+    call.attempt = {
+      isSent: false,
+      earlier: undefined,
+      cancel: this.#pauses.begin(call.entity, call.retries++, leastMs, retry),
+    }
+  }
+
+  /** The owner has read its clock at some time between the request and the response. */
+  #learn(now: number, callMs: number, sentAt: number, receivedAt = this.#client.services.runtime.monotonicNow()): void {
+    const least = now - receivedAt
+    this.#brokerAheadMs = Math.min(Math.max(this.#brokerAheadMs ?? least, least), now - sentAt)
     this.#waiting.limitMs = callMs
-    this.#isGuessing = false
-    return ended
   }
 
-  /** In the brokers' time. */
-  #deadlineOf({ beganAt }: WaitingCall): number {
-    const began = this.#client.testTime?.now ?? beganAt + this.#brokerAheadMs
-    return Math.max(0, Math.floor(began + this.#waiting.limitMs))
-  }
-
-  #add(call: WaitingCall): void {
-    const { closing } = this.#client
+  #add(call: WaitingCall, signal: AbortSignal | undefined): void {
+    const { closing, services } = this.#client
+    if (signal !== undefined)
+      whenEnded(
+        call,
+        whenAborted(signal, () => this.#abort(call, signal)),
+      )
+    if (call.outer !== undefined) {
+      const { run, endsAt } = call.outer
+      const timer = services.runtime.setTimer(endsAt - call.beganAt, () => {
+        if (run.control.isOpen) this.#giveUp(call, `the method that made it has no time left: ${call.why}`)
+      })
+      if (!call.isRead) run.effects += 1
+      whenEnded(call, () => timer.cancel())
+      whenEnded(
+        call,
+        whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError())),
+      )
+    }
     this.#client.busyCallers.add(this)
     this.#waiting.add(call)
     if (this.#waiting.size > 1) return
@@ -237,10 +383,12 @@ export class Caller {
   }
 
   /** Undefined if the call has ended before. */
-  #remove(call: WaitingCall): WaitingCall | undefined {
+  #remove(call: WaitingCall, hasReturned = false): WaitingCall | undefined {
     if (!this.#waiting.delete(call)) return undefined
-    call.unlink?.()
-    call.cancel?.()
+    this.#places.release(call, call.place)
+    cancelAttempts(call.attempt)
+    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.hasCalled && !mayHaveEffect(call))
+      call.outer.run.effects -= 1
     if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
     if (this.#waiting.size > 0) return call
     this.#client.busyCallers.delete(this)
@@ -249,42 +397,22 @@ export class Caller {
     return call
   }
 
-  #mayHaveEffect({ isInDoubt, isSent, method }: WaitingCall): boolean {
-    return (isInDoubt || isSent) && this.#behaviour?.reads.has(method ?? '') !== true
-  }
-
   #abort(call: WaitingCall, signal: AbortSignal): void {
-    if (this.#mayHaveEffect(call)) noteUnknownEffect(signal)
-    else noteNoEffect(signal)
     this.#remove(call)?.reject(signal.reason)
+    if (mayHaveEffect(call) || call.hasCalled) noteUnknownEffect(signal)
+    else noteNoEffect(signal)
   }
 
   #expire(call: WaitingCall): void {
-    const why = `its deadline passed after ${this.#waiting.limitMs} ms: ${call.why}`
-    const error = retriableError(`${this.#subjectOf(call)} had no effect, because ${why}`)
-    this.#internals.participation.calls.noteExpired(call.entity, why, call.beganAt)
-    this.#remove(call)?.reject(this.#mayHaveEffect(call) ? this.#doubt(call, why) : error)
+    this.#giveUp(call, `its deadline passed after ${this.#waiting.limitMs} ms: ${call.why}`)
+  }
+
+  #giveUp(call: WaitingCall, why: string): void {
+    this.#internals.participation.calls.noteFailed(call.entity, why, call.beganAt)
+    this.#remove(call)?.reject(errorAtEnd(call, why))
   }
 
   #fail(call: WaitingCall, error: unknown): void {
-    this.#remove(call)?.reject(this.#mayHaveEffect(call) ? this.#doubt(call, thrownMessage(error), error) : error)
+    this.#remove(call)?.reject(errorAtEnd(call, thrownMessage(error), error))
   }
-
-  #doubt(call: WaitingCall, why: string, cause?: unknown): Error {
-    const { entity, id } = call
-    const remedy = id === undefined ? 'Give calls an id, so that you can retry them' : 'Retry it with the same id'
-    const message = `${this.#subjectOf(call)} may have taken effect; ${why}. ${remedy}`
-    return coordinationError('COMMIT_UNKNOWN', message, { role: `${this.#fleet}/${entity}` }, { cause })
-  }
-
-  #subjectOf({ entity, method }: WaitingCall): string {
-    return `The call ${method ?? 'forget'} of ${named({ fleet: this.#fleet, entity })}`
-  }
-}
-
-/** As `rejectedWithCallerLines`: the error is created late enough for its stack to name the code that awaits the call. */
-async function rejectedWith(error: CallError): Promise<never> {
-  await Promise.resolve()
-  await Promise.resolve()
-  throw errorFrom(error)
 }

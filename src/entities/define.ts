@@ -5,10 +5,11 @@ import { defaultTopic, type MessageRecord } from '../client/internals.js'
 import { Fleet, type Migration, type ReversibleMigration } from '../fleet/index.js'
 import { messageRecord } from '../fleet/messages/message-record.js'
 import { checkOptionsOf as checkFleetOptionsOf } from '../fleet/option-tables.js'
-import { methodBody } from '../format/fleet/method-body.js'
+import { methodBody, trusted } from '../format/fleet/method-body.js'
 import { type Behaviour, behaviourOf, unknownMethodError } from './behaviour.js'
+import { durableOf } from './delivery.js'
 import { type AnyEntityOptions, checkOptionsOf } from './options.js'
-import { entitiesOf, serve } from './serve.js'
+import { entitiesOf, runHostOf, serve } from './serve.js'
 import { stubOf } from './stubs.js'
 import type { ConnectOptions, EntitiesOf, EntityDefinition, EntityOptions } from './types.js'
 
@@ -43,14 +44,18 @@ export function defineEntity<
 >(options: EntityOptions<State, M, R, Body, Chain>): EntityDefinition<State, M, R>
 export function defineEntity(options: object): object {
   const behaviour = behaviourOf(options as AnyEntityOptions)
-  const { fleet, durable } = behaviour
+  const { fleet } = behaviour
   const target = { fleet, durable: behaviour.settings }
   return {
     name: fleet,
     serve: (given) => serve(behaviour, given),
     connect(given) {
       checkOptionsOf.connect(given)
-      return entitiesOf(new Fleet({ client: given.client, name: fleet, durable }), given, behaviour)
+      return entitiesOf(
+        new Fleet({ client: given.client, name: fleet, durable: durableOf(runHostOf(behaviour, given)) }),
+        given,
+        behaviour,
+      )
     },
     message(entity, given = noOptions) {
       checkFleetOptionsOf.message(given)
@@ -59,7 +64,7 @@ export function defineEntity(options: object): object {
         return { topic, messages, isMessage: true, fleet }
       })
     },
-    timer: makersOf(behaviour, (body) => body),
+    timer: makersOf(behaviour, trusted),
   } satisfies EntityDefinition<unknown, unknown, unknown>
 }
 
@@ -101,5 +106,5 @@ function makersOf({ fleet, methods }: Behaviour, make: (body: object) => unknown
       const message = `${method} of '${fleet}' takes one input; put several values into one object, and give afterMs to message() or setTimer()`
       throw coordinationError('CONFIG', message, { option: 'input' })
     }
-  return stubOf(makerOf, (name) => methods.has(name))
+  return stubOf((name) => (name === 'toJSON' && !methods.has(name) ? undefined : makerOf(name)))
 }

@@ -4,6 +4,7 @@ import { coordinationError, thrownMessage } from '../base/errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import {
   type CallRequest,
+  type CallResponse,
   callPath,
   decodeCallRequest,
   encodeCallResponse,
@@ -14,13 +15,15 @@ import {
 import { traced } from '../telemetry/tracing.js'
 import { httpNetwork } from './http-network.js'
 import { type Network, type Responder, refused, type WireResponse } from './network.js'
-import type { Owner } from './owner.js'
+import type { Done, Owner } from './owner.js'
 
 interface ServedFleet {
   readonly fleet: string
   readonly owner: Owner
   readonly token: string
   readonly keys: readonly string[]
+  /** Called for each request with a good signature. */
+  reached(): void
 }
 
 const loopback = 'http://127.0.0.1:0'
@@ -35,6 +38,8 @@ export function endpointOf(client: ClientInternals, network?: Network): Endpoint
 
 export class Endpoint {
   readonly network: Network
+  /** By name, the entities that `turn.of` gives. */
+  readonly entities: Map<string, unknown> = new Map()
   readonly #client: ClientInternals
   readonly #owners = new Map<string, Owner>()
   readonly #byPath = new Map<string, ServedFleet>()
@@ -79,7 +84,7 @@ export class Endpoint {
     return this.#owners.get(fleet)
   }
 
-  readonly respond: Responder = async ({ path, signature, body }) => {
+  readonly respond: Responder = async ({ path, signature, body }, connection = { cancel: undefined }) => {
     const served = this.#byPath.get(path)
     if (served === undefined) return refused(421, 'target', 'This process is not that member of that fleet.')
     const refuse = (status: number, refusal: string, text: string): WireResponse => {
@@ -104,7 +109,20 @@ export class Endpoint {
       isIncoming: true,
       headers,
     }
-    const response = encodeCallResponse(await traced(diagnostics, 'call', fields, () => served.owner.respond(request)))
+    const { owner } = served
+    const run = () =>
+      new Promise<CallResponse>((resolve) => {
+        const done: Done = (ended) => resolve({ ended, now: owner.now, callMs: owner.callMs })
+        const work = owner.begin(request, done, true)
+        connection.cancel =
+          work &&
+          (() => {
+            owner.withdraw(work, done)
+            done({ outcome: 'unknown', why: 'its caller has stopped waiting' })
+          })
+      })
+    served.reached()
+    const response = encodeCallResponse(await traced(diagnostics, 'call', fields, run))
     return { status: 200, signature: signatureOf(key, signature, response), body: response }
   }
 }

@@ -3,34 +3,32 @@
  * the retry of an earlier call would run again.
  */
 import { encodeInitial, type ShapedState } from '../fleet/durable/encoding.js'
-import type { DurableSettings } from '../fleet/durable/options.js'
-import { UpdateTurn } from '../fleet/durable/turn.js'
+import type { TurnControl } from '../fleet/durable/methods.js'
+import type { DurableSettings, EntityTurn } from '../fleet/durable/options.js'
+import { controlOf } from '../fleet/durable/turn.js'
 import { erasureBody, erasureTimer } from '../format/fleet/method-body.js'
 import { fingerprintDigest } from '../format/fleet/state.js'
 
 /** Call it when a method that has called `turn.forget` has returned. */
 export function resetEntity(
   { fleet, settings }: { readonly fleet: string; readonly settings: DurableSettings },
-  turn: UpdateTurn,
+  turn: EntityTurn,
+  control: TurnControl,
 ): void {
-  const update = UpdateTurn.updateOf(turn)
   const state = encodeInitial(settings, { fleet, entity: turn.name })
-  update.forgets = false
-  update.resetsTo = state
+  control.resetTo(state)
   turn.setTimer(erasureTimer, erasureBody(digestOf(state)), { afterMs: settings.idMs })
 }
 
 /** Cancels the tombstone of an entity that is used again. */
-export function keepEntity(turn: UpdateTurn): void {
-  if (UpdateTurn.writesOf(turn).timers.length > 0) turn.cancelTimer(erasureTimer)
+export function keepEntity(turn: EntityTurn, control: TurnControl): void {
+  if (control.hasTimers) turn.cancelTimer(erasureTimer)
 }
 
 /** A plain `update` knows nothing of the timer, so only the state and the other timers show that it has used the entity. */
-export function eraseIfUnused(turn: UpdateTurn, digest: string): void {
-  const writes = UpdateTurn.writesOf(turn)
-  const { timers, calledAt } = UpdateTurn.updateOf(turn)
-  if (timers?.length !== 0 || writes.state === undefined || digestOf(writes.state) !== digest) return
-  const afterMs = writes.msUntilIdsExpire(calledAt)
+export function eraseIfUnused(turn: EntityTurn, digest: string): void {
+  const { hasTimers, storedState, msUntilIdsExpire: afterMs } = controlOf(turn)
+  if (hasTimers || storedState === undefined || digestOf(storedState) !== digest) return
   if (afterMs > 0) turn.setTimer(erasureTimer, erasureBody(digest), { afterMs })
   else turn.forget()
 }

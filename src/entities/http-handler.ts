@@ -1,18 +1,33 @@
 /** Reads the request of a call from an HTTP server, within limits of size and time, and writes the response. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { Deadlines } from '../base/deadlines.js'
-import type { Runtime } from '../base/runtime.js'
+import type { Services } from '../client/internals.js'
 import { callContentType, callPathPrefix, maxCallBytes, refusalHeader, signatureHeader } from '../format/fleet/call.js'
-import { type Responder, refused, type WireResponse } from './network.js'
+import { type Flight, type Responder, refused, type WireResponse } from './network.js'
 import type { ServedEntities } from './types.js'
 
 export const requestMs = 5_000
 /** The signature covers the body, so anybody can make a member hold one. */
 const maxUnverifiedBytes = 64 * maxCallBytes
 
-export function callHandler(runtime: Runtime, respond: Responder): ServedEntities<never, never, never>['handler'] {
+export function callHandler(
+  { runtime, diagnostics }: Services,
+  respond: Responder,
+): ServedEntities<never, never, never>['handler'] {
   const deadlines = new Deadlines<{ readonly deadline: number; expire(): void }>(runtime, (wait) => wait.expire())
   let unverifiedBytes = 0
+  const refusals = new Map<string, number>()
+
+  function answer(response: ServerResponse, given: WireResponse): void {
+    write(response, given)
+    const { refusal: reason, body } = given
+    if (reason === undefined) return
+    const count = (refusals.get(reason) ?? 0) + 1
+    refusals.set(reason, count)
+    for (const observer of diagnostics.observers) observer.refusedCall?.(reason)
+    if (Number.isInteger(Math.log2(count)))
+      diagnostics.warn({ reason, count }, `A request to call an entity was refused: ${String(body).trim()}`)
+  }
 
   function read(request: IncomingMessage, response: ServerResponse, path: string, signature: string): void {
     const chunks: Buffer[] = []
@@ -20,7 +35,7 @@ export function callHandler(runtime: Runtime, respond: Responder): ServedEntitie
       deadlines.delete(wait)
       request.off('data', take).off('end', end).off('close', stop)
       for (const { length } of chunks.splice(0)) unverifiedBytes -= length
-      if (refusal !== undefined) write(response, refusal)
+      if (refusal !== undefined) answer(response, refusal)
     }
     const take = (chunk: Buffer): void => {
       chunks.push(chunk)
@@ -30,7 +45,9 @@ export function callHandler(runtime: Runtime, respond: Responder): ServedEntitie
     const end = (): void => {
       const body = Buffer.concat(chunks)
       stop()
-      void respond({ path, signature, body }).then((answer) => write(response, answer))
+      const connection: Pick<Flight, 'cancel'> = { cancel: undefined }
+      response.on('close', () => connection.cancel?.())
+      void respond({ path, signature, body }, connection).then((given) => answer(response, given))
     }
     const wait = {
       deadline: runtime.monotonicNow() + requestMs,
@@ -48,7 +65,7 @@ export function callHandler(runtime: Runtime, respond: Responder): ServedEntitie
     }
     const refusal = refusalOfHead(request)
     if (refusal === undefined) read(request, response, url, String(request.headers[signatureHeader]))
-    else write(response, refusal)
+    else answer(response, refusal)
     return true
   }
 }

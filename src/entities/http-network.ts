@@ -22,7 +22,7 @@ export function httpNetwork(client: ClientInternals): Network {
 }
 
 async function listen({ services, closing }: ClientInternals, url: URL, respond: Responder): Promise<string> {
-  const handle = callHandler(services.runtime, respond)
+  const handle = callHandler(services, respond)
   const server = createServer(serverOptions, (request, response) => {
     if (!handle(request, response)) write(response, refused(404, 'target', 'This port takes only calls to entities.'))
   })

@@ -23,8 +23,8 @@ export interface Flight {
   cancel: (() => void) | undefined
 }
 
-/** Never rejects. */
-export type Responder = (request: WireRequest) => Promise<WireResponse>
+/** Never rejects. The network calls `connection.cancel` if the caller goes away, and then gets no response. */
+export type Responder = (request: WireRequest, connection?: Pick<Flight, 'cancel'>) => Promise<WireResponse>
 
 export interface Network {
   /** Tells apart the hosts that do not share a loopback interface. */

@@ -1,34 +1,48 @@
-/** Runs one attempt of a call in a member. A local attempt and a remote one both enter through `begin`. */
-import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../base/errors.js'
+/**
+ * Runs the calls of one definition in a member. A local attempt and a remote one both enter through `begin`.
+ *
+ * Work that nobody waits for does not begin: a call leaves its queue at its deadline, or when its last attempt is
+ * withdrawn. A call in doubt fails only once that failure is stored, so that "no effect" is certain.
+ */
+
+import { Deadlines } from '../base/deadlines.js'
+import { coordinationError, isCoordinationError, overloadError, retriableError, thrownMessage } from '../base/errors.js'
 import { httpErrorOf } from '../base/http-errors.js'
 import { noOptions } from '../base/option-checks.js'
 import type { Services } from '../client/internals.js'
-import { type EntityNames, encodeResult, isThenable, named } from '../fleet/durable/encoding.js'
+import { type EntityNames, named } from '../fleet/durable/encoding.js'
+import type { MethodCall } from '../fleet/durable/methods.js'
 import type { EntityTurn } from '../fleet/durable/options.js'
-import { UpdateTurn } from '../fleet/durable/turn.js'
-import { isFinalRefusal, type Update } from '../fleet/durable/update.js'
+import { isFinalRefusal } from '../fleet/durable/update.js'
 import type { Handle } from '../fleet/entities/handle.js'
+import type { FleetInternals } from '../fleet/internals.js'
 import type { Participation } from '../fleet/participation.js'
-import {
-  type CallError,
-  type CallOutcome,
-  type CallRequest,
-  type CallResponse,
-  failureIdOf,
-  fingerprintOf,
-} from '../format/fleet/call.js'
+import { type CallError, type CallOutcome, type CallRequest, failureIdOf, fingerprintOf } from '../format/fleet/call.js'
 import type { EntityName } from '../format/fleet/names.js'
-import { type Behaviour, type Method, type Read, run, unknownMethodError } from './behaviour.js'
-import { callMsOf, isInTime, maxWaitingCalls, raisedByLibrary, thrownByMethod } from './call-rules.js'
+import { type Method, type Read, unknownMethodError } from './behaviour.js'
+import { BlockWatch } from './block-watch.js'
+import { callMsOf, isInTime, raisedByLibrary } from './call-rules.js'
+import { Ended, Invoker } from './invoker.js'
+import { closesRing, MethodRun, type RunHost } from './method-run.js'
+import { type Place, Places } from './places.js'
 
-/** Ends an update without a change, and carries the outcome of its attempt. */
-class Ended extends Error {
-  readonly outcome: CallOutcome
+export type Done = (ended: CallOutcome) => void
 
-  constructor(outcome: CallOutcome) {
-    super(outcome.outcome === 'failed' ? outcome.error.message : 'The call came too late')
-    this.outcome = outcome
-  }
+/** A call in this member, from the arrival of an attempt until its outcome. Further attempts join it. */
+export interface Work extends MethodCall {
+  readonly request: CallRequest
+  readonly place: Place
+  readonly isRemote: boolean
+  /** One for each attempt that waits. */
+  waiters: readonly Done[]
+  isInDoubt: boolean
+  failure: CallError | undefined
+  /** Rises when a step is abandoned, so that its outcome is ignored. */
+  step: number
+  /** When it leaves its queue, in monotonic ms. 0 if it has no timer. */
+  deadline: number
+  run: MethodRun | undefined
+  blocks: number
 }
 
 const forget: Method = (_state, _input, turn) => turn.forget()
@@ -36,24 +50,34 @@ const late: CallOutcome = {
   outcome: 'retry',
   why: "by the brokers' clock, its deadline has passed or is too far ahead",
 }
+const overdue = { outcome: 'retry', why: 'it waited at its owner until then, and did not begin' } as const
+const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
-/** Without a logger, a stack goes to standard error at most this often for each method. */
-const alertEveryMs = 60_000
+/** A caller has at most a few attempts of one call open. */
+const maxWaiters = 16
 
 export class Owner {
+  readonly callMs: number
   readonly #services: Services
-  readonly #behaviour: Behaviour
+  readonly #host: RunHost
   readonly #participation: Participation<unknown>
-  readonly #callMs: number
-  readonly #alertedAt = new Map<string | null, number>()
-  #hasWarnedOfOptions = false
-  #waiting = 0
+  readonly #invoker: Invoker
+  readonly #places: Places
+  readonly #deadlines: Deadlines<Work>
+  readonly #blocks: BlockWatch
+  /** By the library's id. A local caller has one attempt at a time. */
+  readonly #remote = new Map<string, Work>()
 
-  constructor(services: Services, behaviour: Behaviour, participation: Participation<unknown>) {
+  constructor(services: Services, host: RunHost, { participation, router }: FleetInternals) {
+    const { leaseMs } = services.settings.policy
+    this.callMs = callMsOf(leaseMs, host.behaviour.settings)
     this.#services = services
-    this.#behaviour = behaviour
+    this.#host = host
     this.#participation = participation
-    this.#callMs = callMsOf(services.settings.policy.leaseMs, behaviour.settings)
+    this.#invoker = new Invoker(services, host.behaviour.fleet)
+    this.#places = new Places((entity) => router.partitionOf(entity as EntityName))
+    this.#deadlines = new Deadlines(services.runtime, (work) => this.#expire(work))
+    this.#blocks = new BlockWatch(services.runtime, leaseMs, () => this.#places.taken > 0)
   }
 
   /** Whether the process is a member, or is becoming one. */
@@ -70,48 +94,113 @@ export class Owner {
     return this.#participation.serves(entity)
   }
 
-  /** Never rejects. */
-  respond(request: CallRequest): Promise<CallResponse> {
-    return new Promise((resolve) => this.begin(request, resolve))
-  }
-
-  /** As `respond`, without a promise. It may call `done` at once. */
-  begin(request: CallRequest, done: (response: CallResponse) => void): void {
-    const end = (ended: CallOutcome): void => {
-      this.#waiting -= 1
-      done({ ended, now: this.now, callMs: this.#callMs })
+  /** Returns the argument of `withdraw`, unless it has called `done` at once. */
+  begin(request: CallRequest, done: Done, isRemote: boolean): Work | undefined {
+    const { now } = this
+    if (!isInTime(request.deadline, now, this.#host.behaviour.settings.idMs)) return void done(late)
+    const known = isRemote ? this.#remote.get(request.call) : undefined
+    if (known !== undefined) return join(known, request, done)
+    const place = this.#places.take(request)
+    if (place === undefined) return void done(this.#overload(request))
+    const work: Work = {
+      request,
+      place,
+      isRemote,
+      waiters: [done],
+      isInDoubt: request.isInDoubt,
+      failureId: failureIdOf(request.call),
+      ownDeadline: request.id === undefined ? request.deadline : undefined,
+      // A caller corrects the deadline after an attempt that was refused.
+      latestDeadline: request.deadline + Math.ceil(this.callMs / 2),
+      ignoresState: request.method === null,
+      failure: undefined,
+      hasStoredFailure: false,
+      dequeue: undefined,
+      step: 0,
+      deadline: 0,
+      run: undefined,
+      blocks: 0,
     }
-    const sealAndEnd = (ended: CallOutcome): void =>
-      ended.outcome === 'failed' ? void this.#seal(request, ended.error).then(end) : end(ended)
-    this.#waiting += 1
-    this.#attempt(request, request.isInDoubt && this.#readOf(request) === undefined ? sealAndEnd : end)
-  }
-
-  #attempt(request: CallRequest, end: (ended: CallOutcome) => void): void {
+    if (isRemote) this.#remote.set(request.call, work)
     const refusal = this.#refusalOf(request)
-    if (refusal !== undefined) return void end(refusal)
-    let handle: Handle<unknown> | undefined
-    let update: Update | undefined
-    const change = (state: unknown, turn: EntityTurn): unknown => {
-      update = UpdateTurn.updateOf(turn)
-      return this.#run(request, this.#methodOf(request), state, turn as UpdateTurn)
+    if (refusal === undefined) this.#take(work, (ended) => this.#settle(work, ended))
+    else this.#settle(work, refusal)
+    if (work.waiters.length === 0) return undefined
+    // A local caller withdraws its call at the deadline.
+    if (work.run === undefined && (isRemote || work.isInDoubt)) {
+      work.deadline = this.#services.runtime.monotonicNow() + request.deadline - now
+      this.#deadlines.add(work)
     }
+    return work
+  }
+
+  /** The attempt gets no outcome. Returns true if that has dropped the call, which had not begun. */
+  withdraw(work: Work, done: Done): boolean {
+    if (!work.waiters.includes(done)) return false
+    work.waiters = work.waiters.filter((waiter) => waiter !== done)
+    if (work.waiters.length > 0 || !dequeue(work)) return false
+    this.#end(work, overdue)
+    return true
+  }
+
+  #expire(work: Work): void {
+    if (!dequeue(work)) return
+    if (!this.#mustStoreFailure(work)) return void this.#end(work, overdue)
+    const error = raisedByLibrary(
+      retriableError(
+        `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began`,
+      ),
+    )
+    this.#storeFailure(work, error, { ...overdue, isSettled: true })
+  }
+
+  /** Undefined if the attempt may open its entity. */
+  #refusalOf(request: CallRequest): CallOutcome | undefined {
+    if (this.#readOf(request) !== undefined) return undefined
+    if (closesRing(this.#host, request)) return ring(this.#namesOf(request))
+    // The id may be known from a member that has the method.
+    return (this.#methodOf(request) ?? request.id) === undefined ? this.#unknown(request) : undefined
+  }
+
+  #overload(request: CallRequest): CallOutcome {
+    const why = `Too many calls wait for ${named(this.#namesOf(request))} or for its owner; retry later`
+    this.#participation.calls.noteFailed(request.entity, why, this.#services.runtime.monotonicNow())
+    // The failure of a call in doubt would have to be stored, and so would need a place too.
+    return request.isInDoubt ? { outcome: 'retry', why } : failed(overloadError(why))
+  }
+
+  /** Opens the entity, and takes one step: the read, the method, or the storing of `work.failure`. */
+  #take(work: Work, end: Done): void {
+    const { request, step } = work
+    let handle: Handle<unknown> | undefined
     const use = (opened: Handle<unknown>): Promise<unknown> => {
       handle = opened
+      if (work.step !== step) throw dropped
       const read = this.#readOf(request)
-      if (read !== undefined) return opened.read().then((state) => this.#read(request, read, state))
+      if (read !== undefined)
+        return opened.read().then((state) => work.step === step && this.#read(request, read, state))
+      // Later, the entity may have forgotten the id of an attempt that has run.
+      if (work.failure !== undefined && this.now > request.deadline + this.#host.behaviour.settings.idMs / 8)
+        throw dropped
       const fingerprint = request.id === undefined ? undefined : fingerprintOf(request)
-      return opened.run(change, { id: request.id ?? request.call, fingerprint })
+      return opened.run(work, (state, turn) => this.#run(work, state, turn), {
+        id: request.id ?? request.call,
+        fingerprint,
+      })
     }
     const returned = (result: unknown): void => {
       handle?.end(callEnded)
-      end({ outcome: 'returned', result })
+      if (work.step !== step) return
+      end(work.hasStoredFailure ? { outcome: 'failed', error: result as CallError } : { outcome: 'returned', result })
     }
     const threw = (error: unknown): void => {
       handle?.end(callEnded)
+      if (work.step !== step) return
+      work.hasStoredFailure = false
       if (error instanceof Ended) end(error.outcome)
-      else end(update?.fault?.error === error ? failed(error) : outcomeOfError(this.#namesOf(request), error))
+      else end(work.run?.control.hasCaused(error) ? failed(error) : outcomeOfError(this.#namesOf(request), error))
     }
+    work.hasStoredFailure = false
     try {
       const opening = this.#open(request)
       const result = opening instanceof Promise ? opening.then(use) : use(opening)
@@ -121,47 +210,41 @@ export class Owner {
     }
   }
 
-  /** Undefined if the attempt may open its entity. */
-  #refusalOf(request: CallRequest): CallOutcome | undefined {
-    if (!this.#isInTime(request)) return late
-    if (this.#waiting > maxWaitingCalls) {
-      const why = `${maxWaitingCalls} calls wait in a member of '${this.#behaviour.fleet}' already; retry later`
-      // The failure of a call in doubt would have to be stored, and so would wait too.
-      return request.isInDoubt ? { outcome: 'retry', why } : failed(retriableError(why))
+  #settle(work: Work, ended: CallOutcome): void {
+    if (ended.outcome !== 'failed' || work.hasStoredFailure || !this.#mustStoreFailure(work)) this.#end(work, ended)
+    else this.#storeFailure(work, ended.error, ended)
+  }
+
+  #mustStoreFailure({ isInDoubt, request }: Work): boolean {
+    return isInDoubt && this.#readOf(request) === undefined
+  }
+
+  /** A late duplicate then fails too. If an earlier attempt has an outcome, that one holds. */
+  #storeFailure(work: Work, error: CallError, ifStored: CallOutcome): void {
+    work.failure = error
+    this.#take(work, (ended) => {
+      if (ended.outcome === 'failed' && ended.error === error) return this.#end(work, ifStored)
+      const isCertain =
+        ended.outcome === 'failed'
+          ? work.hasStoredFailure || Object(ended.error.details).option === 'fingerprint'
+          : ended.outcome === 'returned'
+      this.#end(work, isCertain ? ended : { outcome: 'retry', why: error.message })
+    })
+  }
+
+  #end(work: Work, outcome: CallOutcome): void {
+    const { request, run, waiters } = work
+    let ended = outcome
+    if (run !== undefined && ended.outcome !== 'returned') {
+      if (run.effects > 0) ended = { ...ended, hasCalled: true }
+      if (this.#blocks.hasBlockedSince(work.blocks)) ended = { ...ended, hasBlocked: true }
     }
-    // The id of a call in doubt may be known from a member that has the method.
-    const mayRun = request.isInDoubt || (this.#methodOf(request) ?? this.#readOf(request)) !== undefined
-    return mayRun ? undefined : this.#unknown(request)
-  }
-
-  #methodOf({ method }: CallRequest): Method | undefined {
-    return method === null ? forget : this.#behaviour.methods.get(method)
-  }
-
-  #readOf({ method }: CallRequest): Read | undefined {
-    return method === null ? undefined : this.#behaviour.reads.get(method)
-  }
-
-  /** Stores the error, so that a late duplicate fails too. If a duplicate has succeeded meanwhile, its result holds. */
-  async #seal(request: CallRequest, error: CallError): Promise<CallOutcome> {
-    const { call, id = call } = request
-    let handle: Handle<unknown> | undefined
-    let isTaken = false
-    try {
-      handle = await this.#open(request)
-      const store = (_state: unknown, turn: EntityTurn): CallError => {
-        isTaken = UpdateTurn.findId(turn, id) !== undefined
-        if (isTaken || !this.#isInTime(request)) throw new Ended(late)
-        return error
-      }
-      return { outcome: 'failed', error: await handle.update(store, { id: failureIdOf(call) }) }
-    } catch {
-      const again = isTaken ? await new Promise<CallOutcome>((end) => this.#attempt(request, end)) : undefined
-      const isCertain = again?.outcome === 'failed' ? Object(again.error.details).option === 'fingerprint' : true
-      return again !== undefined && isCertain ? again : { outcome: 'retry', why: error.message }
-    } finally {
-      handle?.end(callEnded)
-    }
+    work.waiters = []
+    if (work.isRemote) this.#remote.delete(request.call)
+    if (work.deadline !== 0) this.#deadlines.delete(work)
+    this.#places.release(request, work.place)
+    if (work.isRemote && ended.outcome === 'returned') this.#participation.calls.noteResponded(request.entity)
+    for (const done of waiters) done(ended)
   }
 
   #open({ entity }: CallRequest): Handle<unknown> | Promise<Handle<unknown>> {
@@ -170,96 +253,72 @@ export class Owner {
     return entities.open(entity, noOptions) as Handle<unknown> | Promise<Handle<unknown>>
   }
 
-  /** The entity calls this only if it does not know the call's id. */
-  #run(request: CallRequest, method: Method | undefined, state: unknown, turn: UpdateTurn): unknown {
-    const sealed = UpdateTurn.findId(turn, failureIdOf(request.call))?.answer
-    if (sealed !== undefined) throw new Ended({ outcome: 'failed', error: JSON.parse(sealed) })
-    if (!this.#isInTime(request)) throw new Ended(late)
+  /** The entity calls this only if it knows no outcome of the call. */
+  #run(work: Work, state: unknown, turn: EntityTurn): unknown {
+    const { request } = work
+    const method = this.#methodOf(request)
+    if (!isInTime(request.deadline, this.now, this.#host.behaviour.settings.idMs)) throw dropped
     if (method === undefined) throw new Ended(this.#unknown(request))
-    if (method.length < 2 && request.input?.startsWith('{"id":') === true) this.#warnOfOptions(request)
-    const threw = (error: unknown): never => {
-      // A method that was given up passes the reason of its signal on.
-      throw UpdateTurn.updateOf(turn).isSettled ? error : this.#thrown(request, error)
-    }
-    let result: unknown
-    try {
-      result = run(this.#behaviour, method, state, inputOf(request), turn)
-    } catch (error) {
-      threw(error)
-    }
-    return isThenable(result) ? result.then((value) => this.#copy(request, value), threw) : this.#copy(request, result)
+    work.blocks = this.#blocks.begin()
+    work.run = new MethodRun(this.#host, turn, request)
+    return this.#invoker.method(request, method, state, work.run)
   }
 
   #read(request: CallRequest, read: Read, state: object): unknown {
     const inbox = { name: request.entity, due: 0, attempts: 0, ...this.#participation.inboxOf(request.entity) }
-    let result: unknown
-    try {
-      result = read(state, inputOf(request), inbox)
-    } catch (error) {
-      throw this.#thrown(request, error)
-    }
-    if (!isThenable(result)) return this.#copy(request, result)
-    Promise.resolve(result).catch(() => undefined)
-    const message = `The read ${request.method} of '${this.#behaviour.fleet}' returned a promise; make it synchronous, or move it to methods`
-    throw coordinationError('CONFIG', message, { option: 'reads' })
+    return this.#invoker.read(request, read, state, inbox)
   }
 
-  /** A local caller must get what a remote one gets. @throws `SCHEMA` */
-  #copy(request: CallRequest, result: unknown): unknown {
-    return result === undefined ? undefined : JSON.parse(encodeResult(this.#namesOf(request), result))
+  #methodOf({ method }: CallRequest): Method | undefined {
+    return method === null ? forget : this.#host.behaviour.methods.get(method)
   }
 
-  #thrown(request: CallRequest, thrown: unknown): Ended {
-    const { diagnostics, runtime } = this.#services
-    const [names, error, now] = [this.#namesOf(request), thrownByMethod(thrown), runtime.monotonicNow()]
-    // An error with a code is meant for its caller.
-    const isExpected = error.code !== undefined
-    const isNews =
-      !isExpected && now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
-    if (isNews) this.#alertedAt.set(request.method, now)
-    const message = `${request.method ?? 'forget'} of ${named(names)} has thrown, and its caller gets the error: ${error.message}`
-    const fields = { ...names, err: thrown, isExpected }
-    diagnostics[isNews ? 'alert' : 'warn'](fields, message)
-    return new Ended({ outcome: 'failed', error })
-  }
-
-  /** It cannot refuse the call, because a parameter with a default does not count in a function's `length`. */
-  #warnOfOptions({ method }: CallRequest): void {
-    if (this.#hasWarnedOfOptions) return
-    this.#hasWarnedOfOptions = true
-    const { fleet } = this.#behaviour
-    const message = `${method} of '${fleet}' seems to take no input, and has got { id } as one; to pass an idempotency key, call ${method}(undefined, { id })`
-    this.#services.diagnostics.alert({ fleet }, message)
+  #readOf({ method }: CallRequest): Read | undefined {
+    return method === null ? undefined : this.#host.behaviour.reads.get(method)
   }
 
   #unknown({ method }: CallRequest): CallOutcome {
-    const { fleet, methods, reads } = this.#behaviour
-    return failed(unknownMethodError(fleet, String(method), [...methods.keys(), ...reads.keys()]))
-  }
-
-  #isInTime({ deadline }: CallRequest): boolean {
-    return isInTime(deadline, this.now, this.#behaviour.settings.idMs)
+    const { fleet, methods, reads } = this.#host.behaviour
+    return {
+      ...failed(unknownMethodError(fleet, String(method), [...methods.keys(), ...reads.keys()])),
+      isSettled: true,
+    }
   }
 
   #namesOf({ entity }: CallRequest): EntityNames {
-    return { fleet: this.#behaviour.fleet, entity }
+    return { fleet: this.#host.behaviour.fleet, entity }
   }
 }
 
-function inputOf({ input }: CallRequest): unknown {
-  return input === undefined ? undefined : JSON.parse(input)
+function join(work: Work, request: CallRequest, done: Done): Work | undefined {
+  if (work.waiters.length >= maxWaiters || work.request.entity !== request.entity) {
+    return void done({ outcome: 'retry', why: 'other attempts with its id wait already' })
+  }
+  work.waiters = [...work.waiters, done]
+  work.isInDoubt = true
+  return work
+}
+
+/** Abandons the step of a call that has not begun. False for any other. */
+function dequeue(work: Work): boolean {
+  if (work.run !== undefined || work.failure !== undefined) return false
+  work.step += 1
+  work.dequeue?.(dropped)
+  return true
 }
 
 function failed(error: unknown): CallOutcome {
   return { outcome: 'failed', error: raisedByLibrary(error) }
 }
 
+function ring(names: EntityNames): CallOutcome {
+  const message = `A method of ${named(names)} has called the same entity, and would wait for itself; change the state directly, or send the entity a message`
+  return failed(coordinationError('CONFIG', message, { option: 'entity' }))
+}
+
 /** For an error that the method has not caused. */
 function outcomeOfError(names: EntityNames, error: unknown): CallOutcome {
-  if (isCoordinationError(error, 'CONFIG') && error.option === 'update') {
-    const message = `A method of ${named(names)} has called the same entity, and would wait for itself; change the state directly, or send the entity a message`
-    return failed(coordinationError('CONFIG', message, { option: 'entity' }))
-  }
+  if (isCoordinationError(error, 'CONFIG') && error.option === 'update') return ring(names)
   const { status } = httpErrorOf(error)
   if (status < 502 || isFinalRefusal(error)) return failed(error)
   return { outcome: status === 502 ? 'unknown' : 'retry', why: thrownMessage(error) }

@@ -1,5 +1,6 @@
 /** Sends one attempt of a call to another member. It believes only a response that the member has signed. */
 import { coordinationError, thrownMessage } from '../base/errors.js'
+import type { Services } from '../client/internals.js'
 import type { Hop } from '../fleet/routing/router.js'
 import {
   type CallOutcome,
@@ -15,17 +16,53 @@ import {
 import type { CallAccess } from '../format/fleet/member.js'
 import type { Flight, Network, WireResponse } from './network.js'
 
+export type CallHop = Pick<Hop, 'member' | 'url' | 'calls' | 'silence' | 'warnUnreachable'>
+
 interface Target {
   readonly fleet: string
   readonly network: Network
   readonly secrets: readonly string[]
 }
 
+const warnEveryMs = 10_000
+
+export class RemoteMembers {
+  readonly #services: Services
+  readonly #target: Target
+  #warnedAt = Number.NEGATIVE_INFINITY
+
+  constructor(services: Services, fleet: string, network: Network, secrets: readonly string[]) {
+    this.#services = services
+    this.#target = { fleet, network, secrets }
+  }
+
+  /** As `callMember`. It calls `silent` if the response may have been lost, and still waits for it. */
+  async send(
+    hop: CallHop,
+    call: CallRequest,
+    flight: Flight,
+    callMs: number,
+    silent: () => void,
+  ): Promise<CallResponse | CallOutcome | undefined> {
+    const { runtime, diagnostics } = this.#services
+    const timer = runtime.setTimer(callMs / 2, silent)
+    const reply = await callMember(this.#target, hop, call, flight).finally(() => timer.cancel())
+    const isCut =
+      reply !== undefined && 'why' in reply && reply.outcome === 'unknown' && !reply.why.endsWith('stopped waiting')
+    if (isCut && runtime.monotonicNow() >= this.#warnedAt + warnEveryMs) {
+      this.#warnedAt = runtime.monotonicNow()
+      diagnostics.warn({ fleet: this.#target.fleet, member: hop.member }, `A call is retried, because ${reply.why}`)
+    }
+    return reply
+  }
+}
+
 /** Undefined if nothing was sent. @throws `CONFIG`, `UNAUTHORIZED`, `FORMAT` */
-export async function callMember(
+async function callMember(
   target: Target,
-  hop: Hop,
-  call: CallRequest & Flight,
+  hop: CallHop,
+  call: CallRequest,
+  flight: Flight,
 ): Promise<CallResponse | CallOutcome | undefined> {
   const { member, url, calls } = hop
   if (calls === undefined)
@@ -35,15 +72,15 @@ export async function callMember(
   const signature = signatureOf(key, path, body)
   let response: WireResponse
   try {
-    response = await target.network.send(hop, { path, signature, body }, call)
+    response = await target.network.send(hop, { path, signature, body }, flight)
   } catch (error) {
-    if (!call.isSent) return void hop.warnUnreachable(error as Error, true)
+    if (!flight.isSent) return void hop.warnUnreachable(error as Error, true)
     return { outcome: 'unknown', why: `the request to '${member}' at ${url.origin} broke off: ${thrownMessage(error)}` }
   }
   if (isSignedWith(key, signature, response.body, response.signature ?? '')) return decodeCallResponse(response.body)
   const { refusal = '' } = response
   if (isSignedWith(calls.token, refusalSubject(refusal, signature), response.body, response.signature ?? '')) {
-    call.isSent = false
+    flight.isSent = false
     throw refusalError(target, member, response)
   }
   const why = `${url.origin} has responded with the status ${response.status} and without the signature of '${member}'; check its address, and with listen: false that its handler is mounted first`

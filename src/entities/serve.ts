@@ -5,14 +5,19 @@ import { internalsOf } from '../client/internals.js'
 import { Fleet } from '../fleet/index.js'
 import { internalsOfFleet } from '../fleet/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
+import { checkAddressUntil } from './address-check.js'
 import type { Behaviour } from './behaviour.js'
+import { isDefinedIn } from './behaviour.js'
 import { Caller } from './caller.js'
+import { durableOf } from './delivery.js'
 import { endpointOf } from './endpoint.js'
 import { callHandler } from './http-handler.js'
+import type { RunHost } from './method-run.js'
 import { checkListening, checkOptionsOf, secretsOf } from './options.js'
 import { Owner } from './owner.js'
-import { stubOf } from './stubs.js'
-import type { CallOptions, ConnectOptions, Entities, ServedEntities, ServeOptions } from './types.js'
+import { RemoteMembers } from './remote-call.js'
+import { stubOf, stubOfAnyName } from './stubs.js'
+import type { CallOptions, ConnectOptions, Entities, EntityDefinition, ServedEntities, ServeOptions } from './types.js'
 
 const tokenBytes = 24
 
@@ -23,9 +28,9 @@ export async function serve(
   checkOptionsOf.serve(options)
   checkListening(options)
   const { secret: _secret, listen = true, signal, ...fleetOptions } = options
-  const { fleet: name, durable, settings } = behaviour
+  const { fleet: name, settings } = behaviour
   const [client, secrets] = [internalsOf(options.client), secretsOf(options)]
-  const { runtime } = client.services
+  const { services } = client
   const leastIdMs = 4 * client.services.settings.policy.leaseMs
   if (settings.idMs < leastIdMs) {
     throw badValueError(
@@ -36,16 +41,45 @@ export async function serve(
   }
   const endpoint = endpointOf(client)
   const address = listen ? await endpoint.listen(options.address) : options.address
-  const fleet = new Fleet({ ...fleetOptions, name, address, durable })
-  const { participation } = internalsOfFleet(fleet)
-  const token = Buffer.from(runtime.randomBytes(tokenBytes)).toString('base64url')
+  const runs = runHostOf(behaviour, options)
+  const fleet = new Fleet({ ...fleetOptions, name, address, durable: durableOf(runs) })
+  const internals = internalsOfFleet(fleet)
+  const token = Buffer.from(services.runtime.randomBytes(tokenBytes)).toString('base64url')
   const needsSecret = secrets.length > 0
   const host = options.address === undefined ? endpoint.network.host : undefined
-  participation.callAccess = { host, token, needsSecret }
-  const owner = new Owner(client.services, behaviour, participation)
-  endpoint.add({ fleet: name, owner, token, keys: needsSecret ? secrets : [token] })
+  internals.participation.callAccess = { host, token, needsSecret }
+  const reached = new AbortController()
+  const owner = new Owner(services, runs, internals)
+  endpoint.add({ fleet: name, owner, token, keys: needsSecret ? secrets : [token], reached: () => reached.abort(null) })
+  const entities = entitiesOf(fleet, options, behaviour)
+  endpoint.entities.set(name, entities)
   await fleet.join({ signal })
-  return { ...entitiesOf(fleet, options, behaviour), handler: callHandler(runtime, endpoint.respond) }
+  if (options.address !== undefined && address !== undefined) {
+    void checkAddressUntil(
+      reached.signal,
+      client,
+      internals,
+      address,
+      new RemoteMembers(services, name, endpoint.network, secrets),
+    )
+  }
+  return { ...entities, handler: callHandler(services, endpoint.respond) }
+}
+
+/** `turn.of` connects with the secret of the definition whose method runs, unless the client serves the other one too. */
+export function runHostOf(behaviour: Behaviour, { client, secret }: ConnectOptions): RunHost {
+  const internals = internalsOf(client)
+  const connected = new WeakMap<object, unknown>()
+  const entitiesOf = (given: unknown): unknown => {
+    const definition: EntityDefinition<unknown, unknown, unknown> = Object(given)
+    if (typeof definition.connect !== 'function') throw badValueError('definition', given, 'a result of defineEntity')
+    const known = endpointOf(internals).entities.get(definition.name) ?? connected.get(definition)
+    if (known !== undefined) return known
+    if (internals.testTime !== undefined)
+      throw badValueError('definition', definition.name, 'one that testEntities was given')
+    return connected.set(definition, definition.connect({ client, secret })).get(definition)
+  }
+  return { behaviour, calling: new Map(), entitiesOf }
 }
 
 export function entitiesOf(
@@ -55,8 +89,6 @@ export function entitiesOf(
 ): Entities<unknown, unknown, unknown> {
   const internals = internalsOfFleet(fleet)
   const caller = new Caller(internalsOf(options.client), internals, secretsOf(options), behaviour)
-  const isDefined = (name: string): boolean =>
-    behaviour?.methods.has(name) === true || behaviour?.reads.has(name) === true
   return {
     fleet,
     feed: (topic, toMessages, feedOptions) => fleet.feed(topic, toMessages, feedOptions),
@@ -66,7 +98,9 @@ export function entitiesOf(
         (method: string) =>
         (input: unknown, callOptions: CallOptions = noOptions) =>
           caller.call(entity, method, input, callOptions)
-      return stubOf(callOf, isDefined)
+      return behaviour === undefined
+        ? stubOfAnyName(callOf)
+        : stubOf((key) => (isDefinedIn(behaviour, key) ? callOf(key) : undefined))
     },
     async forget(name, callOptions = noOptions) {
       await caller.call(parseEntityName(internals.settings.fleet, name), null, undefined, callOptions)

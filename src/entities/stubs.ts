@@ -1,11 +1,31 @@
-/** Objects that have a function under each name, also one that this process's definition lacks. */
+/** Objects whose functions are made when they are asked for. */
+import type { CallOptions } from './types.js'
 
-/** `await`, `JSON.stringify` and `String` look for these on any object, and must not cause a call. */
-const probed: ReadonlySet<string> = new Set(['then', 'toJSON'])
 const target = { [Symbol.toPrimitive]: () => '[object Object]' }
 
-export function stubOf<Stub>(functionOf: (name: string) => unknown, isDefined: (name: string) => boolean): Stub {
+/** Loggers and frameworks look for names on any object. So a name for which `functionOf` gives nothing is absent. */
+export function stubOf<Stub>(functionOf: (name: string) => unknown): Stub {
   const get = (_: object, name: string | symbol): unknown =>
-    typeof name === 'symbol' || (probed.has(name) && !isDefined(name)) ? Reflect.get(target, name) : functionOf(name)
+    (typeof name === 'symbol' || name === 'then' ? undefined : functionOf(name)) ?? Reflect.get(target, name)
   return new Proxy(target, { get, set: () => false }) as Stub
+}
+
+/** For a caller that knows only the type of the definition. */
+export function stubOfAnyName<Stub>(
+  callOf: (name: string) => (input: unknown, options?: CallOptions) => Promise<unknown>,
+): Stub {
+  // `JSON.stringify` calls `toJSON` too, but does not await it.
+  const toJSON = (input: unknown, options?: CallOptions): unknown => whenAwaited(() => callOf('toJSON')(input, options))
+  return stubOf((name) => (name === 'toJSON' ? toJSON : callOf(name)))
+}
+
+function whenAwaited(begin: () => Promise<unknown>): object {
+  let promise: Promise<unknown> | undefined
+  const methodOf =
+    (name: 'then' | 'catch' | 'finally') =>
+    (...given: unknown[]): unknown => {
+      promise ??= begin()
+      return Reflect.apply(promise[name], promise, given)
+    }
+  return Object.fromEntries((['then', 'catch', 'finally'] as const).map((name) => [name, methodOf(name)]))
 }

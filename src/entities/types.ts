@@ -31,6 +31,11 @@ export interface MethodTurn<Body = never> extends ReceiveTurn<TimerBody | Body> 
   /** The brokers' time, in ms since 1970. Timers use the same clock. */
   readonly now: number
   /**
+   * Returns the entities of a definition, for calls inside this method. Such a call is committed by itself, but a crash or
+   * a deploy does not repeat its effect.
+   */
+  of<Definition extends Readonly<Record<'name', string>>>(definition: Definition): EntitiesOf<Definition>
+  /**
    * Resets the state to `initial`, and cancels the named timers. The ids of calls stay, with their results. The entity is
    * deleted after `idMs`, unless it is used again.
    */
@@ -166,7 +171,7 @@ export interface CallOptions {
    * another method or input, it rejects with `CONFIG`. Default: none, and the call still takes effect once.
    */
   readonly id?: string | undefined
-  /** Ends the wait for the call, which may still take effect. */
+  /** Ends the wait for the call, and drops the call unless it has begun. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -8,6 +8,7 @@ import { badValueError } from '../base/config-errors.js'
 import { checkValue, noOptions } from '../base/option-checks.js'
 import { aString } from '../base/option-rules.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
+import { checkIsData } from '../format/fleet/method-body.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
 import type { AskOptions, GuardedRecord } from '../index.js'
@@ -275,6 +276,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   message(entity: string, body: Body, options: MessageOptions = noOptions): GuardedRecord {
     const { settings, diagnostics } = this.#client.services
     checkOptionsOf.message(options, diagnostics)
+    checkIsData(body)
     return messageRecord(settings.topic, this.#settings, entity, body, options)
   }
 

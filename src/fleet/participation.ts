@@ -125,6 +125,8 @@ export class Participation<State> {
   readonly calls: CallHealth
   /** Set it before `join`, so that the member's first row has it. */
   callAccess: CallAccess | undefined
+  /** Set while the member cannot reach its own address. */
+  addressNotice: string | undefined
   /** The bound at which feeds pause. Tests lower it before the first `feed`. */
   maxDue: number = maxDueMessages
   readonly #client: ClientInternals
@@ -357,7 +359,7 @@ export class Participation<State> {
       member?.failingSends ??
       this.calls.problem
     const reading = this.#client.services.firstReads.slow
-    const notices = workloads.flatMap(({ notice }) => notice ?? [])
+    const notices = workloads.flatMap(({ notice }) => notice ?? []).concat(this.addressNotice ?? [])
     const details = {
       ...(problem !== undefined && { problem }),
       ...(notices.length > 0 && { notices }),

@@ -16,6 +16,7 @@ export interface Instruments {
   readonly calls: Counter<'fleet' | 'method' | 'outcome'>
   readonly dormant: Counter<'fleet'>
   readonly irreversible: Counter<'fleet'>
+  readonly callRefusals: Counter<'reason'>
   readonly waitingReaders: Gauge<'fleet' | 'reason'>
   readonly renewalSeconds: Histogram<'role'>
   readonly handoverSeconds: Histogram<'role'>
@@ -48,6 +49,7 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     calls: counter('mandate_entity_calls_total', ['fleet', 'method', 'outcome'], 'Calls that this process made.'),
     dormant: counter('mandate_dormant_entities_total', ['fleet'], 'Entities that were found owned and not served.'),
     irreversible: counter('mandate_irreversible_states_total', ['fleet'], 'Stored states that down could not undo.'),
+    callRefusals: counter('mandate_call_refusals_total', ['reason'], 'Requests that the listener for calls refused.'),
     waitingReaders: new Gauge({
       name: 'mandate_shard_readers_waiting',
       help: 'Readers of shards that are held up.',

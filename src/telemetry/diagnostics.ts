@@ -267,6 +267,8 @@ export interface Observer extends TraceObserver {
   readonly events: { readonly [Name in DiagnosticName]?: (message: DiagnosticMessages[Name]) => void }
   /** A state was committed in the newest shape in spite of `down`. */
   storedIrreversible?(fleet: string): void
+  /** The listener for calls has refused a request. */
+  refusedCall?(reason: string): void
 }
 
 export interface Diagnostics {

@@ -1,10 +1,11 @@
 /** Carries the calls of entities between clients of one process, without sockets. */
 
 import { withSignal } from '../base/linked-signal.js'
+import { inNoCallersContext } from '../base/reentrancy.js'
 import type { CoordinationClient } from '../client/client.js'
 import { internalsOf } from '../client/internals.js'
 import { endpointOf } from '../entities/endpoint.js'
-import type { Responder, WireRequest, WireResponse } from '../entities/network.js'
+import type { Flight, Responder, WireRequest, WireResponse } from '../entities/network.js'
 
 export class MemoryNetwork {
   /** Replace it to delay, lose or repeat requests and responses. */
@@ -26,7 +27,11 @@ export class MemoryNetwork {
         const listener = this.#listeners.get(url.origin)
         if (listener?.closing.aborted !== false) throw new Error('the connection was refused')
         flight.isSent = true
-        return await withSignal(this.carry(request, listener.respond), silence)
+        const connection: Pick<Flight, 'cancel'> = { cancel: undefined }
+        flight.cancel = () => connection.cancel?.()
+        // No async context crosses a socket.
+        const respond: Responder = (given) => inNoCallersContext(() => listener.respond(given, connection))
+        return await withSignal(this.carry(request, respond), silence)
       },
     })
   }

@@ -165,7 +165,7 @@ function withCallsThrough(
 ): AnyEntities {
   const get = (stub: object, name: string | symbol): unknown => {
     const found: unknown = Reflect.get(stub, name)
-    const isCall = typeof found === 'function' && typeof name === 'string'
+    const isCall = typeof found === 'function' && found !== Reflect.get({}, name) && typeof name === 'string'
     return isCall ? (...given: unknown[]) => wrap(found(...given)) : found
   }
   return {

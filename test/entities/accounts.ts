@@ -94,3 +94,41 @@ export function served(
 export function connected({ client }: WatchedClient = processOf('caller')): Accounts {
   return Account.connect({ client })
 }
+
+/** A remote caller that has asked for the time already, so that its next request is a real attempt. */
+export async function acquainted(watched?: WatchedClient): Promise<Accounts> {
+  const accounts = connected(watched)
+  await clock.settle(accounts.get('carol').balance())
+  return accounts
+}
+
+/** As `AbortSignal.timeout`, on the test's clock. */
+export function timeoutAfter(ms: number): AbortSignal {
+  const controller = new AbortController()
+  clock.setTimer(ms, () => controller.abort(new DOMException('too slow', 'TimeoutError')))
+  return controller.signal
+}
+
+/** The result of a call, or the code of its error. */
+export const ending = (call: Promise<unknown>): Promise<unknown> => call.catch(({ code }) => code)
+
+/** Lets the owner have the next request, and ends the caller's wait as `response` does. */
+export function loseNextResponse(
+  response: () => Promise<never> = () => Promise.reject(new Error('socket hang up')),
+): void {
+  const { carry } = network
+  network.carry = (request, respond) => {
+    network.carry = carry
+    return respond(request).then(response)
+  }
+}
+
+/** The list grows with each request. */
+export function requests(): readonly unknown[] {
+  const [{ carry }, seen]: [MemoryNetwork, unknown[]] = [network, []]
+  network.carry = (request, respond) => {
+    seen.push(request)
+    return carry(request, respond)
+  }
+  return seen
+}

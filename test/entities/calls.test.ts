@@ -84,9 +84,10 @@ describe.each(['local', 'remote'])('a %s call', (place) => {
     expect(runs).toBe(2)
   })
 
-  test.each(['depost', 'constructor', '__proto__', 'toString'])('of %s names the methods', async (name) => {
+  test.each(['depost', 'constructor', '__proto__', 'toString'])('of %s by type names the methods', async (name) => {
     const message = expect.stringMatching(`'accounts' has no method "${name}"; .*deposit`)
-    expect(await failure(Reflect.get(carol, name)())).toMatchObject({ code: 'CONFIG', option: 'method', message })
+    const byType = connect<typeof Account>({ client: processOf('typed').client, name: 'accounts' }).get('carol')
+    expect(await failure(Reflect.get(byType, name)())).toMatchObject({ code: 'CONFIG', option: 'method', message })
   })
 
   test('is not made by awaiting or printing the entity', async () => {

@@ -72,6 +72,7 @@ describeWithKafka('calls without pause', { nodes: 1, transactionVersion: 2 }, (c
     processes.report('start')
 
     const [first, second] = await Promise.all([processes.start(true), processes.start(true)])
+    await processes.untilServed(outsider, [released, first, second])
     await processes.stop(released)
     await processes.untilServed(outsider, [first, second])
     processes.report(`upgrade from ${lastRelease.version}`)

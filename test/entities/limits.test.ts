@@ -1,32 +1,115 @@
 /** The limits of waiting calls, and what failed calls leave behind. */
 import { expect, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
+import { Places } from '../../src/entities/places.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { refusalSubject, signatureOf } from '../../src/format/fleet/call.js'
-import { clock, durationOf, failure, pause, until } from '../support/memory.js'
-import { connected, defineAccount, leaseMs, network, processOf, script, served, useAccounts } from './accounts.js'
+import { clock, cluster, durationOf, failure, pause, until } from '../support/memory.js'
+import {
+  acquainted,
+  connected,
+  defineAccount,
+  ending,
+  leaseMs,
+  network,
+  processOf,
+  script,
+  served,
+  useAccounts,
+} from './accounts.js'
 
 useAccounts()
 
-test('a process and a member each let 10,000 calls wait, and a call in doubt waits for room', async () => {
-  const [local, remote, gate] = [await served(), connected().get('bob'), deferred<void>()]
-  await clock.settle(remote.deposit(1))
+const overloaded = { code: 'TRANSPORT', retriable: true, overloaded: true }
+
+test('20,000 calls to a stuck entity leave room for the others, and 10,000 of them wait', async () => {
+  const [local, remote, gate] = [await served(), await acquainted(), deferred<void>()]
   const blocked = local.get('carol').run(script(() => gate.promise))
-  const waiting = Array.from({ length: 9_999 }, () => local.get('carol').deposit(1))
-  const refusal = (text: string) => ({ code: 'TRANSPORT', retriable: true, message: expect.stringContaining(text) })
-  expect(await failure(local.get('bob').deposit(1))).toMatchObject(refusal('10000 calls of this process'))
-  expect(await failure(remote.deposit(1))).toMatchObject(refusal('10000 calls wait in a member'))
-  const { carry } = network
-  network.carry = () => {
-    network.carry = carry
-    return Promise.reject(new Error('socket hang up'))
+  const calls = Array.from({ length: 20_000 }, () => ending(local.get('carol').deposit(1)))
+  for (const accounts of [local, remote]) {
+    expect(await failure(accounts.get('carol').deposit(1))).toMatchObject(overloaded)
+    await clock.settle(
+      Promise.all([...'abcdefgh'].flatMap((name) => [accounts.get(name).deposit(1), accounts.get(name).balance()])),
+    )
   }
-  const inDoubt = remote.deposit(1).catch((error: unknown) => error)
-  await clock.advance(1_000)
   gate.resolve()
-  expect((await clock.settle(Promise.all([blocked, ...waiting]))).at(-1)).toBe(9_999)
-  expect(await clock.settle(inDoubt)).toBe(2)
+  expect((await clock.settle(Promise.all([blocked, ...calls]))).slice(10_000, 10_002)).toEqual([10_000, 'TRANSPORT'])
 }, 120_000)
+
+test('20,000 calls to a dead member leave room for the others', async () => {
+  const link = cluster.link()
+  await served(processOf('a', { kafka: link }))
+  await served(processOf('b'))
+  await clock.advance(3 * leaseMs)
+  const [accounts, names, { carry }] = [await acquainted(), Array.from({ length: 60 }, (_, at) => `e${at}`), network]
+  const owners = await clock.settle(Promise.all(names.map((name) => accounts.fleet.describe(name))))
+  const of = (member: string) => names.filter((_, at) => owners[at]?.owner === member)
+  const [dead, alive] = [of('a'), of('b')]
+  link.cut()
+  network.carry = (request, respond) => (request.path.endsWith('/a') ? new Promise(() => {}) : carry(request, respond))
+  for (let at = 0; at < 20_000; at++) void ending(accounts.get(dead[at % dead.length] ?? '').deposit(1))
+  expect(new Set(await clock.settle(Promise.all(alive.map((name) => accounts.get(name).deposit(1)))))).toEqual(
+    new Set([1]),
+  )
+}, 120_000)
+
+test('any number of calls take a bounded number of places, and leave one for another partition', () => {
+  const places = new Places((entity) => `/${Number(entity) % 16}`)
+  for (let entity = 0; entity < 100_000; entity++) places.take({ entity: String(entity), input: undefined })
+  expect(places.taken).toBeLessThan(30_000)
+  expect(places.take({ entity: 'other', input: undefined })).toBeDefined()
+})
+
+test('a method that blocks the event loop costs at most three leases', async () => {
+  await served()
+  let runs = 0
+  const blocking = script((state) => {
+    state.balance = ++runs
+    clock.leap(1.5 * leaseMs)
+  })
+  expect(await failure(connected().get('carol').run(blocking))).toMatchObject({
+    code: 'COMMIT_UNKNOWN',
+    message: expect.stringContaining('3 owners'),
+  })
+  await clock.advance(leaseMs)
+  expect(runs).toBe(3)
+})
+
+test.each([
+  ['dies', 'COMMIT_UNKNOWN', 3],
+  ['stops cleanly', 'done', 5],
+  ['loses Kafka', 'done', 5],
+])('a call whose owner %s four times gives %s', async (fate, outcome, wantedRuns) => {
+  const [Patient, { carry }] = [defineAccount({ timeoutMs: 200_000, idMs: 600_000 }), network]
+  let [runs, link, death] = [0, cluster.link(), deferred<never>()]
+  let member = processOf('a', { kafka: link })
+  await served(member, {}, Patient)
+  network.carry = (request, respond) => Promise.race([carry(request, respond), death.promise])
+  const call = ending(
+    connected()
+      .get('carol')
+      .run(script(() => (++runs < 5 ? pause(100_000) : 'done'))),
+  )
+  for (let round = 1; round <= Math.min(4, wantedRuns); round++) {
+    await until(() => runs === round, 60_000)
+    if (fate === 'loses Kafka') {
+      cluster.killBroker(1)
+      await clock.advance(2 * leaseMs)
+      cluster.startBroker(1)
+      continue
+    }
+    if (fate === 'dies') {
+      link.cut()
+      death.reject(new Error('socket hang up'))
+    }
+    await clock.settle(member.client.close())
+    link = cluster.link()
+    death = deferred()
+    member = processOf('a', { kafka: link })
+    await served(member, {}, Patient)
+  }
+  expect([await clock.settle(call), runs]).toEqual([outcome, wantedRuns])
+})
 
 test('health recovers with the first call that succeeds after an expired one', async () => {
   await served()

@@ -6,10 +6,12 @@ import { MemoryNetwork } from '../../src/testing/memory-network.js'
 import { clock, cluster, durationOf, failure, watchedClient } from '../support/memory.js'
 import {
   Account,
+  acquainted,
   connected,
   defineAccount,
   idMs,
   leaseMs,
+  loseNextResponse,
   network,
   processOf,
   script,
@@ -40,7 +42,7 @@ async function storedKeys(): Promise<string[]> {
 
 test.each([0, idMs / 4, 2 * idMs])('an attempt that arrives %i ms late has no effect', async (ms) => {
   await served()
-  const [carol, deliver] = [connected().get('carol'), holdNext()]
+  const [carol, deliver] = [(await acquainted()).get('carol'), holdNext()]
   expect(await clock.settle(carol.deposit(5))).toBe(5)
   await clock.advance(ms)
   await deliver()
@@ -49,7 +51,7 @@ test.each([0, idMs / 4, 2 * idMs])('an attempt that arrives %i ms late has no ef
 
 test.each([undefined, 'x'])('a late duplicate does not succeed after an error, with the id %s', async (id) => {
   await served()
-  const [carol, deliver] = [connected().get('carol'), holdNext()]
+  const [carol, deliver] = [(await acquainted()).get('carol'), holdNext()]
   expect(await failure(carol.withdraw(5, { id }))).toMatchObject({ code: 'POOR' })
   await clock.settle(carol.deposit(5))
   await deliver()
@@ -86,6 +88,7 @@ test('the error at the deadline says whether the call may have taken effect', as
     message: expect.stringContaining('no effect'),
   })
   const local = await served()
+  await clock.settle(accounts.get('carol').balance())
   network.carry = (request, respond) => respond(request).then(() => Promise.reject(new Error('socket hang up')))
   expect(await failure(accounts.get('carol').deposit(1))).toMatchObject({ code: 'COMMIT_UNKNOWN' })
   expect(accounts.fleet.health().problem).toContain('socket hang up')
@@ -98,7 +101,10 @@ test.each([-3_600_000, 0, 3_600_000])(
     await served(undefined, {}, defineAccount({ idMs: 4 * leaseMs }))
     const runtime = { ...closableRuntime(clock, new AbortController().signal), wallNow: () => clock.wallNow() + ms }
     const accounts = connect<typeof Account>({ client: processOf('caller', { runtime }).client, name: 'accounts' })
-    expect(await durationOf(accounts.get('carol').deposit(1))).toBeLessThan(3_000)
+    for (const caller of [accounts, connected(processOf('other', { runtime }))]) {
+      loseNextResponse()
+      expect(await durationOf(caller.get('carol').deposit(1))).toBeLessThan(3_000)
+    }
   },
 )
 

@@ -59,7 +59,9 @@ export async function callEntity(operands: readonly string[], flags: CallFlags):
       const error = { name: Object(thrown).name, message: thrownMessage(thrown), code: Object(thrown).code }
       const text = printable(`${error.name}: ${error.message}`)
       output.print({ document: { fleet, entity, method, outcome: 'threw', error }, text })
-      printMessage(`${method} has thrown, so nothing has changed`)
+      printMessage(
+        `${method} has thrown, so ${Object(thrown).innerCallsStand ? 'only its calls to other entities stand' : 'nothing has changed'}`,
+      )
       return exitCodes.failed
     } finally {
       timer.cancel()

@@ -3,7 +3,13 @@
  * update, message, timer and retry enters through `update`.
  */
 import { Deadlines } from '../../base/deadlines.js'
-import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../../base/errors.js'
+import {
+  coordinationError,
+  isCoordinationError,
+  overloadError,
+  retriableError,
+  thrownMessage,
+} from '../../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { noteNoEffect } from '../../base/http-errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
@@ -11,12 +17,13 @@ import { innermostOwner, isCalledWithin, type TrackedCallback, trackCallback } f
 import { nextTurn, nextTurnOf } from '../../base/runtime.js'
 import type { RunningCall, UserWork } from '../../base/user-work.js'
 import { committedEntity } from './committed-entity.js'
-import { aTurnOf, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
+import { aTurnOf, encodeInitial, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
 import { EntityWrites, type WritesContext, type WritesOwner } from './entity-writes.js'
+import { deadlineOfIds, refusalOfNewId, storedOutcome } from './id-rules.js'
 import { LoopBudget } from './loop-budget.js'
+import type { MethodHooks } from './methods.js'
 import { charactersOfTimers } from './named-timers.js'
 import { checkUpdate, type DurableSettings, type EntityChange, type UpdateOptions } from './options.js'
-import type { NewId } from './remembered-ids.js'
 import { currentState, ShapeRefusals } from './shapes.js'
 import type { EntityStorage, LoadedEntity } from './storage.js'
 import { UpdateTurn } from './turn.js'
@@ -63,6 +70,11 @@ class CallScope {
   call: Call | undefined
 }
 
+/** The method from which the running code was called, if it has not returned. */
+export function runningMethod(): MethodHooks | undefined {
+  return innermostOwner(CallScope)?.call?.update.method
+}
+
 /** A function or a codec whose promise has not settled. Its deadline runs only while somebody waits, so the process can exit. */
 interface PendingFunction extends RunningCall {
   readonly deadline: number
@@ -72,7 +84,7 @@ interface PendingFunction extends RunningCall {
 }
 
 const maxWaiting = 10_000
-const maxIdCharacters = 128 * 1024 * 1024
+
 /** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
 const charactersInTurn = 1_000_000
 
@@ -122,7 +134,7 @@ export class Cell implements WritesOwner {
   /** Roughly the size of the state, the ids and the timers that are held in memory. */
   get bytes(): number {
     const { state, committed, timers } = this.#writes
-    return (state?.encoded.length ?? 0) + (committed?.ids.characters ?? 0) + charactersOfTimers(timers)
+    return (state?.encoded.length ?? 0) + (committed?.ids.charactersInMemory ?? 0) + charactersOfTimers(timers)
   }
 
   /** Identifies the update whose function has not returned. */
@@ -134,7 +146,7 @@ export class Cell implements WritesOwner {
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     try {
       checkUpdate(change, options)
-      this.#checkAdmission(options.signal)
+      this.#checkAdmission(options.signal, caller)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -149,9 +161,15 @@ export class Cell implements WritesOwner {
         update.reject(signal.reason)
       })
     }
+    if (this.#overtakes(update)) return update.answer
     this.#enqueue(update)
     if (!this.#isRunning) this.#advance()
     else if (this.#pending !== undefined) this.#context.deadlines.add(this.#pending)
+    if (caller.call !== undefined && !update.isApplied)
+      caller.call.dequeue = (error) => {
+        this.#dequeue(update)
+        update.reject(error)
+      }
     if (onReplay === undefined) return update.answer
     return update.answer.then((answer) => {
       if (update.isReplay) void this.#reportReplay(onReplay)
@@ -187,6 +205,7 @@ export class Cell implements WritesOwner {
   /** Deletes expired id records, while `mayWrite` holds. It calls no function and no codec. @throws the error of a write */
   async deleteExpiredIds(mayWrite: () => boolean): Promise<void> {
     const writes = this.#writes
+    if (this.isAtRest && writes.committed?.ids.mayLack() === true) writes.committed = undefined
     const mustLoad = writes.committed === undefined
     if (mustLoad) {
       if (this.#isRunning) return
@@ -257,12 +276,31 @@ export class Cell implements WritesOwner {
     return `${this.#context.settings.isDefinition ? 'methods' : 'updates'} of '${this.storage.names.entity}'`
   }
 
-  #checkAdmission(signal: AbortSignal | undefined): void {
+  #checkAdmission(signal: AbortSignal | undefined, { call }: UpdateCaller): void {
     noteNoEffect(signal)
     signal?.throwIfAborted()
-    if (!this.isCalledWithin) return
+    if (call?.failure !== undefined || !this.isCalledWithin) return
     const message = `update() of ${named(this.storage.names)} was called inside an update of the same entity, and would wait for itself; change the state that the function was given`
     throw coordinationError('CONFIG', message, { option: 'update' })
+  }
+
+  /** Stores the failure of a call while a function runs. The state stays as it is, so that function is not affected. */
+  #overtakes(update: Update): boolean {
+    if (update.caller.call?.failure === undefined || this.#pending === undefined) return false
+    const { committed, state } = this.#writes
+    if (committed === undefined || state === undefined || this.#lacksIdsFor(update)) return false
+    return this.#answersById(update, state, this.oldestCall())
+  }
+
+  /** The summary of unread records includes expired ids, so no update is refused by it alone. */
+  #lacksIdsFor(update: Update): boolean {
+    const ids = this.#writes.committed?.ids
+    if (update.id === undefined || ids?.mayLack() !== true) return false
+    const size = this.#writes.idsSize(this.oldestCall())
+    return (
+      ids.mayLack(deadlineOfIds(update)) ||
+      refusalOfNewId(this.#context.settings, this.storage.names, size) !== undefined
+    )
   }
 
   #enqueue(update: Update): void {
@@ -281,7 +319,7 @@ export class Cell implements WritesOwner {
 
   #cancel(update: Update, outer: Call): void {
     const { names } = this.storage
-    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside an update of ${named(outer.cell.storage.names)}, which was given up or waits for itself`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside ${this.#context.settings.isDefinition ? 'a method' : 'an update'} of ${named(outer.cell.storage.names)}, which was given up or waits for itself`
     const role = `${names.fleet}/${names.entity}`
     const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.update.signal.reason })
     this.#dequeue(update)
@@ -355,11 +393,15 @@ export class Cell implements WritesOwner {
     // The holder's own batch receives no further message, so its other updates need not wait.
     const isHeld = update.caller.delivery !== undefined && (this.#holder?.caller ?? update.caller) !== update.caller
     if (isHeld && writes.isWriting) return writes.progress()
-    return writes.committed === undefined ? this.#load(update.calledAt) : undefined
+    const loading = writes.committed === undefined ? this.#load(update.calledAt, deadlineOfIds(update)) : undefined
+    if (loading !== undefined || !this.#lacksIdsFor(update)) return loading
+    if (writes.isWriting) return writes.progress()
+    writes.committed = undefined
+    return this.#load(update.calledAt)
   }
 
   /** Returns a promise, which never rejects, only if a record has to be read. A failure rejects all waiting updates. */
-  #load(calledAt: number): Promise<void> | undefined {
+  #load(calledAt: number, deadline?: number): Promise<void> | undefined {
     const take = (loaded: LoadedEntity): void => {
       this.#writes.committed = committedEntity(this.#context.settings, this.storage.names, loaded)
     }
@@ -368,7 +410,7 @@ export class Cell implements WritesOwner {
       this.#failUnreturned(error)
     }
     try {
-      const loading = this.storage.load(calledAt)
+      const loading = this.storage.load(calledAt, deadline)
       return loading instanceof Promise ? loading.then(take).catch(fail) : void take(loading)
     } catch (error) {
       return void fail(error)
@@ -376,14 +418,17 @@ export class Cell implements WritesOwner {
   }
 
   /** Leaves `#pending` set if the codec or the function has returned a promise. */
-  #run(call: Call, before: ShapedState): void {
+  #run(call: Call, stored: ShapedState): void {
     const { update } = call
     const { endError } = update.caller
-    update.stateBytes = before.encoded.length + charactersOfTimers(this.#writes.timers)
-    this.#charactersCopied += before.encoded.length + 500
+    update.stateBytes = stored.encoded.length + charactersOfTimers(this.#writes.timers)
+    this.#charactersCopied += stored.encoded.length + 500
     if (endError !== undefined) return void update.reject(endError)
-    if (update.id !== undefined && this.#answersById(update, update.id)) return
+    if (this.#answersById(update, stored, update.calledAt)) return
     try {
+      const before = update.caller.call?.ignoresState
+        ? encodeInitial(this.#context.settings, this.storage.names)
+        : stored
       const state = currentState(this.#context.settings, this.storage.names, before)
       if (!(state instanceof Promise)) return void this.#call(call, before, state)
       this.#await(
@@ -396,31 +441,31 @@ export class Cell implements WritesOwner {
     }
   }
 
-  /** True if the id is known, or is refused as one too many. */
-  #answersById(update: Update, id: string): boolean {
-    const known = this.#writes.findId(id, update.calledAt)
+  /** True if the update needs no function: its id is known or is one too many, or it only stores a failure. */
+  #answersById(update: Update, state: ShapedState, oldestCall: number): boolean {
+    const {
+      id,
+      caller: { call },
+    } = update
+    if (id === undefined) return false
+    const { settings } = this.#context
+    const known = storedOutcome(settings, this.storage, this.#writes, update, id)
     if (known !== undefined) {
       update.isReplay = true
-      this.#end(update, this.#outcomeOfRepeat(update, known))
+      this.#end(update, known)
       return true
     }
-    const { maxIds, idMs } = this.#context.settings
-    const { count, characters } = this.#writes.idsSize(update.calledAt)
-    if (count < maxIds && characters < maxIdCharacters) return false
-    const remedy = count < maxIds ? 'return smaller results' : 'raise the option maxIds'
-    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten idMs, or ${remedy}`
-    const error = finalRefusal(retriableError(message))
-    update.endTurn()
-    update.resolve(this.#refuse(error))
-    return true
-  }
-
-  #outcomeOfRepeat({ digest }: Update, known: NewId): UpdateOutcome {
-    if (digest === undefined || known.digest === undefined || digest === known.digest) {
-      return { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) }
+    const refusal = refusalOfNewId(settings, this.storage.names, this.#writes.idsSize(oldestCall))
+    if (refusal !== undefined) {
+      update.endTurn()
+      update.resolve(this.#refuse(refusal))
+      return true
     }
-    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: its id ${JSON.stringify(known.id)} was used with another ${this.#context.settings.isDefinition ? 'method or input' : 'fingerprint'}; give each request an id of its own`
-    return { kind: 'threw', result: coordinationError('CONFIG', message, { option: 'fingerprint' }) }
+    if (call?.failure === undefined) return false
+    const stored = { id: call.failureId, answer: JSON.stringify(call.failure), deadline: call.latestDeadline }
+    call.hasStoredFailure = true
+    this.#end(update, { kind: 'wrote', result: call.failure, state, id: stored })
+    return true
   }
 
   #failToDecode(error: unknown): void {
@@ -436,7 +481,7 @@ export class Cell implements WritesOwner {
   /** The only place that calls a user's function. */
   #call(call: Call, before: ShapedState, decoded: object): void {
     const { update, tracked, scope } = call
-    const { settings, runtime } = this.#context
+    const { settings } = this.#context
     const { names } = this.storage
     const end = (outcome: UpdateOutcome): void => {
       tracked.end()
@@ -451,7 +496,7 @@ export class Cell implements WritesOwner {
     try {
       given = { before, decoded, encode: encoderOfChange(settings, names, decoded, before) }
       update.beginTurn()
-      answer = tracked.run(decoded, new UpdateTurn(update, this.storage, runtime, this.#writes))
+      answer = tracked.run(decoded, new UpdateTurn(update, this.storage, this.#context, this.#writes))
       if (isThenable(answer)) return void this.#await(Promise.resolve(answer), returned, threw)
     } catch (error) {
       return void threw(error)
@@ -496,6 +541,7 @@ export class Cell implements WritesOwner {
         this.#advance()
       }
     this.#pending = pending
+    if (this.#current !== undefined) this.#current.update.overdueAt = pending.deadline
     userWork?.begin(pending)
     deadlines.add(pending)
     promise.then(after(fulfilled), after(rejected))
@@ -546,8 +592,8 @@ export class Cell implements WritesOwner {
   }
 
   #tooManyError(): Error {
-    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: ${maxWaiting} updates of that entity wait already; retry it when they have settled`
-    return finalRefusal(retriableError(message))
+    const message = `${aTurnOf(this.#context.settings, this.storage.names)} was refused: ${maxWaiting} ${this.#context.settings.isDefinition ? 'calls' : 'updates'} of that entity wait already; retry it when they have settled`
+    return finalRefusal(overloadError(message))
   }
 
   #noteFailure(error: unknown, beganAt?: number): void {

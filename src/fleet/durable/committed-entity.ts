@@ -43,7 +43,7 @@ export function committedEntity(
       ? { encoded: encodedOf(settings, state.value), shape: state.shape, isLoaded: true }
       : encodeInitial(settings, names),
     hasState: state !== undefined,
-    ids: new RememberedIds(state?.ids ?? noIds, settings.idMs),
+    ids: new RememberedIds(state?.ids ?? noIds, settings.idMs, settings.isDefinition),
     timers: typeof timers === 'object' ? timers : noTimers,
     timersRecord: typeof timers === 'object' ? 'valid' : (timers ?? 'none'),
   }

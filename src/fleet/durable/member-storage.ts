@@ -26,7 +26,7 @@ import { isBrokerTimeInDoubt } from './broker-time.js'
 import { type EntityNames, named, undecodable } from './encoding.js'
 import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
-import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
+import { type LoadedIds, noIds, type RememberedId, withoutAnswer } from './remembered-ids.js'
 import { idTombstones, isInForce, messageTombstones, receiptOf } from './requested-erasure.js'
 import { erasureOf, keyOf, mailboxRecords, type StatePlace, statePlace, stateSend } from './state-records.js'
 import type { StateStore } from './state-store.js'
@@ -46,6 +46,12 @@ export interface TimerRemoval {
   recordsOf(wasSet: boolean): Sendable
 }
 
+/** The arguments of `load`. */
+interface IdsNeed {
+  readonly calledAt: number
+  readonly callDeadline: number
+}
+
 /** Other entities share the member's transactions, so one write must stay short. */
 const tombstonesPerWrite = 2_000
 
@@ -54,6 +60,8 @@ export class MemberStorage implements EntityStorage {
   readonly #context: StorageContext
   readonly #term: EntityTerm
   readonly #place: StatePlace
+  /** The id records that are being read. After a failover, hundreds of retries ask for the same one. */
+  #answerReads: Map<number, Promise<ReadonlyMap<string, string | undefined>>> | undefined
 
   constructor(context: StorageContext, term: EntityTerm) {
     this.names = { fleet: context.membership.fleet, entity: term.name }
@@ -62,13 +70,25 @@ export class MemberStorage implements EntityStorage {
     this.#place = statePlace(context.store, term.name)
   }
 
-  load(calledAt: number): LoadedEntity | Promise<LoadedEntity> {
-    const atOnce = this.#loadFromMemory(calledAt)
+  load(calledAt: number, callDeadline = 0): LoadedEntity | Promise<LoadedEntity> {
+    const need = { calledAt, callDeadline }
+    const atOnce = this.#loadFromMemory(need)
     if (atOnce !== undefined) return atOnce
     return this.#reading(async (record, deadline) => {
-      const state = record?.value ? await this.#stateOf(record, record.value, calledAt, deadline) : undefined
+      const state = record?.value ? await this.#stateOf(record, record.value, need, deadline) : undefined
       return { state, timers: this.#timersOf(await this.#timersRecord(deadline), state) }
     })
+  }
+
+  answersIn(record: number): Promise<ReadonlyMap<string, string | undefined>> {
+    this.#answerReads ??= new Map()
+    const reading =
+      this.#answerReads.get(record) ??
+      this.#idRecord(record, datingOf(this.#context), this.#context.store.loadDeadline())
+        .then((ids) => new Map(ids.map(({ id, answer }) => [id, answer])))
+        .finally(() => this.#answerReads?.delete(record))
+    this.#answerReads.set(record, reading)
+    return reading
   }
 
   timersNow(): number {
@@ -189,7 +209,7 @@ export class MemberStorage implements EntityStorage {
   }
 
   /** Spares most loads their timer and their span. Undefined if a record has to be read. */
-  #loadFromMemory(calledAt: number): LoadedEntity | undefined {
+  #loadFromMemory(need: IdsNeed): LoadedEntity | undefined {
     const { store } = this.#context
     const { partition, key } = this.#place
     const record = store.inMemory(partition, key)
@@ -197,7 +217,7 @@ export class MemberStorage implements EntityStorage {
     if (record === undefined || timers === undefined) return undefined
     try {
       const header = record?.value ? headerOf(record) : undefined
-      const ids = record && header ? idsWithoutRecords(header, record, calledAt, datingOf(this.#context)) : noIds
+      const ids = record && header ? idsWithoutRecords(header, record, need, datingOf(this.#context)) : noIds
       if (ids === undefined) return undefined
       const state = record?.value ? { value: record.value, shape: header?.shape ?? 0, ids } : undefined
       return { state, timers: this.#timersOf(timers, state) }
@@ -259,42 +279,58 @@ export class MemberStorage implements EntityStorage {
     return tracedStep(membership, this.#term, { step: 'load', isBackground: false }, () => uncharged(load))
   }
 
-  async #stateOf(record: FoundRecord, value: Uint8Array, calledAt: number, deadline: Deadline): Promise<LoadedState> {
+  async #stateOf(record: FoundRecord, value: Uint8Array, need: IdsNeed, deadline: Deadline): Promise<LoadedState> {
     const header = headerOf(record)
-    const ids = header === undefined ? noIds : await this.#idsOf(header, record, calledAt, deadline)
+    const ids = header === undefined ? noIds : await this.#idsOf(header, record, need, deadline)
     return { value, shape: header?.shape ?? 0, ids }
   }
 
-  async #idsOf(header: StateHeader, record: FoundRecord, calledAt: number, deadline: Deadline): Promise<LoadedIds> {
-    const { store } = this.#context
+  async #idsOf(header: StateHeader, record: FoundRecord, need: IdsNeed, deadline: Deadline): Promise<LoadedIds> {
     const { first, next } = header
     const now = datingOf(this.#context)
-    const known = idsWithoutRecords(header, record, calledAt, now)
+    const known = idsWithoutRecords(header, record, need, now)
     if (known !== undefined) return known
-    const { partition, entity } = this.#place
     const numbers = Array.from({ length: next - first }, (_, index) => first + index)
     const records = await Promise.all(
       numbers.map(async (number) => {
-        const key = idsKey(entity, number)
-        const found = await store.committed(partition, Buffer.from(key), deadline)
-        if (found?.value) return dated(decodeIdsRecord(found.value), found, now)
-        throw undecodable(this.names, new Error(`the record '${key}' is missing`), 'list of ids')
+        const ids = await this.#idRecord(number, now, deadline)
+        return this.#context.settings.isDefinition ? ids.map((one) => withoutAnswer(one, number)) : ids
       }),
     )
-    return { first, next, records, newest: dated(header, record, now) }
+    return { first, next, records, newest: dated(header, record, now), deadline: latestDeadlineOf(header, now) }
   }
+
+  async #idRecord(number: number, now: Dating, deadline: Deadline): Promise<readonly RememberedId[]> {
+    const key = idsKey(this.#place.entity, number)
+    const found = await this.#context.store.committed(this.#place.partition, Buffer.from(key), deadline)
+    if (found?.value) return dated(decodeIdsRecord(found.value), found, now)
+    throw undecodable(this.names, new Error(`the record '${key}' is missing`), 'list of ids')
+  }
+}
+
+/** Without a summary, the calls may have any deadline that an owner accepts. */
+function latestDeadlineOf({ summary, first, next, ids }: StateHeader, now: Dating): number {
+  return (
+    summary?.deadline ??
+    (first === next && ids.length === 0 ? 0 : Math.ceil(Math.max(now.broker, now.member) + now.idMs))
+  )
 }
 
 /** The entity's ids, unless its id records have to be read. */
 function idsWithoutRecords(
   header: StateHeader,
   record: FoundRecord,
-  calledAt: number,
+  need: IdsNeed,
   now: Dating,
 ): LoadedIds | undefined {
-  const { first, next } = header
-  if (calledAt - datesOf(record, header.clocks, now)(0) > now.idMs) return { first, next, records: [], newest: [] }
-  return first === next ? { first, next, records: [], newest: dated(header, record, now) } : undefined
+  const { first, next, summary } = header
+  const at = datesOf(record, header.clocks, now)(0)
+  if (need.calledAt - at > now.idMs) return { first, next, records: [], newest: [] }
+  const ids = { first, next, records: [], newest: dated(header, record, now), deadline: latestDeadlineOf(header, now) }
+  if (first === next) return ids
+  return summary !== undefined && need.callDeadline > summary.deadline
+    ? { ...ids, unread: { ...summary, at } }
+    : undefined
 }
 
 export function datingOf({ membership, runtime, settings }: StorageContext): Dating {

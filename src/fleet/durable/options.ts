@@ -253,10 +253,12 @@ export interface DurableSettings extends MigrationSettings {
   readonly isByPartition: boolean
   /** Errors then speak of methods, and of the options of `defineEntity`. */
   readonly isDefinition: boolean
+  /** A timer's body may be plain data or name a method, so the data must not look like a method. */
+  readonly mixesBodies: boolean
 }
 
-/** The options that `defineEntity` has made for its fleets. */
-export const optionsOfDefinitions: WeakSet<object> = new WeakSet()
+/** By the option `durable` that a definition has made for its fleet. */
+export const definitions: WeakMap<object, { readonly hasReceive: boolean }> = new WeakMap()
 
 const maxIdLength = 255
 const anId = `a text of 1 to ${maxIdLength} characters`
@@ -327,7 +329,8 @@ export function durableSettingsOf<Stored, Body>(
     partitions,
     cacheBytes,
     isByPartition,
-    isDefinition: optionsOfDefinitions.has(options),
+    isDefinition: definitions.has(options),
+    mixesBodies: definitions.get(options)?.hasReceive === true,
   }
 }
 

@@ -32,9 +32,11 @@ export interface EntityStorage {
   readonly names: EntityNames
   /**
    * Reads what earlier terms and this one have committed. It may leave out ids that had expired at `calledAt`, in
-   * monotonic ms.
+   * monotonic ms. It may leave the id records unread if all their calls have deadlines before `deadline`.
    */
-  load(calledAt: number): LoadedEntity | Promise<LoadedEntity>
+  load(calledAt: number, deadline?: number): LoadedEntity | Promise<LoadedEntity>
+  /** Reads the answers in an id record, by id. Only the entities of definitions need it. */
+  answersIn?(record: number): Promise<ReadonlyMap<string, string | undefined>>
   /** The times that a write stores with its ids, so that a later owner can date them. */
   clocks(): WriteClocks | undefined
   /** The brokers' time, in ms since 1970. @throws `CONFIG` if the entity cannot have named timers */

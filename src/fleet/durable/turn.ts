@@ -1,16 +1,17 @@
 /** The second argument of an update's function. It collects what is to be committed with the state. */
 import { coordinationError, retriableError } from '../../base/errors.js'
-import type { Runtime } from '../../base/runtime.js'
 import { isMessageRecord } from '../../client/internals.js'
 import { messageIdOf } from '../../format/fleet/message.js'
+import { checkIsData, trusted } from '../../format/fleet/method-body.js'
 import { type StoredTimer, timerIdBytes } from '../../format/fleet/timers.js'
 import type { GuardedRecord, Sendable } from '../../index.js'
 import { encodeBody, named } from './encoding.js'
-import type { EntityWrites } from './entity-writes.js'
+import type { EntityWrites, WritesContext } from './entity-writes.js'
+import type { MethodHooks, TurnControl } from './methods.js'
 import { checkTimerName, dueAtOf, noTimers, withoutTimer, withTimer } from './named-timers.js'
 import type { EntityTurn, ReceiveTurn, TimerOptions } from './options.js'
-import type { NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
+import { UpdateControl } from './turn-control.js'
 import type { Update } from './update.js'
 
 /**
@@ -22,15 +23,15 @@ export class UpdateTurn implements ReceiveTurn {
   readonly send: EntityTurn['send']
   readonly #update: Update
   readonly #storage: EntityStorage
-  readonly #runtime: Runtime
+  readonly #context: WritesContext
   readonly #writes: EntityWrites
   readonly #timersBefore: readonly StoredTimer[]
 
-  constructor(update: Update, storage: EntityStorage, runtime: Runtime, writes: EntityWrites) {
+  constructor(update: Update, storage: EntityStorage, context: WritesContext, writes: EntityWrites) {
     this.name = storage.names.entity
     this.#update = update
     this.#storage = storage
-    this.#runtime = runtime
+    this.#context = context
     this.#writes = writes
     this.#timersBefore = writes.timers
     this.send = (records: Sendable, ...rest: readonly unknown[]): void => {
@@ -68,14 +69,14 @@ export class UpdateTurn implements ReceiveTurn {
     return (name) => {
       this.#checkTimerCall('timer', name)
       const found = this.#timers.find((timer) => timer.name === name)
-      return found && { dueAt: found.dueAt, body: JSON.parse(found.body) }
+      return found && { dueAt: found.dueAt, body: trusted(JSON.parse(found.body)) }
     }
   }
 
   get forget(): ReceiveTurn['forget'] {
     return () => {
       this.#checkOpen('forget')
-      if (this.#update.id !== undefined && this.#update.methodRules === undefined) {
+      if (this.#update.id !== undefined && this.#update.method === undefined) {
         const message = `turn.forget() of ${named(this.#storage.names)} was called in an update with an id. It would delete that id, so a retry would run the update again; leave out the id`
         throw coordinationError('CONFIG', message, { option: 'id' })
       }
@@ -84,16 +85,18 @@ export class UpdateTurn implements ReceiveTurn {
     }
   }
 
+  get of(): MethodHooks['of'] | undefined {
+    const { method } = this.#update
+    return method && ((definition) => method.of(definition))
+  }
+
   static updateOf(turn: EntityTurn): Update {
     return (turn as UpdateTurn).#update
   }
 
-  static writesOf(turn: EntityTurn): EntityWrites {
-    return (turn as UpdateTurn).#writes
-  }
-
-  static findId(turn: EntityTurn, id: string): NewId | undefined {
-    return UpdateTurn.writesOf(turn).findId(id, UpdateTurn.updateOf(turn).calledAt)
+  static controlOf(given: EntityTurn): TurnControl {
+    const turn = given as UpdateTurn
+    return new UpdateControl(turn.#update, turn.#writes, turn.#context)
   }
 
   /**
@@ -119,15 +122,16 @@ export class UpdateTurn implements ReceiveTurn {
       const message = `turn.setTimer() of ${named(names)} was called after turn.forget(), which deletes all named timers; send the entity a message with afterMs instead`
       throw coordinationError('CONFIG', message, { option: 'setTimer' })
     }
-    this.#update.methodRules?.checkTimerBody(body)
-    const id = messageIdOf(this.#runtime.randomBytes(timerIdBytes))
+    if (this.#context.settings.mixesBodies) checkIsData(body)
+    this.#update.method?.checkTimerBody(body)
+    const id = messageIdOf(this.#context.runtime.randomBytes(timerIdBytes))
     this.#update.timers = withTimer(names, this.#timers, { dueAt, name, id, body: encodeBody(names, body) })
   }
 
   /** A method that sees a doubtful time is given up, because the library runs it again. Nobody would retry a plain update. */
   #brokerNow(): number {
     const update = this.#update
-    if (update.methodRules !== undefined && update.isTurnOpen && this.#storage.isTimeInDoubt === true) {
+    if (update.method !== undefined && update.isTurnOpen && this.#storage.isTimeInDoubt === true) {
       update.reject(retriableError("The owner's wall clock has jumped, and it does not know the brokers' time yet"))
     }
     return this.#storage.timersNow()
@@ -144,6 +148,8 @@ export class UpdateTurn implements ReceiveTurn {
     throw coordinationError('CLOSED', message, { retriable: false })
   }
 }
+
+export const controlOf = (turn: EntityTurn): TurnControl => UpdateTurn.controlOf(turn)
 
 /** `send` ignores a second argument, as `forEach` passes one. But a message would be lost there, and so would its delay. */
 function checkNoMessageBeside(records: Sendable, second: unknown): void {

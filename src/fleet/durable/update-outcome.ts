@@ -46,7 +46,12 @@ export function outcomeOf(
       context.warn(names, message)
     }
     if (id !== undefined) {
-      return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer), digest } }
+      return {
+        kind: 'wrote',
+        result: answer,
+        state,
+        id: { id, answer: encodeAnswer(names, answer), digest, deadline: update.caller.call?.latestDeadline },
+      }
     }
     if (state !== before) return { kind: 'wrote', result: answer, state }
     return { kind: sends.length > 0 || timers !== undefined ? 'wrote' : 'read', result: answer }

@@ -6,6 +6,7 @@ import type { PreparedSend } from '../../client/internals.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
 import { type EntityNames, named, type ShapedState } from './encoding.js'
+import type { MethodCall, MethodHooks } from './methods.js'
 import type { DurableSettings, EntityChange, UpdateOptions } from './options.js'
 
 /** The handle through which an update was called. */
@@ -14,20 +15,18 @@ export interface UpdateCaller {
   readonly endError: Error | undefined
   /** Set if its updates receive messages. */
   readonly delivery?: Delivery | undefined
+  /** Set if its update is a call of a method. */
+  readonly call?: MethodCall | undefined
 }
 
 export interface Delivery {
   readonly attempt: number
+  /** Rises with each run that the message has ended by itself. A death of the process does not count. */
+  readonly round: number
   /** No other update of the entity shares the write, so none is aborted with it. */
   readonly commitsAlone: boolean
   /** Called when the function of one of its updates has returned or thrown. */
   returned(): void
-}
-
-/** The rules of a definition for the turns of its methods. */
-export interface MethodRules {
-  /** @throws `CONFIG` for a body that the entity could not receive */
-  checkTimerBody(body: unknown): void
 }
 
 export class Update {
@@ -44,7 +43,11 @@ export class Update {
   /** Set if the function has called `turn.forget`. */
   forgets = false
   /** Set if the function is a method of a definition. Its `turn.forget` ends in `resetsTo`, and keeps the ids. */
-  methodRules: MethodRules | undefined
+  method: MethodHooks | undefined
+  /** Set if the function receives a message. */
+  messageId: string | undefined
+  /** When its function is given up, once that has returned a promise. */
+  overdueAt: number | undefined
   /** If set, it is stored in place of the state that the function has left. */
   resetsTo: ShapedState | undefined
   /** Set if the entity's next message has to wait for this update's commit. */

@@ -5,6 +5,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
+import type { MethodCall } from '../durable/methods.js'
 import type { EntityChange, UpdateOptions } from '../durable/options.js'
 import type { Delivery, UpdateCaller } from '../durable/update.js'
 
@@ -112,6 +113,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   #ended: Reason | undefined
   #updates = 0
   #delivery: Delivery | undefined
+  #call: MethodCall | undefined
 
   constructor(tools: HandleTools, state: State) {
     this.name = tools.name
@@ -142,15 +144,16 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     }
   }
 
-  /** As `update`, for a caller that ends the handle itself when all its updates have settled. */
-  run(change: EntityChange<never, unknown>, options: UpdateOptions): Promise<unknown> {
+  /** As `update`, for a call of a method. Its caller ends the handle when the update has settled. */
+  run(call: MethodCall | undefined, change: EntityChange<never, unknown>, options: UpdateOptions): Promise<unknown> {
+    this.#call = call
     return this.#ended === undefined ? this.#tools.update(change, options, this) : Promise.reject(this.endError)
   }
 
   /** As `run`, for a function that receives a message. */
   deliver(delivery: Delivery, change: EntityChange<never, unknown>): Promise<unknown> {
     this.#delivery = delivery
-    return this.run(change, noOptions)
+    return this.run(undefined, change, noOptions)
   }
 
   /** Resolves with a copy of the last committed state. It waits for no update. */
@@ -159,6 +162,10 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     // A member keeps its token when it gives an entity away.
     if (this.#ended !== undefined) throw this.endError
     return state
+  }
+
+  get call(): MethodCall | undefined {
+    return this.#call
   }
 
   get delivery(): Delivery | undefined {

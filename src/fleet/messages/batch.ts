@@ -54,6 +54,7 @@ const quickMs = 10
 
 export class Batch implements Delivery {
   readonly attempt: number
+  readonly round: number
   readonly commitsAlone: boolean
   readonly #context: BatchContext
   readonly #owner: BatchOwner
@@ -69,6 +70,7 @@ export class Batch implements Delivery {
 
   constructor(context: BatchContext, owner: BatchOwner, messages: readonly LoadedMessage[], before: Attempts) {
     this.attempt = before.caused + 1
+    this.round = before.caused - before.deaths
     this.commitsAlone = before.failures > 0
     this.#context = context
     this.#owner = owner
@@ -120,6 +122,7 @@ export class Batch implements Delivery {
     const update = UpdateTurn.updateOf(turn)
     this.#calls += 1
     this.#last = update
+    update.messageId = message.id
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
     slots.noteBytes(this.#owner, update.stateBytes + (stored?.length ?? 0))
     this.#delete(message, update)

@@ -13,6 +13,7 @@ import {
   messageNamedBy,
   messagePath,
 } from '../../format/fleet/message.js'
+import { trusted } from '../../format/fleet/method-body.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
   entityBytesOfTimers,
@@ -180,7 +181,7 @@ export function statusOfMessage(message: StoredMessage): MessageStatus {
   const { id, entity, name, value, sentAt, dueAt, sender, isDiscardRequested, attempts, error, retryAt } = message
   return {
     ...{ id, entity, ...(name !== undefined && { name }) },
-    ...{ body: decoded(value, decodeMessageValue).value, sentAt, dueAt, sender, isDiscardRequested },
+    ...{ body: trusted(decoded(value, decodeMessageValue).value), sentAt, dueAt, sender, isDiscardRequested },
     ...(attempts !== undefined && { attempts, error: error ?? '' }),
     ...(retryAt !== undefined && { retryAt }),
   }

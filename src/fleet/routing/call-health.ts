@@ -29,8 +29,8 @@ export class CallHealth {
     return this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem ?? this.#methods.problem
   }
 
-  /** Call it when a call of a method has reached its deadline. */
-  noteExpired(entity: string, why: string, beganAt: number): void {
+  /** Call it when a call of a method has reached its deadline, or has found no place. */
+  noteFailed(entity: string, why: string, beganAt: number): void {
     this.#methods.failed(attemptsFor(entity), why, beganAt)
   }
 

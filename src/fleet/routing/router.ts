@@ -14,6 +14,7 @@ import type { LogSource } from '../log/log-source.js'
 import { rowNameOf } from '../log/partitions.js'
 import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
+import { joinedIn } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
 import type { CallHealth } from './call-health.js'
 import { type Delivery, destinationOf, type Refusal, refusalText, type Unserved, unserved } from './destination.js'
@@ -76,6 +77,34 @@ export class Router {
       const staleMs = this.#source.current?.staleMs ?? 0
       const why = staleMs === 0 ? delivery.why : `${delivery.why}. ${staleView(staleMs)}`
       return { ...delivery, why, refusals }
+    })
+  }
+
+  /** The name of the entity's partition. It is the same for all entities until the fleet's log has been read. */
+  partitionOf(entity: EntityName): string {
+    const view = this.#source.current?.view
+    return view?.partitions === undefined ? '/' : rowNameOf(view, entity)
+  }
+
+  /** Whether this member was the last to hand the entity over, and did so cleanly. */
+  wasHandedOverBy(member: MemberId, entity: EntityName): boolean {
+    const view = this.#source.current?.view
+    const row = view?.entities.newest.get(rowNameOf(view, entity))?.row
+    return row?.isClean === true && row.lastMember === member
+  }
+
+  get hasMembers(): boolean {
+    const view = this.#source.current?.view
+    return view === undefined || joinedIn(view, { isOut: () => false }).length > 0
+  }
+
+  /** Tells of each partition whose row changes. Returns how to stop that, unless the log has not been read. */
+  onMove(moved: (partition: string) => void): (() => void) | undefined {
+    return this.#source.current?.listen({
+      changed: (keys = []) => {
+        for (const key of keys) if (key.kind === 'entity') moved(key.entity)
+      },
+      ended: () => undefined,
     })
   }
 

@@ -27,6 +27,10 @@ export interface CallRequest {
   /** An earlier attempt may have taken effect, or may still arrive. */
   readonly isInDoubt: boolean
   readonly trace: Readonly<Record<string, string>> | undefined
+  /** The ids of the method's inner calls are derived from it. Default: `call`. */
+  readonly origin?: string | undefined
+  /** The origins of the methods from which this call was made, outermost first. */
+  readonly within?: readonly string[] | undefined
 }
 
 export interface CallError {
@@ -37,12 +41,25 @@ export interface CallError {
   readonly details?: object | undefined
 }
 
-export type CallOutcome =
-  | { readonly outcome: 'returned'; readonly result: unknown }
-  /** No attempt of the call has taken effect, or ever will. */
-  | { readonly outcome: 'failed'; readonly error: CallError }
-  /** The caller tries again. `retry`: this attempt had no effect. `unknown`: it may have had one. */
-  | { readonly outcome: 'retry' | 'unknown'; readonly why: string }
+export type CallOutcome = OutcomeFlags &
+  (
+    | { readonly outcome: 'returned'; readonly result: unknown }
+    /** No attempt of the call has taken effect, or ever will. */
+    | { readonly outcome: 'failed'; readonly error: CallError }
+    /** The caller tries again. `retry`: this attempt had no effect. `unknown`: it may have had one. */
+    | { readonly outcome: 'retry' | 'unknown'; readonly why: string }
+  )
+
+const outcomeFlags = ['isSettled', 'hasCalled', 'hasBlocked'] as const
+
+interface OutcomeFlags {
+  /** The entity's ids lack the call, and no attempt that was sent so far will run. */
+  readonly isSettled?: boolean
+  /** The method has called other entities, and those calls stand. */
+  readonly hasCalled?: boolean
+  /** The owner's event loop was blocked for half a lease while the method ran. */
+  readonly hasBlocked?: boolean
+}
 
 export interface CallResponse {
   readonly ended: CallOutcome
@@ -72,8 +89,19 @@ export function isSignedWith(key: string, subject: string, body: Uint8Array, sig
 }
 
 export function encodeCallRequest(request: CallRequest): Uint8Array {
-  const { entity, method, input, call, id, deadline, isInDoubt, trace } = request
-  const head = JSON.stringify({ version: formatVersion, entity, method, call, id, deadline, isInDoubt, trace })
+  const { entity, method, input, call, id, deadline, isInDoubt, trace, origin, within } = request
+  const head = JSON.stringify({
+    version: formatVersion,
+    entity,
+    method,
+    call,
+    id,
+    deadline,
+    isInDoubt,
+    trace,
+    origin,
+    within,
+  })
   return Buffer.from(input === undefined ? head : `${head.slice(0, -1)},"input":${input}}`)
 }
 
@@ -98,6 +126,8 @@ export function decodeCallRequest(bytes: Uint8Array): CallRequest {
     deadline: integerIn(document, 'deadline', 0, Number.MAX_SAFE_INTEGER),
     isInDoubt: fields.isInDoubt === true,
     trace: isTexts(fields.trace) ? fields.trace : undefined,
+    origin: typeof fields.origin === 'string' ? fields.origin : undefined,
+    within: Array.isArray(fields.within) && isTexts(fields.within) ? fields.within : undefined,
   }
 }
 
@@ -108,8 +138,10 @@ export function encodeCallResponse({ ended, now, callMs }: CallResponse): Uint8A
 /** @throws `FORMAT` */
 export function decodeCallResponse(bytes: Uint8Array): CallResponse {
   const document = documentIn('response', bytes)
+  const ended = outcomeIn(document)
+  for (const flag of outcomeFlags) if (document.fields[flag] === true) Object.assign(ended, { [flag]: true })
   return {
-    ended: outcomeIn(document),
+    ended,
     now: integerIn(document, 'now', 0, Number.MAX_SAFE_INTEGER),
     callMs: integerIn(document, 'callMs', 1, Number.MAX_SAFE_INTEGER),
   }

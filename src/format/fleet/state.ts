@@ -61,12 +61,23 @@ export interface StoredIds {
   readonly clocks?: WriteClocks | undefined
 }
 
+/** Lets a new call run without reading the entity's id records. */
+export interface IdsSummary {
+  /** No call whose own id the entity stores has a later deadline. */
+  readonly deadline: number
+  /** The size of all ids with their results, at most. */
+  readonly count: number
+  readonly characters: number
+}
+
 /** The entity's id records have the numbers from `first` to `next - 1`. `ids` are newer than theirs. */
 export interface StateHeader extends StoredIds {
   readonly first: number
   readonly next: number
   /** The number of migrations that the state has been through. Absent for 0. */
   readonly shape?: number | undefined
+  /** Release 0.6.0 drops it when it writes the state. */
+  readonly summary?: IdsSummary | undefined
 }
 
 /** Release 0.4.0 refuses this version. It would drop a field or a header that it does not know, and with it the shape. */
@@ -127,9 +138,10 @@ export function decodeLayout(bytes: Uint8Array): StateLayout {
   return { partitions: integerIn(document, 'partitions', 1, maxInt32), isByPartition }
 }
 
-export function encodeStateHeader({ first, next, ids, clocks, shape = 0 }: StateHeader): string {
+export function encodeStateHeader({ first, next, ids, clocks, shape = 0, summary }: StateHeader): string {
+  const calls = summary ? `,"calls":[${summary.deadline},${summary.count},${summary.characters}]` : ''
   const version = shape === 0 ? formatVersion : `${shapedVersion},"shape":${shape}`
-  return `{"version":${version},"first":${first},"next":${next},${idsText(ids, clocks)}}`
+  return `{"version":${version},"first":${first},"next":${next},${idsText(ids, clocks)}${calls}}`
 }
 
 /** The header that a state's record needs. Undefined if the state has neither ids nor a shape. */
@@ -154,6 +166,7 @@ export function decodeStateHeader(bytes: Uint8Array): StateHeader {
     next: integerIn(document, 'next', first, first + maxIdRecords),
     ids: idsIn(document),
     ...clocksIn(document),
+    ...summaryIn(document),
     ...(document.fields.version === shapedVersion && { shape: integerIn(document, 'shape', 1, maxInt32) }),
   }
 }
@@ -209,4 +222,11 @@ function clocksIn({ fields: { clocks }, refusal }: Document): Pick<StoredIds, 'c
   const isTime = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
   if (isTime(member) && isTime(broker)) return { clocks: { member, broker } }
   throw refusal('clocks', 'it is no list of two times')
+}
+
+/** A summary that cannot be read counts as none, because it only saves work. */
+function summaryIn({ fields: { calls } }: Document): Pick<StateHeader, 'summary'> {
+  const [deadline, count, characters]: readonly unknown[] = Array.isArray(calls) ? calls : []
+  const isCount = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
+  return isCount(deadline) && isCount(count) && isCount(characters) ? { summary: { deadline, count, characters } } : {}
 }

@@ -53,7 +53,7 @@ const errorFields: { [Code in ErrorCode]: Fields<ErrorDetails[Code]> } = {
   UNAUTHORIZED: { operation: true, resource: true, kafkaCode: true },
   WEDGED: { role: true, partitions: true },
   UNSUPPORTED: { wanted: true },
-  TRANSPORT: { retriable: true, kafkaCode: true },
+  TRANSPORT: { retriable: true, overloaded: true, kafkaCode: true },
 }
 
 const fencedReasons: Record<FencedReason, true> = {

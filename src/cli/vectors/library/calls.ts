@@ -1,7 +1,6 @@
 /** Checks this library against the vectors of calls. */
 import {
   type CallRequest,
-  type CallResponse,
   callPath,
   decodeCallRequest,
   decodeCallResponse,
@@ -16,7 +15,7 @@ import { decodeLoadRow, encodeLoadRow } from '../../../format/fleet/load.js'
 import { decodeMemberRow, encodeMemberRow } from '../../../format/fleet/member.js'
 import { erasureBody, erasureTimer, instructionIn, methodBody } from '../../../format/fleet/method-body.js'
 import { fingerprintDigest } from '../../../format/fleet/state.js'
-import { bothWays, type Checks, type Fields, refuses, same, unhex } from './check.js'
+import { bothWays, type Checks, type Fields, hex, refuses, same, unhex } from './check.js'
 
 type Signed = Fields<'key' | 'body' | 'signature'> & { readonly fields: Readonly<Record<string, unknown>> }
 
@@ -36,7 +35,8 @@ export const callChecks: Checks = {
     same([failureIdOf(request.call), fingerprintDigest(fingerprintOf(request))], [wanted.failureId, wanted.digest])
   },
   responses({ key, request, fields: { now, callMs, ...ended }, body, signature }: Signed & Fields<'request'>) {
-    bothWays(encodeCallResponse, decodeCallResponse, { now, callMs, ended } as CallResponse, body)
+    const response = decodeCallResponse(Buffer.from(body))
+    same([response, encodeCallResponse(response)], [{ now, callMs, ended }, hex(body)])
     same(signatureOf(key, request, Buffer.from(body)), signature)
   },
   refusals({ token, reason, request, body, signature }: Signed & Fields<'token' | 'reason' | 'request'>) {

@@ -1,0 +1,140 @@
+/**
+ * One run of a method, for a call, a message or a timer.
+ *
+ * A call inside a method belongs to that method. Its id is derived from the run's origin, so a repeated run repeats no
+ * effect. It ends with the method's time, and it names the runs that wait for it, so any owner can refuse a ring.
+ */
+
+import { badValueError } from '../base/config-errors.js'
+import { runningMethod } from '../fleet/durable/cell.js'
+import { isThenable, named } from '../fleet/durable/encoding.js'
+import type { MethodHooks, TurnControl } from '../fleet/durable/methods.js'
+import type { EntityTurn } from '../fleet/durable/options.js'
+import { controlOf } from '../fleet/durable/turn.js'
+import { abortedError } from '../fleet/durable/update.js'
+import type { CallRequest } from '../format/fleet/call.js'
+import { checkIsData, instructionIn } from '../format/fleet/method-body.js'
+import { fingerprintDigest } from '../format/fleet/state.js'
+import type { Behaviour, Method } from './behaviour.js'
+import { keepEntity, resetEntity } from './forgetting.js'
+
+/** What the runs of one served definition share. */
+export interface RunHost {
+  readonly behaviour: Behaviour
+  /** By entity, the run that has made an inner call and has not ended. */
+  readonly calling: Map<string, MethodRun>
+  entitiesOf(definition: unknown): unknown
+}
+
+/** Calls that nobody awaits can form an endless chain. A longer ring ends at its deadlines. */
+const maxRingLength = 32
+
+export class MethodRun implements MethodHooks {
+  readonly turn: EntityTurn
+  readonly control: TurnControl
+  /** How many inner calls have taken effect, or still may. */
+  effects = 0
+  readonly #host: RunHost
+  readonly #request: CallRequest | undefined
+  /** How often each inner call was made. */
+  #counts: Map<string, number> | undefined
+
+  /** A message has no `request`. */
+  constructor(host: RunHost, turn: EntityTurn, request?: CallRequest) {
+    this.turn = turn
+    this.control = controlOf(turn)
+    this.#host = host
+    this.#request = request
+  }
+
+  /** The run from which the running code was called, if its method has not returned. */
+  static get current(): MethodRun | undefined {
+    const running = runningMethod()
+    return running instanceof MethodRun ? running : undefined
+  }
+
+  /** It stays the same when a crash, a move or a failed write repeats the run. */
+  get origin(): string {
+    const request = this.#request
+    return (
+      request?.origin ?? request?.call ?? `${this.#host.behaviour.fleet}/${this.turn.name}/${this.control.messageRun}`
+    )
+  }
+
+  /** Returns a promise only if the method does. */
+  run(method: Method, state: unknown, input: unknown): unknown {
+    const { turn, control } = this
+    control.begin(this)
+    keepEntity(turn, control)
+    let result: unknown
+    try {
+      result = method(state, input, turn)
+    } catch (error) {
+      this.#threw(error)
+    }
+    if (!isThenable(result)) return this.#returned(result)
+    // An async method may have outside effects, and a crash must repeat only the last of them.
+    if (method !== this.#host.behaviour.receive) control.holdMessages()
+    return Promise.resolve(result).then(
+      (value) => this.#returned(value),
+      (error: unknown) => this.#threw(error),
+    )
+  }
+
+  /** The fields of a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */
+  innerCall(
+    fleet: string,
+    entity: string,
+    method: string | null,
+    input: string | undefined,
+  ): Pick<CallRequest, 'origin' | 'within'> {
+    if (this.control.isGivenUp) throw this.givenUpError()
+    const { origin } = this
+    const digest = fingerprintDigest(JSON.stringify([origin, fleet, entity, method]) + (input ?? ''))
+    this.#counts ??= new Map()
+    const count = this.#counts.get(digest) ?? 0
+    this.#counts.set(digest, count + 1)
+    this.#host.calling.set(this.turn.name, this)
+    return { origin: `${digest}.${count}`, within: [...(this.#request?.within ?? []), origin].slice(-maxRingLength) }
+  }
+
+  givenUpError(): Error {
+    const names = { fleet: this.#host.behaviour.fleet, entity: this.turn.name }
+    return abortedError(names, `A call was cancelled, because the method of ${named(names)} that made it was given up`)
+  }
+
+  checkTimerBody(body: unknown): void {
+    const { fleet, methods, receive } = this.#host.behaviour
+    const instruction = instructionIn(body)
+    if (instruction !== undefined && instruction.kind !== 'method') return void checkIsData(body)
+    if (instruction ? methods.has(instruction.method) : receive) return
+    const wanted = `a method of '${fleet}', as its definition's timer.${[...methods.keys()][0] ?? 'method'}() returns it`
+    throw badValueError('body', instruction?.method ?? body, wanted)
+  }
+
+  of(definition: unknown): unknown {
+    return this.#host.entitiesOf(definition)
+  }
+
+  #returned(result: unknown): unknown {
+    this.#end()
+    if (this.control.hasForgotten) resetEntity(this.#host.behaviour, this.turn, this.control)
+    return result
+  }
+
+  #threw(error: unknown): never {
+    this.#end()
+    throw error
+  }
+
+  #end(): void {
+    const { calling } = this.#host
+    if (this.#counts !== undefined && calling.get(this.turn.name) === this) calling.delete(this.turn.name)
+  }
+}
+
+/** Whether the call comes from a method that its entity is still running, so that it would wait for itself. */
+export function closesRing({ calling }: RunHost, { entity, within }: CallRequest): boolean {
+  const run = within && calling.get(entity)
+  return run?.control.isGivenUp === false && within?.includes(run.origin) === true
+}

@@ -1,0 +1,94 @@
+/** A call in its caller, and the errors with which it ends if no owner gives it an outcome. */
+
+import { coordinationError, retriableError } from '../base/errors.js'
+import { named } from '../fleet/durable/encoding.js'
+import type { Hop } from '../fleet/routing/router.js'
+import type { CallError, CallRequest } from '../format/fleet/call.js'
+import type { EntityName } from '../format/fleet/names.js'
+import { errorFrom, raisedByLibrary, withInnerCalls } from './call-rules.js'
+import type { MethodRun } from './method-run.js'
+import type { Flight } from './network.js'
+import type { Place } from './places.js'
+import type { Waiting } from './waiting-calls.js'
+
+/** It is also the request of its next attempt. */
+export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
+  readonly fleet: string
+  readonly entity: EntityName
+  readonly isRead: boolean
+  readonly place: Place
+  /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */
+  readonly outer: { readonly run: MethodRun; readonly endsAt: number } | undefined
+  call: string
+  origin: string | undefined
+  deadline: number
+  isInDoubt: boolean
+  /** A run of its method has made inner calls. */
+  hasCalled: boolean
+  attempt: Attempt | undefined
+  retries: number
+  /** How many owners have died or lost their lease while they had the call. */
+  lostOwners: number
+  /** The member whose connection broke last, until it is known whether it has died. */
+  suspect: Hop | undefined
+  /** An owner without the method has looked for the call's id. */
+  wasLookedUp: boolean
+  /** Why the last attempt did not end the call. */
+  why: string
+  /** Each is called when the call ends. */
+  onEnd: (() => void)[] | undefined
+  resolve(result: unknown): void
+  reject(error: unknown): void
+}
+
+export interface Attempt extends Flight {
+  /** An attempt without a response. It stays open beside this one, so that the call keeps its place at the owner. */
+  readonly earlier: Attempt | undefined
+}
+
+/** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
+export const expired = 0
+
+export function whenEnded(call: WaitingCall, callback: () => void): void {
+  call.onEnd = [...(call.onEnd ?? []), callback]
+}
+
+export function cancelAttempts(newest: Attempt | undefined): void {
+  for (let attempt = newest; attempt !== undefined; attempt = attempt.earlier) attempt.cancel?.()
+}
+
+/** Call it after `cancelAttempts`, which can show that an attempt has not begun. */
+export function mayHaveEffect({ isInDoubt, attempt, deadline, isRead }: WaitingCall): boolean {
+  return !isRead && (isInDoubt || (attempt?.isSent === true && deadline !== expired))
+}
+
+/** `cause` is the error to give if the call is certain to have had no effect. */
+export function errorAtEnd(call: WaitingCall, why: string, cause?: unknown): unknown {
+  const { fleet, entity, method, id } = call
+  const subject = `The call ${method ?? 'forget'} of ${named(call)}`
+  if (!mayHaveEffect(call)) {
+    const error = cause ?? retriableError(`${subject} had no effect, because ${why}`)
+    return call.hasCalled ? errorOfOwner(raisedByLibrary(error), true) : error
+  }
+  const remedy =
+    id === undefined || id === call.origin
+      ? 'Give calls an id, so that you can retry them'
+      : 'Retry it with the same id'
+  return coordinationError(
+    'COMMIT_UNKNOWN',
+    `${subject} may have taken effect; ${why}. ${remedy}`,
+    { role: `${fleet}/${entity}` },
+    { cause },
+  )
+}
+
+/** As `rejectedWithCallerLines`: the error is created late enough for its stack to name the code that awaits the call. */
+export async function rejectedWith(error: CallError, hasCalled: boolean): Promise<never> {
+  await Promise.resolve()
+  await Promise.resolve()
+  throw errorOfOwner(error, hasCalled)
+}
+
+function errorOfOwner(error: CallError, hasCalled: boolean): Error {
+  return hasCalled ? Object.assign(errorFrom(withInnerCalls(error)), { innerCallsStand: true }) : errorFrom(error)
+}

@@ -1,0 +1,52 @@
+/** The interface between a fleet and the definitions that run on it. `src/entities` uses nothing else of an update. */
+import type { ShapedState } from './encoding.js'
+
+/** A call of a method, as the entity's queue sees it. */
+export interface MethodCall {
+  /** The id under which the error of the call may be stored. */
+  readonly failureId: string
+  /** Set if the update's id is the library's own. An entity whose stored calls are all older need not read their ids. */
+  readonly ownDeadline: number | undefined
+  /** No attempt of the call has a later deadline. */
+  readonly latestDeadline: number
+  /** The function gets the initial state, so it also runs if the stored one cannot be decoded. */
+  readonly ignoresState: boolean
+  /** If set, no function runs, and this error is stored unless the call has an outcome. It does not wait for a method. */
+  readonly failure: object | undefined
+  /** The entity sets it if the update resolves with a stored error. */
+  hasStoredFailure: boolean
+  /** The entity sets it if the update has to wait. It rejects the update, whose function must not have begun. */
+  dequeue: ((error: Error) => void) | undefined
+}
+
+/** The definition's side of one run of a method. */
+export interface MethodHooks {
+  /** @throws `CONFIG` for a body that the entity could not receive */
+  checkTimerBody(body: unknown): void
+  of(definition: unknown): unknown
+}
+
+/** The fleet's side of one run of a method. */
+export interface TurnControl {
+  /** Set for a message. It is the same for all runs between two failures that the message has caused by itself. */
+  readonly messageRun: string | undefined
+  /** Whether the function has neither returned nor thrown. */
+  readonly isOpen: boolean
+  /** While the turn is open, whether it can no longer commit. */
+  readonly isGivenUp: boolean
+  /** How long the function may still run. */
+  readonly msLeft: number
+  readonly hasForgotten: boolean
+  readonly hasTimers: boolean
+  /** The state before this turn. */
+  readonly storedState: ShapedState | undefined
+  readonly msUntilIdsExpire: number
+  /** Makes the turn that of a method. */
+  begin(hooks: MethodHooks): void
+  /** Stores this state in place of the erasure that `turn.forget` has asked for, so that the ids stay. */
+  resetTo(state: ShapedState): void
+  /** Lets the entity's next message wait for this turn's commit. */
+  holdMessages(): void
+  /** Whether the function has caused this error of its update, by a throw, a bad state or a timeout. */
+  hasCaused(error: unknown): boolean
+}

@@ -1,0 +1,132 @@
+/** A call inside a method belongs to that method, in one process and in two. */
+
+import { describe, expect, test } from 'vitest'
+import type { MethodTurn } from '../../src/entities/types.js'
+import { testEntities } from '../../src/testing/test-entities.js'
+import { clock, durationOf, failure, pause, until } from '../support/memory.js'
+import { Account, connected, defineAccount, ending, processOf, script, served, useAccounts } from './accounts.js'
+
+useAccounts()
+
+const Savings = defineAccount({ name: 'savings' })
+const bobOf = (turn: MethodTurn) => turn.of(Savings).get('bob')
+
+describe.each([1, 2])('in %d processes', (count) => {
+  async function both() {
+    const member = processOf('a')
+    const [accounts, savings] = [await served(member), await served(count === 1 ? member : processOf('s'), {}, Savings)]
+    await clock.advance(1_000)
+    const bob = Savings.connect({ client: processOf('reader').client }).get('bob')
+    return { member, accounts, savings, bob, carol: connected().get('carol') }
+  }
+
+  test.each(['call', 'message', 'timer', 'inner call'])(
+    'a deploy does not double the inner calls of a %s',
+    async (way) => {
+      const { member, carol, bob } = await both()
+      const results: number[] = []
+      const pay = script(async (state, turn) => {
+        results.push(await bobOf(turn).deposit(50), await bobOf(turn).deposit(50))
+        await pause(2_500)
+        state.balance -= 100
+      })
+      const call = carol.run(
+        way === 'call'
+          ? pay
+          : script(async (_, turn) => {
+              if (way === 'message') turn.send(Account.message('carol').run(pay))
+              else if (way === 'timer') turn.setTimer('pay', Account.timer.run(pay), { afterMs: 0 })
+              else await turn.of(Account).get('dave').run(pay)
+            }),
+      )
+      await until(() => results.length > 0)
+      await clock.settle(member.client.close())
+      const next = processOf('b')
+      await served(next)
+      if (count === 1) await served(next, {}, Savings)
+      await clock.settle(Promise.all([call, pause(10_000)]))
+      expect([results, await clock.settle(bob.balance())]).toEqual([[50, 100, 50, 100], 100])
+    },
+  )
+
+  test('a run after a throw makes new calls, unless they have an id', async () => {
+    const { carol, bob } = await both()
+    const flaky = script(async (_, turn) => {
+      await Promise.all([bobOf(turn).deposit(1), bobOf(turn).deposit(10, { id: 'x' })])
+      if (turn.attempt < 3) throw new Error('not yet')
+    })
+    await clock.settle(carol.run(script((_, turn) => turn.send(Account.message('carol').run(flaky)))))
+    await clock.advance(5_000)
+    expect(await clock.settle(bob.balance())).toBe(13)
+  })
+
+  test.each([
+    ['awaited', 'TRANSPORT', 0],
+    ['unawaited', undefined, 10],
+  ])('an %s call to a definition that is down for 36 s', async (way, outcome, balance) => {
+    const { savings, carol, bob } = await both()
+    await clock.settle(savings.fleet.leave())
+    const back = pause(36_000).then(() => savings.fleet.join())
+    const pay = script((_, turn) =>
+      way === 'awaited' ? ending(bobOf(turn).deposit(10)) : void bobOf(turn).deposit(10),
+    )
+    expect(await clock.settle(carol.run(pay))).toBe(outcome)
+    await clock.settle(back.then(() => pause(10_000)))
+    expect(await clock.settle(bob.balance())).toBe(balance)
+  })
+
+  test('an inner call that waits in a queue is dropped when a move ends its method', async () => {
+    const { accounts, carol, bob } = await both()
+    void bob.run(script(() => pause(8_000)))
+    await clock.advance(1_000)
+    void ending(carol.run(script((_, turn) => bobOf(turn).deposit(10))))
+    await clock.advance(1_000)
+    await clock.settle(accounts.fleet.leave().then(() => pause(10_000)))
+    expect(await clock.settle(bob.balance())).toBe(0)
+  })
+
+  test('a ring fails at once, and a call back to a method that has returned does not', async () => {
+    const { carol } = await both()
+    const back = script((_, turn) => pause(10).then(() => turn.of(Account).get('carol').deposit(1)))
+    const ring = ending(carol.run(script((_, turn) => bobOf(turn).run(back))))
+    expect(await durationOf(ring)).toBeLessThan(1_000)
+    await clock.settle(carol.run(script((_, turn) => void bobOf(turn).run(back))).then(() => pause(1_000)))
+    expect([await ring, await clock.settle(carol.balance())]).toEqual(['CONFIG', 1])
+  })
+
+  test('the error of a method says whether its inner calls stand', async () => {
+    const { carol } = await both()
+    const errorOf = (method: Parameters<typeof script>[0]) => failure(carol.run(script(method)))
+    const overdue = await errorOf((_, turn) =>
+      bobOf(turn)
+        .deposit(1)
+        .then(() => pause(31_000)),
+    )
+    expect(overdue).toMatchObject({
+      code: 'TRANSACTION_ABORTED',
+      innerCallsStand: true,
+      message: expect.stringMatching(/^(?!.*no effect).*entities stand/),
+    })
+    expect(
+      await errorOf((_, turn) =>
+        bobOf(turn)
+          .deposit(1)
+          .then(() => bobOf(turn).withdraw(9)),
+      ),
+    ).toMatchObject({ message: 'Not enough money', innerCallsStand: true })
+    expect(
+      await errorOf((_, turn) =>
+        bobOf(turn)
+          .balance()
+          .then(() => bobOf(turn).withdraw(9)),
+      ),
+    ).not.toHaveProperty('innerCallsStand')
+  })
+})
+
+test('turn.of works in testEntities, for the definitions that it was given', async () => {
+  await using world = await testEntities([Account, Savings])
+  const carol = world.of(Account).get('carol')
+  expect(await carol.run(script((_, turn) => bobOf(turn).deposit(3)))).toBe(3)
+  expect(await ending(carol.run(script((_, turn) => turn.of(defineAccount({ name: 'other' })))))).toBe('CONFIG')
+})

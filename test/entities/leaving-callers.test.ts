@@ -1,0 +1,93 @@
+/** Work that nobody waits for does not begin, and "no effect" is said exactly when it is certain. */
+
+import { describe, expect, test } from 'vitest'
+import { gracefulShutdown } from '../../src/shutdown/graceful-shutdown.js'
+import { clock, durationOf, pause } from '../support/memory.js'
+import {
+  type Accounts,
+  acquainted,
+  ending,
+  loseNextResponse,
+  processOf,
+  requests,
+  script,
+  served,
+  timeoutAfter,
+  useAccounts,
+} from './accounts.js'
+
+useAccounts()
+
+const slowDeposit = (ms: number): number => script((state) => pause(ms).then(() => ++state.balance))
+
+describe.each(['local', 'remote'])('a %s caller', (where) => {
+  const caller = async (): Promise<Accounts> => {
+    const local = await served()
+    await clock.advance(1_000)
+    return where === 'local' ? local : await acquainted()
+  }
+
+  test('gets results again soon after a stall, because the calls that it has left are dropped', async () => {
+    const [carol, slow] = [(await caller()).get('carol'), slowDeposit(100)]
+    const attempt = () => carol.run(slow, { signal: timeoutAfter(2_000) })
+    void carol.run(script(() => pause(12_000)))
+    const calls = Array.from({ length: 200 }, (_, at) =>
+      pause(200 * at)
+        .then(attempt)
+        .catch(attempt)
+        .catch(attempt),
+    )
+    const outcomes = await clock.settle(Promise.allSettled(calls))
+    expect(outcomes.slice(60).filter(({ status }) => status === 'rejected')).toEqual([])
+    expect(await clock.settle(carol.balance())).toBeLessThanOrEqual(200)
+  })
+
+  test('is told that the calls in a queue had no effect at their deadline', async () => {
+    const [carol, slow] = [(await caller()).get('carol'), slowDeposit(5_000)]
+    const outcomes = await clock.settle(Promise.all(Array.from({ length: 30 }, () => ending(carol.run(slow)))))
+    expect(outcomes).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 'COMMIT_UNKNOWN', ...Array(21).fill('TRANSPORT')])
+    await clock.advance(20_000)
+    expect(await clock.settle(carol.balance())).toBe(9)
+  })
+
+  test('that leaves does not drop another call with its id', async () => {
+    const carol = (await caller()).get('carol')
+    void carol.run(slowDeposit(1_000))
+    void ending(carol.deposit(10, { id: 'x', signal: timeoutAfter(500) }))
+    expect(await clock.settle(carol.deposit(10, { id: 'x' }))).toBe(11)
+  })
+})
+
+test('a call that has committed gets its result at the deadline, although its retry waits in a queue', async () => {
+  const [local, remote] = [(await served()).get('carol'), (await acquainted()).get('carol')]
+  loseNextResponse(() => {
+    for (let count = 0; count < 2; count++) void ending(local.run(slowDeposit(25_000)))
+    return Promise.reject(new Error('socket hang up'))
+  })
+  expect(await clock.settle(remote.deposit(5))).toBe(5)
+})
+
+test('a response that is swallowed leads to a repeat, which runs nothing again', async () => {
+  await served()
+  const carol = (await acquainted()).get('carol')
+  loseNextResponse(() => new Promise(() => {}))
+  expect(await clock.settle(carol.deposit(5))).toBe(5)
+  let runs = 0
+  const sent = requests()
+  const failing = script(() => pause(25_000).then(() => Promise.reject(Object.assign(new Error(), { code: ++runs }))))
+  expect(await clock.settle(ending(carol.run(failing)))).toBe(1)
+  expect(sent.length).toBeLessThanOrEqual(2)
+})
+
+test('the shutdown of the last member does not wait for calls that nobody can serve', async () => {
+  const member = processOf('a')
+  const carol = (await served(member)).get('carol')
+  const loop = ending(
+    (async () => {
+      for (;;) await carol.deposit(1)
+    })(),
+  )
+  await clock.advance(1_000)
+  expect(await durationOf(gracefulShutdown({ client: member.client, signals: [] })())).toBeLessThan(3_000)
+  expect(await loop).toBe('CLOSED')
+})
