@@ -253,6 +253,8 @@ export const minimumsOfCalls: Minimums = {
   'effect: of a message': 2_000,
   'effect: of a timer': 2_000,
   'effect: turn.forget': 700,
+  'inner call: returned': 1_000,
+  'inner call: repeated': 50,
   'fault: caller away': 100,
   'fault: process killed': 60,
   'fault: in doubt with late indexes': 140,

@@ -1,5 +1,6 @@
 /** The part of a world that only the world `calls` uses: its network, its callers and their calls. */
 import { connect, type EntitiesOf } from '../../../../../src/entities/index.js'
+import type { SimulatedProcess } from '../../../../support/simulated-process.js'
 import { oneOf } from '../faults.js'
 import { fleetName } from '../names.js'
 import type { FleetWorld, Host } from '../world.js'
@@ -16,6 +17,8 @@ export class Calling {
   readonly calls: Call[] = []
   /** The processes that only `connect`. */
   readonly outsiders: Host[] = []
+  /** By the number of an order without an id, the process whose call of it has ended without an outcome. */
+  readonly left: Map<number, SimulatedProcess> = new Map()
   readonly #users: User[] = []
   readonly #world: FleetWorld
   #orders = 0
@@ -36,6 +39,35 @@ export class Calling {
 
   order(entity: string): Order {
     return { number: this.#orders++, entity }
+  }
+
+  /** A remote owner may not have heard yet that the caller has left, but its own process has. */
+  noteBegun({ number }: Order, process: SimulatedProcess): void {
+    if (this.left.get(number) === process)
+      this.#world.history.violations.push(`order ${number} began after its caller had left`)
+  }
+
+  /** A failed inner call counts as unknown, because a repeated run makes it again. */
+  async callWithin(tenants: EntitiesOf<Tenant>, order: Order): Promise<void> {
+    const { history, counts } = this.#world
+    const isRepeat = this.calls.some((call) => call.order?.number === order.number)
+    const call: Call = {
+      kind: 'method',
+      entity: order.entity,
+      order,
+      name: `the inner call of order ${order.number}`,
+      began: history.events++,
+      ended: Number.POSITIVE_INFINITY,
+      outcome: 'unknown',
+    }
+    this.calls.push(call)
+    const saw = await tenants
+      .get(order.entity)
+      .take(order)
+      .catch(() => undefined)
+    if (saw === undefined) return
+    Object.assign(call, { outcome: 'returned', saw: saw.trimEnd(), ended: history.events++ })
+    counts.note(isRepeat ? 'inner call: repeated' : 'inner call: returned')
   }
 
   addUser(host: Host, tenants: EntitiesOf<Tenant>): void {

@@ -10,7 +10,7 @@ import type { Effect, Order } from './history.js'
 /** The method and the read both return the state that they saw. */
 export type Tenant = EntityDefinition<
   Applied,
-  { take(state: Applied, order: Order, turn: MethodTurn): string | Promise<string> },
+  Record<'take' | 'takeNew', (state: Applied, order: Order, turn: MethodTurn) => string | Promise<string>>,
   { list(state: Readonly<Applied>): string }
 >
 
@@ -18,7 +18,7 @@ export type Tenant = EntityDefinition<
 export const flakyCode = 'FLAKY'
 export const methodTimeoutMs = 2_000
 
-export function defineTenant(world: FleetWorld, process: SimulatedProcess): Tenant {
+export function defineTenant(world: FleetWorld, process: SimulatedProcess, isOld = false): Tenant {
   function apply(state: Applied, order: Order, turn: MethodTurn): string {
     const { number, next } = order
     const saw = [...state.calls]
@@ -33,8 +33,20 @@ export function defineTenant(world: FleetWorld, process: SimulatedProcess): Tena
     const throws = order.isFlaky === true && !world.isWhole && process.random() < 0.5
     world.tell(`${process.name} ${throws ? 'throws on' : 'runs'} order ${number} of ${turn.name} after [${saw}]`)
     if (throws) throw Object.assign(new Error(saw.join()), { code: flakyCode })
-    return saw.join()
+    return saw.join().padEnd(order.isLarge === true ? 20_000 : 0)
   }
+  async function applyLater(state: Applied, order: Order, turn: MethodTurn): Promise<string> {
+    const { inner, pauseMs } = order
+    if (inner !== undefined) await world.calling.callWithin(turn.of(tenant), inner)
+    if (pauseMs !== undefined) await sleep(process, pauseMs)
+    return apply(state, order, turn)
+  }
+  function take(state: Applied, order: Order, turn: MethodTurn): string | Promise<string> {
+    world.calling.noteBegun(order, process)
+    return (order.pauseMs ?? order.inner) === undefined ? apply(state, order, turn) : applyLater(state, order, turn)
+  }
+  const methods = { take, takeNew: take }
+  if (isOld) Reflect.deleteProperty(methods, 'takeNew')
 
   const tenant: Tenant = defineEntity({
     name: fleetName,
@@ -42,12 +54,7 @@ export function defineTenant(world: FleetWorld, process: SimulatedProcess): Tena
     idMs: world.setting.idMs,
     cacheBytes: world.setting.cacheBytes,
     timeoutMs: methodTimeoutMs,
-    methods: {
-      take: (state: Applied, order: Order, turn: MethodTurn) =>
-        order.pauseMs === undefined
-          ? apply(state, order, turn)
-          : sleep(process, order.pauseMs).then(() => apply(state, order, turn)),
-    },
+    methods,
     reads: { list: (state: Readonly<Applied>) => state.calls.join() },
   })
   return tenant

@@ -11,6 +11,12 @@ export interface Order {
   readonly isFlaky?: boolean
   readonly pauseMs?: number
   readonly forgets?: boolean
+  /** The method awaits a call with this order first. */
+  readonly inner?: Order
+  /** The result is too large to stay in memory. */
+  readonly isLarge?: boolean
+  /** It goes to a method that some members lack. */
+  readonly isNew?: boolean
   readonly next?: { readonly by: 'message' | 'timer'; readonly afterMs: number; readonly order: Order }
 }
 

@@ -44,7 +44,10 @@ export class ServingLife extends FleetLife {
 
   /** Makes one try, and resolves with whether it has succeeded. */
   protected async serve(options: ServeOptions): Promise<boolean> {
-    const tenants = await this.call('serve', defineTenant(this.world, this.process).serve(options))
+    const tenants = await this.call(
+      'serve',
+      defineTenant(this.world, this.process, this.process.random() < 0.25).serve(options),
+    )
     if (tenants instanceof Error) return false
     this.fleet = tenants.fleet as FleetLife['fleet']
     this.world.calling.addUser(this, tenants)

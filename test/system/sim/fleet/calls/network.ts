@@ -2,7 +2,7 @@
 import { withSignal } from '../../../../../src/base/linked-signal.js'
 import { internalsOf } from '../../../../../src/client/internals.js'
 import { endpointOf } from '../../../../../src/entities/endpoint.js'
-import type { Responder, WireRequest, WireResponse } from '../../../../../src/entities/network.js'
+import type { Flight, Responder, WireRequest, WireResponse } from '../../../../../src/entities/network.js'
 import type { SimulatedProcess } from '../../../../support/simulated-process.js'
 import type { FleetWorld, Host } from '../world.js'
 
@@ -45,7 +45,7 @@ export class CallNetwork {
         const listener = this.#listeners.get(url.origin)
         if (listener === undefined || !isOpen(listener)) throw new Error('the connection was refused')
         flight.isSent = true
-        return await withSignal(this.#exchange(process, url.origin, listener, request), silence)
+        return await withSignal(this.#exchange(process, url.origin, listener, request, flight), silence)
       },
     })
   }
@@ -56,7 +56,15 @@ export class CallNetwork {
     return this.#duplicates.length
   }
 
-  #exchange(caller: SimulatedProcess, origin: string, listener: Listener, request: WireRequest): Promise<WireResponse> {
+  #exchange(
+    caller: SimulatedProcess,
+    origin: string,
+    listener: Listener,
+    request: WireRequest,
+    flight: Flight,
+  ): Promise<WireResponse> {
+    const connection: Pick<Flight, 'cancel'> = { cancel: undefined }
+    flight.cancel = () => void clock.setTimer(random() * 20, () => listener.process.enter(() => connection.cancel?.()))
     const { clock, random } = this.#world
     const mishap = this.#drawMishap()
     // The process that listens by then gets it.
@@ -77,17 +85,27 @@ export class CallNetwork {
       let watch = clock.setTimer(resetMs, check)
       if (mishap === 'request outlives its connection') clock.setTimer(random() ** 2 * 5_000, duplicate)
       if (mishap === 'request outlives its connection' || mishap === 'request lost') return cut()
-      this.#deliver(listener, request, (response) => {
-        if (mishap === 'response lost') cut()
-        else end(mishap === 'response late' ? 2_000 : 2, () => resolve(response))
-      })
+      this.#deliver(
+        listener,
+        request,
+        (response) => {
+          if (mishap === 'response lost') cut()
+          else end(mishap === 'response late' ? 2_000 : 2, () => resolve(response))
+        },
+        connection,
+      )
     })
   }
 
-  #deliver(listener: Listener, request: WireRequest, take?: (response: WireResponse) => void): void {
+  #deliver(
+    listener: Listener,
+    request: WireRequest,
+    take?: (response: WireResponse) => void,
+    connection?: Pick<Flight, 'cancel'>,
+  ): void {
     const { clock, random } = this.#world
     clock.setTimer(random() * 2, () => {
-      if (isOpen(listener)) listener.process.enter(() => void listener.respond(request).then(take))
+      if (isOpen(listener)) listener.process.enter(() => void listener.respond(request, connection).then(take))
     })
   }
 

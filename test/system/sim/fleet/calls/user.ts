@@ -49,11 +49,13 @@ export class User {
     world.tell(`${this.host.process.name} begins ${name}`)
     this.unsettled += 1
     try {
-      call.saw = await this.#send(request, signal)
+      call.saw = (await this.#send(request, signal))?.trimEnd()
       call.outcome = 'returned'
       world.tell(`${name} returns [${call.saw ?? ''}]`)
     } catch (error) {
       call.outcome = this.#outcomeOf(error, signal)
+      if (order !== undefined && request.id === undefined && error === signal?.reason)
+        calling.left.set(order.number, this.host.process)
       if (call.outcome === 'threw') call.saw = (error as Error).message
       world.tell(`${name} rejects as '${call.outcome}': ${error}`)
     }
@@ -64,7 +66,8 @@ export class User {
   }
 
   async #send({ kind, entity, order, id }: Request, signal: AbortSignal | undefined): Promise<string | undefined> {
-    if (order !== undefined) return await this.#tenants.get(entity).take(order, { id, signal })
+    const { take, takeNew = take } = this.#tenants.get(entity)
+    if (order !== undefined) return await (order.isNew === true ? takeNew : take)(order, { id, signal })
     if (kind === 'read') return await this.#tenants.get(entity).list(undefined, { signal })
     await this.#tenants.forget(entity, { signal })
     return undefined
@@ -74,6 +77,9 @@ export class User {
     const { counts, history } = this.#world
     if (Object(error).code === flakyCode) return 'threw'
     if (error === signal?.reason) return httpErrorOf(error).status === 503 ? 'refused' : 'unknown'
+    // A caller that knows only the type does not wait for a deploy.
+    if (isCoordinationError(error, 'CONFIG') && error.option === 'method' && Object(this.#tenants.get('any')).other)
+      return 'refused'
     if (isCoordinationError(error) && expectedCodes.includes(error.code)) counts.note(`call: ${error.code}`)
     else history.violations.push(`a call of ${this.host.process.name} rejected with ${error}`)
     return isCoordinationError(error, 'COMMIT_UNKNOWN') ? 'unknown' : 'refused'
@@ -82,13 +88,14 @@ export class User {
   async #act(entity: string): Promise<void> {
     const signal = this.#happens(0.15) ? this.#impatience() : undefined
     if (this.#happens(0.35)) return void this.call({ kind: this.#happens(0.1) ? 'forget' : 'read', entity }, signal)
-    const order = { ...this.#order(entity), ...(this.#happens(0.01) && { pauseMs: 1.2 * methodTimeoutMs }) }
-    const request: Request = {
-      kind: 'method',
-      entity,
-      order,
-      id: this.#happens(0.25) ? `id ${order.number}` : undefined,
+    const hasId = this.#happens(0.25)
+    const order = {
+      ...this.#order(entity),
+      ...(this.#happens(0.01) && { pauseMs: 1.2 * methodTimeoutMs }),
+      // A caller's own retry makes new inner calls, and must name the same method.
+      ...(!hasId && { isNew: this.#happens(0.1), ...(this.#happens(0.2) && { inner: this.#order(this.#someEntity) }) }),
     }
+    const request: Request = { kind: 'method', entity, order, id: hasId ? `id ${order.number}` : undefined }
     // The deadline of the repeat lies within the shortest `idMs`.
     if (request.id !== undefined) this.#elsewhere(2_000, request)
     if (this.#happens(0.3)) this.#elsewhere(100, { kind: 'read', entity })
@@ -106,6 +113,7 @@ export class User {
     const order = {
       ...calling.order(entity),
       isFlaky: this.#happens(0.3),
+      isLarge: this.#happens(0.05),
       ...(this.#happens(0.2) && { pauseMs: random() * 300 }),
     }
     if (!this.#happens(0.25)) return { ...order, forgets: this.#happens(0.05) }
