@@ -129,13 +129,51 @@ def erasures():
         yield {"name": name, "state": state.hex(), "timer": RESERVED, "body": text({RESERVED: {"erase": digest(state)}})}
 
 
+def batches():
+    inner = {**REQUEST, "origin": "rZtD10wmUVKNINw3aYhtFw.0", "within": [CALL], "input": "é\n"}
+    for name, fields in (
+        ("empty", {"calls": []}),
+        ("two calls", {"calls": [{**REQUEST, "input": 25}, inner]}),
+        ("a withdrawal", {"calls": [], "withdrawn": [["AAECAwQFBgcI0", 1]]}),
+    ):
+        fields = {"batch": "AAECAwQFBgcI1", **fields}
+        yield {"name": name, "fields": fields, "body": text({"version": 1, **fields})}
+
+
+def streams():
+    request = sign(KEY, "/_mandate/accounts/a", "{}")
+    outcomes = ([], [[1, {"outcome": "returned", "result": "é\n"}]], [[0, {"outcome": "retry", "why": "late", "isSettled": True}]])
+    parts = [{**CLOCK, "outcomes": each} for each in outcomes]
+
+    def lines(signature):
+        for part in parts:
+            body = text({"version": 1, **part})
+            signature = sign(KEY, signature, body)
+            yield f"{signature} {body}\n"
+
+    first, second, third = lines(request)
+    _, foreign, _ = lines(sign(KEY, "/_mandate/accounts/b", "{}"))
+    for name, body, believed in (
+        ("whole", first + second + third, 3),
+        ("cut", first + second[:-1], 1),
+        ("reordered", first + third + second, 1),
+        ("repeated", first + second + second + third, 2),
+        ("foreign", first + foreign + third, 1),
+        ("changed", first + second.replace("[[1,", "[[0,"), 1),
+        ("without its first part", second + third, 0),
+    ):
+        yield {"name": name, "key": KEY, "request": request, "body": body, "parts": parts[:believed]}
+
+
 def members():
     for name, calls in (
         ("on loopback", {"token": TOKEN, "host": "laptop", "needsSecret": False}),
         ("with an address", {"token": TOKEN, "needsSecret": True}),
         ("on loopback with a secret", {"token": TOKEN, "host": "é", "needsSecret": True}),
+        ("that takes batches", {"token": TOKEN, "needsSecret": True, "takesBatches": True}),
     ):
         texts = ((14, calls["token"]), (15, calls.get("host")), (16, "" if calls["needsSecret"] else None))
+        texts += ((18, "" if calls.get("takesBatches") else None),)
         fields = [(tag, one.encode()) for tag, one in texts if one is not None]
         yield {"name": name, "calls": calls, "value": member_bytes(*fields, session=-1).hex()}
 
@@ -168,5 +206,5 @@ def loads():
 
 
 if __name__ == "__main__":
-    lists = (requests, responses, refusals, malformed, bodies, erasures, members, shapes, loads)
+    lists = (requests, responses, refusals, malformed, bodies, erasures, members, shapes, loads, batches, streams)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

@@ -4,9 +4,9 @@ import { sleep, waitAtMost } from '../base/runtime.js'
 import type { ClientInternals } from '../client/internals.js'
 import type { FleetInternals } from '../fleet/internals.js'
 import type { CallRequest } from '../format/fleet/call.js'
+import { expired } from './call-rules.js'
 import type { Flight } from './network.js'
-import type { RemoteMembers } from './remote-call.js'
-import { expired } from './waiting-call.js'
+import type { RemoteMembers } from './remote-members.js'
 
 const question: CallRequest = {
   entity: 'address',
@@ -48,7 +48,7 @@ export async function checkAddressUntil(
     await waitAtMost(
       runtime,
       stepMs,
-      members.send(hop, question, flight, settings.policy.leaseMs, () => undefined).catch(warnUnreachable),
+      new Promise((reply) => members.send({ hop, request: question, flight, reply, silent() {} })),
     )
     flight.cancel?.()
     if (reached.aborted || participation.addressNotice !== undefined) continue

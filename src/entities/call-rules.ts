@@ -3,6 +3,9 @@ import { CoordinationError, type ErrorCode, isCoordinationError, thrownMessage }
 import type { DurableSettings } from '../fleet/durable/options.js'
 import type { CallError } from '../format/fleet/call.js'
 
+/** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
+export const expired = 0
+
 const maxTextLength = 4_000
 
 /** Leaves time for a failover and a slow method. The call's id lasts at least twice as long. */
@@ -13,6 +16,11 @@ export function callMsOf(leaseMs: number, { timeoutMs, idMs }: Pick<DurableSetti
 /** A step ends this much before the wait for it, so that its outcome arrives in time. */
 export function marginOf(waitMs: number): number {
   return Math.min(1_000, waitMs / 10)
+}
+
+/** An open response of this age gets its next part within so long, even if it has no outcome. */
+export function heartbeatMsOf(callMs: number, ageMs: number): number {
+  return Math.max(Math.min(2_000, callMs / 12), ageMs / 2)
 }
 
 /** All attempts with one deadline run within less than `idMs`, so each finds the id of an earlier one. */

@@ -12,23 +12,23 @@ import type { Hop } from '../fleet/routing/router.js'
 import { noTrail } from '../fleet/routing/trail.js'
 import type { CallOutcome, CallRequest } from '../format/fleet/call.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
-import { isTraced, traced } from '../telemetry/tracing.js'
+import { hasSubscribers, isTraced, traced } from '../telemetry/tracing.js'
 import type { Behaviour } from './behaviour.js'
 import { isDefinedIn } from './behaviour.js'
-import { callMsOf, marginOf } from './call-rules.js'
+import { callMsOf, expired, marginOf } from './call-rules.js'
 import { type Endpoint, endpointOf } from './endpoint.js'
+import type { CallHop, RemoteAttempt } from './exchange.js'
 import { MethodRun } from './method-run.js'
 import { checkOptionsOf } from './options.js'
 import type { Done, Owner } from './owner.js'
 import { Places } from './places.js'
-import { RemoteMembers } from './remote-call.js'
+import { RemoteMembers } from './remote-members.js'
 import { RetryPauses } from './retry-pauses.js'
 import type { CallOptions } from './types.js'
 import {
   type Attempt,
   cancelAttempts,
   errorAtEnd,
-  expired,
   mayHaveEffect,
   rejectedWith,
   type WaitingCall,
@@ -73,8 +73,9 @@ export class Caller {
 
     this.#idPrefix = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
     this.#endpoint = endpointOf(client)
-    this.#members = new RemoteMembers(client.services, this.#fleet, this.#endpoint.network, secrets)
+
     const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
+    this.#members = new RemoteMembers(client.services, this.#fleet, this.#endpoint.network, secrets, callMs)
     this.#waiting = new WaitingCalls(runtime, callMs, (call) => this.#expire(call))
   }
 
@@ -92,7 +93,9 @@ export class Caller {
       isIncoming: false,
       headers,
     }
-    return traced(diagnostics, 'call', fields, () => this.#call(entity, method, input, options, headers))
+    return traced(diagnostics, 'call', fields, () =>
+      this.#call(entity, method, input, options, hasSubscribers('call') ? headers : undefined),
+    )
   }
 
   untilCallsEnd(): Promise<unknown> {
@@ -180,13 +183,15 @@ export class Caller {
     call.attempt = attempt
     if (isLocal) this.#learn(owner.now, owner.callMs, now, now)
     if (!this.#setDeadline(call, now)) return
-    if (isLocal) this.#beginHere(call, attempt, owner, (ended) => this.#afterAttempt(call, attempt, ended))
-    else {
-      this.#route(call, attempt, owner, now).then(
-        (ended) => this.#afterAttempt(call, attempt, ended),
-        (error: unknown) => this.#fail(call, error),
-      )
+    const done = (ended: CallOutcome | undefined): void => {
+      if (ended !== undefined) this.#afterAttempt(call, attempt, ended)
+      else this.#route(call, attempt, owner, now).then(done, (error: unknown) => this.#fail(call, error))
     }
+    if (isLocal) return void this.#beginHere(call, attempt, owner, done)
+    // Only a retry, or a call without a reachable owner, needs the router's search.
+    const hop = call.retries === 0 ? this.#internals.router.hopTo(call.entity) : undefined
+    if (hop === undefined) done(undefined)
+    else this.#send(call, attempt, hop, now, done)
   }
 
   /** False if it is too late for an attempt. The owner's deadline comes first, so that it can say that the call did not begin. */
@@ -218,7 +223,8 @@ export class Caller {
   }
 
   async #route(call: WaitingCall, attempt: Attempt, owner: Owner | undefined, sentAt: number): Promise<CallOutcome> {
-    const there = (hop: Hop): Promise<CallOutcome | undefined> => this.#send(call, attempt, hop, sentAt)
+    const there = (hop: Hop): Promise<CallOutcome | undefined> =>
+      new Promise((done) => this.#send(call, attempt, hop, sentAt, done))
     const here =
       owner &&
       (() =>
@@ -237,17 +243,25 @@ export class Caller {
     }
   }
 
-  /** Undefined if nothing was sent. */
-  async #send(call: WaitingCall, attempt: Attempt, hop: Hop, sentAt: number): Promise<CallOutcome | undefined> {
-    if (call.attempt !== attempt || !this.#mayGoTo(call, hop)) return gone
-    const reply = await this.#members.send(hop, call, attempt, this.#waiting.limitMs, () => this.#repeat(call, attempt))
-    if (reply !== undefined && 'ended' in reply) {
-      this.#learn(reply.now, reply.callMs, sentAt)
-      call.suspect = undefined
-      return reply.ended
+  /** `done` gets undefined if nothing was sent. */
+  #send(
+    call: WaitingCall,
+    attempt: Attempt,
+    hop: CallHop,
+    sentAt: number,
+    done: (ended: CallOutcome | undefined) => void,
+  ): void {
+    if (call.attempt !== attempt || !this.#mayGoTo(call, hop)) return void done(gone)
+    const reply: RemoteAttempt['reply'] = (ended, clock) => {
+      if (ended instanceof Error) return this.#fail(call, ended)
+      if (clock !== undefined) {
+        this.#learn(clock.now, clock.callMs, sentAt)
+        call.suspect = undefined
+      } else if (ended?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired)
+        call.suspect = hop
+      done(ended)
     }
-    if (reply?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired) call.suspect = hop
-    return reply
+    this.#members.send({ hop, request: call, flight: attempt, reply, silent: () => this.#repeat(call, attempt) })
   }
 
   /** Call it when the response to the attempt may have been lost. */
@@ -258,7 +272,7 @@ export class Caller {
   }
 
   /** Ends a call that has lost too many owners. `next` is undefined for this process. */
-  #mayGoTo(call: WaitingCall, next: Hop | undefined): boolean {
+  #mayGoTo(call: WaitingCall, next: CallHop | undefined): boolean {
     const { suspect, entity } = call
     if (suspect !== undefined && (suspect.silence?.aborted === true || suspect.calls?.token !== next?.calls?.token)) {
       call.suspect = undefined

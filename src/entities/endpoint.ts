@@ -3,19 +3,22 @@ import { badValueError } from '../base/config-errors.js'
 import { coordinationError, thrownMessage } from '../base/errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import {
+  type CallOutcome,
   type CallRequest,
   type CallResponse,
   callPath,
-  decodeCallRequest,
-  encodeCallResponse,
   isSignedWith,
   refusalSubject,
   signatureOf,
 } from '../format/fleet/call.js'
-import { traced } from '../telemetry/tracing.js'
+import { type CallBatch, decodeCallBatch } from '../format/fleet/call-batch.js'
+import { hasSubscribers, traced } from '../telemetry/tracing.js'
+import { expired, raisedByLibrary } from './call-rules.js'
 import { httpNetwork } from './http-network.js'
+import type { Connection } from './network.js'
 import { type Network, type Responder, refused, type WireResponse } from './network.js'
 import type { Done, Owner } from './owner.js'
+import { type OutcomeWriter, ResponseStream, singleResponse } from './response-stream.js'
 
 interface ServedFleet {
   readonly fleet: string
@@ -26,6 +29,9 @@ interface ServedFleet {
   reached(): void
 }
 
+type Withdraw = () => void
+
+const withdrawn: CallOutcome = { outcome: 'unknown', why: 'its caller has stopped waiting' }
 const loopback = 'http://127.0.0.1:0'
 const endpoints = new WeakMap<ClientInternals, Endpoint>()
 
@@ -43,6 +49,8 @@ export class Endpoint {
   readonly #client: ClientInternals
   readonly #owners = new Map<string, Owner>()
   readonly #byPath = new Map<string, ServedFleet>()
+  /** By fleet and batch, how to withdraw each call of an open request. */
+  readonly #open = new Map<string, readonly (Withdraw | undefined)[]>()
   #listener: { readonly given: string | undefined; readonly address: Promise<string> } | undefined
 
   constructor(client: ClientInternals, network: Network) {
@@ -84,7 +92,7 @@ export class Endpoint {
     return this.#owners.get(fleet)
   }
 
-  readonly respond: Responder = async ({ path, signature, body }, connection = { cancel: undefined }) => {
+  readonly respond: Responder = async ({ path, signature, body }, connection) => {
     const served = this.#byPath.get(path)
     if (served === undefined) return refused(421, 'target', 'This process is not that member of that fleet.')
     const refuse = (status: number, refusal: string, text: string): WireResponse => {
@@ -93,36 +101,75 @@ export class Endpoint {
     }
     const key = served.keys.find((one) => isSignedWith(one, path, body, signature))
     if (key === undefined) return refuse(401, 'signature', 'The signature fits no secret of this member.')
-    let request: CallRequest
+    let request: CallBatch
     try {
-      request = decodeCallRequest(body)
+      request = decodeCallBatch(body)
     } catch (error) {
       return refuse(400, 'format', thrownMessage(error))
     }
+    served.reached()
+    for (const [batch, index] of request.withdrawn) this.#open.get(`${served.fleet}/${batch}`)?.[index]?.()
+    const writer =
+      request.batch === undefined
+        ? singleResponse(served.owner, key, signature)
+        : new ResponseStream(this.#client.services.runtime, served.owner, connection, key, signature)
+    if (request.calls.length > 0) await this.#runAll(served, request, writer, connection)
+    return writer.end()
+  }
+
+  #runAll(
+    served: ServedFleet,
+    { batch, calls }: CallBatch,
+    writer: OutcomeWriter,
+    connection: Connection,
+  ): Promise<void> {
+    return new Promise((resolve) => {
+      const name = `${served.fleet}/${batch}`
+      const withdrawals: (Withdraw | undefined)[] = []
+      let left = calls.length
+      if (batch !== undefined) this.#open.set(name, withdrawals)
+      connection.cancel = () => {
+        for (const withdraw of withdrawals) withdraw?.()
+      }
+      calls.forEach((call, index) => {
+        const done: Done = (ended) => {
+          withdrawals[index] = undefined
+          writer.add(index, ended)
+          if (--left > 0) return
+          this.#open.delete(name)
+          resolve()
+        }
+        if (call instanceof Error) done({ outcome: 'failed', error: raisedByLibrary(call) })
+        else
+          withdrawals[index] =
+            call.deadline !== expired && hasSubscribers('call')
+              ? this.#beginTraced(served, call, done)
+              : begin(served.owner, call, done)
+      })
+    })
+  }
+
+  #beginTraced({ fleet, owner }: ServedFleet, call: CallRequest, done: Done): Withdraw {
     const { diagnostics, settings } = this.#client.services
-    const { entity, method, trace: headers = {} } = request
-    const fields = {
-      member: settings.memberId,
-      fleet: served.fleet,
-      entity,
-      method: method ?? 'forget',
-      isIncoming: true,
-      headers,
-    }
-    const { owner } = served
+    const { entity, method, trace: headers = {} } = call
+    const fields = { member: settings.memberId, fleet, entity, method: method ?? 'forget', isIncoming: true, headers }
+    let withdraw: Withdraw | undefined
     const run = () =>
       new Promise<CallResponse>((resolve) => {
-        const done: Done = (ended) => resolve({ ended, now: owner.now, callMs: owner.callMs })
-        const work = owner.begin(request, done, true)
-        connection.cancel =
-          work &&
-          (() => {
-            owner.withdraw(work, done)
-            done({ outcome: 'unknown', why: 'its caller has stopped waiting' })
-          })
+        withdraw = begin(owner, call, (ended) => resolve({ ended, now: owner.now, callMs: owner.callMs }))
       })
-    served.reached()
-    const response = encodeCallResponse(await traced(diagnostics, 'call', fields, run))
-    return { status: 200, signature: signatureOf(key, signature, response), body: response }
+    void traced(diagnostics, 'call', fields, run).then(({ ended }) => done(ended))
+    return () => withdraw?.()
   }
+}
+
+function begin(owner: Owner, call: CallRequest, done: Done): Withdraw | undefined {
+  const work = owner.begin(call, done, true)
+  return (
+    work &&
+    (() => {
+      owner.withdraw(work, done)
+      done(withdrawn)
+    })
+  )
 }

@@ -3,12 +3,16 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import { Deadlines } from '../base/deadlines.js'
 import type { Services } from '../client/internals.js'
 import { callContentType, callPathPrefix, maxCallBytes, refusalHeader, signatureHeader } from '../format/fleet/call.js'
-import { type Flight, type Responder, refused, type WireResponse } from './network.js'
+import type { Connection } from './network.js'
+import { type Responder, refused, type WireResponse } from './network.js'
 import type { ServedEntities } from './types.js'
 
 export const requestMs = 5_000
 /** The signature covers the body, so anybody can make a member hold one. */
 const maxUnverifiedBytes = 64 * maxCallBytes
+
+/** nginx and compressing middleware would otherwise hold the parts back. */
+const streamHeaders = { 'content-type': callContentType, 'x-accel-buffering': 'no', 'cache-control': 'no-transform' }
 
 export function callHandler(
   { runtime, diagnostics }: Services,
@@ -45,9 +49,21 @@ export function callHandler(
     const end = (): void => {
       const body = Buffer.concat(chunks)
       stop()
-      const connection: Pick<Flight, 'cancel'> = { cancel: undefined }
+      let isStreaming = false
+      const connection: Connection = {
+        cancel: undefined,
+        write(bytes) {
+          if (!response.headersSent) {
+            response.writeHead(200, streamHeaders)
+            isStreaming = true
+          }
+          if (isStreaming && !response.writableEnded) response.write(bytes)
+        },
+      }
       response.on('close', () => connection.cancel?.())
-      void respond({ path, signature, body }, connection).then((given) => answer(response, given))
+      void respond({ path, signature, body }, connection).then((rest) =>
+        isStreaming && !response.writableEnded ? response.end(rest.body) : answer(response, rest),
+      )
     }
     const wait = {
       deadline: runtime.monotonicNow() + requestMs,
@@ -87,7 +103,7 @@ export function write(response: ServerResponse, { status, signature, refusal, bo
   if (response.headersSent) return
   const headers: OutgoingHttpHeaders =
     refusal === undefined
-      ? { 'content-type': callContentType }
+      ? { ...streamHeaders }
       : { 'content-type': 'text/plain; charset=utf-8', [refusalHeader]: refusal, connection: 'close' }
   if (signature !== undefined) headers[signatureHeader] = signature
   headers['content-length'] = body.length

@@ -14,7 +14,7 @@ import { callHandler, requestMs, write } from './http-handler.js'
 import { type Network, type Responder, refused } from './network.js'
 
 const serverOptions = { headersTimeout: requestMs, connectionsCheckingInterval: 1_000, keepAliveTimeout: 30_000 }
-/** Each waiting call has a connection of its own, and a burst opens them faster than Node accepts them. */
+/** Each waiting call of a caller of 0.6.0 has a connection of its own, and a burst opens them faster than Node accepts them. */
 const backlog = 4_096
 
 export function httpNetwork(client: ClientInternals): Network {
@@ -45,7 +45,7 @@ async function listen({ services, closing }: ClientInternals, url: URL, respond:
   return url.origin
 }
 
-const send: Network['send'] = ({ url, silence }, { path, signature, body }, flight) =>
+const send: Network['send'] = ({ url, silence }, { path, signature, body }, flight, take) =>
   new Promise((resolve, reject) => {
     silence?.throwIfAborted()
     const headers = {
@@ -86,6 +86,7 @@ const send: Network['send'] = ({ url, silence }, { path, signature, body }, flig
       const chunks: Buffer[] = []
       let bytes = 0
       response.on('error', fail).on('data', (chunk: Buffer) => {
+        if (take !== undefined && response.statusCode === 200) return take(chunk)
         bytes += chunk.length
         if (bytes > maxCallBytes) fail(new Error(`the response has more than ${maxCallBytes} bytes`))
         else chunks.push(chunk)

@@ -23,16 +23,32 @@ export interface Flight {
   cancel: (() => void) | undefined
 }
 
-/** Never rejects. The network calls `connection.cancel` if the caller goes away, and then gets no response. */
-export type Responder = (request: WireRequest, connection?: Pick<Flight, 'cancel'>) => Promise<WireResponse>
+/** The member's end of one request. */
+export interface Connection {
+  /** The responder sets it. The network calls it if the caller goes away. */
+  cancel: (() => void) | undefined
+  /** Sends the next bytes of a response with the status 200. */
+  write(bytes: Uint8Array): void
+}
+
+/** Resolves with the rest of the response. Never rejects. */
+export type Responder = (request: WireRequest, connection: Connection) => Promise<WireResponse>
 
 export interface Network {
   /** Tells apart the hosts that do not share a loopback interface. */
   readonly host: string
   /** Listens until the client closes, and resolves with the address. @throws `CONFIG` */
   listen(address: string, respond: Responder): Promise<string>
-  /** Rejects if the connection fails, or `silence` aborts. */
-  send(hop: Pick<Hop, 'url' | 'silence'>, request: WireRequest, flight: Flight): Promise<WireResponse>
+  /**
+   * `take` gets the start of a body with the status 200 as it arrives, and the result has only the rest. Rejects if the
+   * connection fails, or `silence` aborts.
+   */
+  send(
+    hop: Pick<Hop, 'url' | 'silence'>,
+    request: WireRequest,
+    flight: Flight,
+    take?: (bytes: Uint8Array) => void,
+  ): Promise<WireResponse>
 }
 
 export function refused(status: number, refusal: string, text: string): WireResponse {

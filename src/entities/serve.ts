@@ -15,7 +15,7 @@ import { callHandler } from './http-handler.js'
 import type { RunHost } from './method-run.js'
 import { checkListening, checkOptionsOf, secretsOf } from './options.js'
 import { Owner } from './owner.js'
-import { RemoteMembers } from './remote-call.js'
+import { RemoteMembers } from './remote-members.js'
 import { stubOf, stubOfAnyName } from './stubs.js'
 import type { CallOptions, ConnectOptions, Entities, EntityDefinition, ServedEntities, ServeOptions } from './types.js'
 
@@ -47,7 +47,7 @@ export async function serve(
   const token = Buffer.from(services.runtime.randomBytes(tokenBytes)).toString('base64url')
   const needsSecret = secrets.length > 0
   const host = options.address === undefined ? endpoint.network.host : undefined
-  internals.participation.callAccess = { host, token, needsSecret }
+  internals.participation.callAccess = { host, token, needsSecret, takesBatches: true }
   const reached = new AbortController()
   const owner = new Owner(services, runs, internals)
   endpoint.add({ fleet: name, owner, token, keys: needsSecret ? secrets : [token], reached: () => reached.abort(null) })
@@ -60,7 +60,7 @@ export async function serve(
       client,
       internals,
       address,
-      new RemoteMembers(services, name, endpoint.network, secrets),
+      new RemoteMembers(services, name, endpoint.network, secrets, owner.callMs),
     )
   }
   return { ...entities, handler: callHandler(services, endpoint.respond) }

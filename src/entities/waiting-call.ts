@@ -2,10 +2,10 @@
 
 import { coordinationError, retriableError } from '../base/errors.js'
 import { named } from '../fleet/durable/encoding.js'
-import type { Hop } from '../fleet/routing/router.js'
 import type { CallError, CallRequest } from '../format/fleet/call.js'
 import type { EntityName } from '../format/fleet/names.js'
-import { errorFrom, raisedByLibrary, withInnerCalls } from './call-rules.js'
+import { errorFrom, expired, raisedByLibrary, withInnerCalls } from './call-rules.js'
+import type { CallHop } from './exchange.js'
 import type { MethodRun } from './method-run.js'
 import type { Flight } from './network.js'
 import type { Place } from './places.js'
@@ -30,7 +30,7 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   /** How many owners have died or lost their lease while they had the call. */
   lostOwners: number
   /** The member whose connection broke last, until it is known whether it has died. */
-  suspect: Hop | undefined
+  suspect: CallHop | undefined
   /** An owner without the method has looked for the call's id. */
   wasLookedUp: boolean
   /** Why the last attempt did not end the call. */
@@ -45,9 +45,6 @@ export interface Attempt extends Flight {
   /** An attempt without a response. It stays open beside this one, so that the call keeps its place at the owner. */
   readonly earlier: Attempt | undefined
 }
-
-/** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
-export const expired = 0
 
 export function whenEnded(call: WaitingCall, callback: () => void): void {
   call.onEnd = [...(call.onEnd ?? []), callback]

@@ -5,11 +5,12 @@ import { inNoCallersContext } from '../base/reentrancy.js'
 import type { CoordinationClient } from '../client/client.js'
 import { internalsOf } from '../client/internals.js'
 import { endpointOf } from '../entities/endpoint.js'
-import type { Flight, Responder, WireRequest, WireResponse } from '../entities/network.js'
+import type { Connection, Responder, WireRequest, WireResponse } from '../entities/network.js'
 
 export class MemoryNetwork {
   /** Replace it to delay, lose or repeat requests and responses. */
-  carry = (request: WireRequest, respond: Responder): Promise<WireResponse> => respond(request)
+  carry = (request: WireRequest, respond: (request: WireRequest) => Promise<WireResponse>): Promise<WireResponse> =>
+    respond(request)
   readonly #listeners = new Map<string, { readonly respond: Responder; readonly closing: AbortSignal }>()
 
   /** Call it before the client serves or connects to a definition. */
@@ -23,14 +24,14 @@ export class MemoryNetwork {
         this.#listeners.set(url.origin, { respond, closing: internals.closing })
         return url.origin
       },
-      send: async ({ url, silence }, request, flight) => {
+      send: async ({ url, silence }, request, flight, take) => {
         const listener = this.#listeners.get(url.origin)
         if (listener?.closing.aborted !== false) throw new Error('the connection was refused')
         flight.isSent = true
-        const connection: Pick<Flight, 'cancel'> = { cancel: undefined }
+        const connection: Connection = { cancel: undefined, write: (bytes) => take?.(bytes) }
         flight.cancel = () => connection.cancel?.()
         // No async context crosses a socket.
-        const respond: Responder = (given) => inNoCallersContext(() => listener.respond(given, connection))
+        const respond = (given: WireRequest) => inNoCallersContext(() => listener.respond(given, connection))
         return await withSignal(this.carry(request, respond), silence)
       },
     })

@@ -29,7 +29,7 @@ const layers = {
   'format/partition.ts': 'format/ base/errors.ts npm:murmurhash',
   'format/position.ts': 'format/ format/fleet/tagged-fields.ts',
   'format/fleet/': 'format/ base/errors.ts',
-  'format/fleet/{call,state}.ts': 'format/ format/fleet/ base/errors.ts node:{buffer,crypto}',
+  'format/fleet/{call,call-batch,state}.ts': 'format/ format/fleet/ base/errors.ts node:{buffer,crypto}',
   'format/notes/': 'format/ format/fleet/tagged-fields.ts base/errors.ts',
   'election/': pure,
   'kafka/requests/': 'base/',

@@ -70,7 +70,8 @@ test.each<[string, number, string, (body: string) => Promise<Answer>]>([
   ["a browser's preflight", 403, 'browser', () => call(address + path, { method: 'OPTIONS', headers: { origin } })],
   ['the method GET', 405, 'POST', () => call(address + path)],
   ['no length', 411, 'content-length', (body) => post(body, { ...signed(body), 'transfer-encoding': 'chunked' })],
-  ['an unknown version', 400, 'unknown version', () => post(bodyOf({ version: 1 }))],
+  ['an unknown version', 400, 'unknown version', () => post(bodyOf({ version: 2 }))],
+  ['too many calls', 400, 'at most 1000', () => post(bodyOf({ version: 1, batch: 'b', calls: Array(1_001).fill(0) }))],
   ['no JSON', 400, 'not JSON', (body) => post(body.slice(1))],
   ['no deadline', 400, 'deadline', () => post(bodyOf({ deadline: undefined }))],
 ])('a request with %s gets %i', async (_, status, reason, send) => {
@@ -92,6 +93,11 @@ test.each([{ method: 'depost' }, { method: '__proto__' }, { entity: '' }, { enti
     })
   },
 )
+
+test('a bad call spoils no other of its batch', async () => {
+  const { body } = await post(`{"version":1,"batch":"b","calls":[null,${bodyOf({ entity: 'bob' })}]}`)
+  expect(body).toMatch(/\[0,\{"outcome":"failed".*"FORMAT".*\[1,\{"outcome":"returned","result":5/s)
+})
 
 test('a huge body is refused before it is sent', async () => {
   expect(await text(sending(headOf(mebibyte + 1)))).toMatch(/^HTTP\/1.1 413 .*1048576 bytes/s)

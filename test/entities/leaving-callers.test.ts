@@ -71,12 +71,25 @@ test('a response that is swallowed leads to a repeat, which runs nothing again',
   await served()
   const carol = (await acquainted()).get('carol')
   loseNextResponse(() => new Promise(() => {}))
-  expect(await clock.settle(carol.deposit(5))).toBe(5)
+  expect(await clock.settle(carol.deposit(5), { withinMs: 11_000 })).toBe(5)
   let runs = 0
   const sent = requests()
   const failing = script(() => pause(25_000).then(() => Promise.reject(Object.assign(new Error(), { code: ++runs }))))
   expect(await clock.settle(ending(carol.run(failing)))).toBe(1)
-  expect(sent.length).toBeLessThanOrEqual(2)
+  expect(sent.length).toBe(1)
+})
+
+test('the calls of one turn share a request, and each ends by itself', async () => {
+  await served()
+  const [accounts, sent] = [await acquainted(), requests()]
+  const carol = accounts.get('carol')
+  const calls = Promise.all([
+    carol.run(slowDeposit(1_000)),
+    ending(carol.deposit(10, { signal: timeoutAfter(500) })),
+    carol.deposit(100),
+  ])
+  expect([(await durationOf(accounts.get('bob').deposit(1))) < 100, sent.length]).toEqual([true, 1])
+  expect(await clock.settle(calls)).toEqual([1, DOMException.TIMEOUT_ERR, 101])
 })
 
 test('the shutdown of the last member does not wait for calls that nobody can serve', async () => {

@@ -1,9 +1,10 @@
 /** Methods that run as messages and timers. */
 import { expect, test } from 'vitest'
 import { closableRuntime } from '../../src/base/closable-runtime.js'
+import { deferred } from '../../src/base/deferred.js'
 import { defineEntity } from '../../src/entities/index.js'
-import { clock, failure } from '../support/memory.js'
-import { Account, defineAccount, processOf, script, served, useAccounts, type Wallet } from './accounts.js'
+import { clock, cluster, durationOf, failure } from '../support/memory.js'
+import { Account, defineAccount, processOf, script, served, stateTopic, useAccounts, type Wallet } from './accounts.js'
 
 useAccounts()
 
@@ -80,4 +81,28 @@ test.each(['call', 'message'])('a wall clock that is set forward during a %s doe
   )
   await clock.advance(6_000)
   expect(await clock.settle(carol.balance())).toBe(11)
+})
+
+test('an owner without messages rests between its fetches, and the first message waits for one rest at most', async () => {
+  const carol = (await served()).get('carol')
+  await clock.advance(10_000)
+  const fetches = cluster.rule(
+    {
+      when: ({ request }) => request.api === 'Fetch' && request.topics[0]?.topic === stateTopic,
+      times: Number.POSITIVE_INFINITY,
+    },
+    { do: 'delay', ms: 0 },
+  )
+  const before = clock.monotonicNow()
+  for (let call = 0; call < 100; call++) await clock.settle(carol.deposit(1))
+  expect(fetches.treated.length).toBeLessThan((clock.monotonicNow() - before) / 20 + 20)
+  const delayOf = async (): Promise<number> => {
+    const received = deferred<void>()
+    await clock.settle(
+      carol.run(script((_, turn) => turn.send(Account.message('bob').run(script(() => received.resolve()))))),
+    )
+    return await durationOf(received.promise)
+  }
+  expect(await delayOf()).toBeLessThanOrEqual(25)
+  expect(await delayOf()).toBeLessThanOrEqual(5)
 })

@@ -1,5 +1,4 @@
 /** Calls over real sockets: who may call, where a member listens, and what a caller believes. */
-import { channel } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { Socket } from 'node:net'
@@ -10,6 +9,7 @@ import fastify from 'fastify'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
 import { internalsOf } from '../../src/client/internals.js'
+import { enterQueue, leaveQueue } from '../../src/entities/connect-queue.js'
 import { endpointOf } from '../../src/entities/endpoint.js'
 import { httpNetwork } from '../../src/entities/http-network.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
@@ -194,33 +194,27 @@ describe('a mounted handler', () => {
 })
 
 describe('a connection', () => {
-  test('is opened beside at most 31 others, and calls that wait or are cancelled block no later one', async () => {
-    await httpMember()
-    const [carol, gate, controller] = [httpCaller().get('carol'), deferred<void>(), new AbortController()]
-    const [opened, sockets]: [ReturnType<typeof channel>, Socket[]] = [channel('net.client.socket'), []]
-    let mostOthers = 0
-    const note = (message: unknown): void => {
-      mostOthers = Math.max(mostOthers, sockets.filter(({ connecting }) => connecting).length)
-      if (sockets.push(Object(message).socket) === 32) process.nextTick(() => controller.abort())
-    }
-    opened.subscribe(note)
-    onTestFinished(() => opened.unsubscribe(note))
-    await driven(Promise.allSettled(Array.from({ length: 100 }, () => carol.echo(1, { signal: controller.signal }))))
-    const waiting = Promise.all(Array.from({ length: 100 }, () => carol.run(script(() => gate.promise))))
-    expect(await driven(carol.balance())).toBe(0)
-    gate.resolve()
-    await driven(waiting)
-    expect(mostOthers).toBe(31)
+  test('is opened beside at most 31 others, and one that is cancelled blocks no later one', async () => {
+    const connected: number[] = []
+    const connects = Array.from({ length: 34 }, (_, at) => () => void connected.push(at))
+    for (const connect of connects) enterQueue('origin', connect)
+    expect(connected).toHaveLength(32)
+    for (const connect of connects.slice(31, 33).reverse()) leaveQueue('origin', connect)
+    await clock.advance(0)
+    expect(connected.slice(31)).toEqual([31, 33])
   })
 
   test('is closed by the signal of its call, and not by that of an earlier call', async () => {
     const { server } = await mounted()
     const [carol, earlier, own] = [httpCaller({ secret }).get('carol'), new AbortController(), new AbortController()]
     const closed: Promise<unknown>[] = []
+    const sockets: Socket[] = []
+    server.on('request', ({ socket }) => sockets.push(socket))
     server.on('request', ({ socket }) => closed.push(new Promise((resolve) => socket.once('close', resolve))))
     await driven(carol.deposit(1, { signal: earlier.signal }))
     await driven(carol.run(script(() => earlier.abort())))
-    expect(closed).toHaveLength(2)
+    const before = closed.length
+    expect(new Set(sockets).size).toBe(1)
     expect(
       await refusalOf(
         carol.run(
@@ -229,7 +223,7 @@ describe('a connection', () => {
         ),
       ),
     ).toBe('enough')
-    await closed[2]
+    await closed[before]
   })
 
   test('that breaks before the response leads to a retry, and to one effect', async () => {

@@ -1,3 +1,4 @@
+/** Messages and requests to discard them, against their golden vectors. */
 import { expect, test } from 'vitest'
 import { attemptsIn, encodeAttempts, noAttempts } from '../../src/format/fleet/attempts.js'
 import { encodeMessageKey, parseMessageKey, withMessageId } from '../../src/format/fleet/message.js'

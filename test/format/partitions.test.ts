@@ -1,3 +1,4 @@
+/** Ownership by partition against its golden vectors. */
 import { expect, test } from 'vitest'
 import { decodeMemberRow, encodeMemberRow, type MemberRow } from '../../src/format/fleet/member.js'
 

@@ -1,3 +1,4 @@
+/** The codec of positions against its golden vectors. */
 import { expect, test } from 'vitest'
 import * as codec from '../../src/format/position.js'
 

@@ -1,3 +1,4 @@
+/** The format of durable state against its golden vectors. */
 import { expect, test } from 'vitest'
 import * as codec from '../../src/format/fleet/state.js'
 

@@ -53,6 +53,29 @@ export const redis: ServerKind = {
   endSignal: 'SIGKILL',
 }
 
+/** A proxy with its default settings, and these further ones. */
+export function nginx(upstream: string, settings: string): ServerKind {
+  return {
+    name: 'nginx',
+    debianPackage: 'nginx-light',
+    find: () => findProgram('nginx'),
+    prepare(port, folder) {
+      const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
+        .map((name) => `${name}_temp_path ${name};`)
+        .join(' ')
+      const server = `server { listen 127.0.0.1:${port}; location / { proxy_pass ${upstream}; ${settings} } }`
+      writeFileSync(
+        join(folder, 'conf'),
+        `daemon off; pid pid; error_log stderr notice; events {} http { access_log off; ${paths} ${server} }`,
+      )
+      return ['-p', folder, '-e', 'stderr', '-c', 'conf']
+    },
+    readyLine: /start worker process \d/,
+    endSignal: 'SIGTERM',
+    refusesRoot: true,
+  }
+}
+
 const javaFolder = '/usr/share/java'
 const zookeeperJars = ['zookeeper.jar', 'jcl-over-slf4j.jar', 'slf4j-simple.jar'].map((name) => join(javaFolder, name))
 

@@ -23,8 +23,8 @@ export interface IndexOptions {
   readonly fleet: FleetName
   readonly partition: number
   readonly partitionCount: number
-  /** Whether the fleet has `receive`. */
-  readonly receives: boolean
+  /** When any index of the member last saw a message or a timer, in monotonic ms. Undefined without `receive`. */
+  readonly lastMessage: { at: number } | undefined
   readonly runtime: Runtime
   readonly values: PartitionValues | undefined
   /** Keeps the bodies of undelayed messages, which are due at once. */
@@ -46,6 +46,9 @@ type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
 const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
 /** A mark's own record and its commit marker follow it, and call for no further mark. */
 const offsetsOfMark = 2
+
+/** After so long without a message, the owner no longer fetches after each of its own commits. */
+const quietMs = 5_000
 
 export class StateIndex {
   /** Set while this member owns the partition. */
@@ -104,7 +107,7 @@ export class StateIndex {
       undecodable: (offset, reason) => {
         this.#undecodable = { offset, reason }
       },
-      isPatient: () => !options.receives,
+      isPatient: () => this.#isQuiet,
       rank: () => this.rank,
     })
   }
@@ -199,6 +202,17 @@ export class StateIndex {
     } while (!this.#isComplete)
   }
 
+  /** A message whose marker is still to come counts too, or it would wait for a second rest. */
+  get #isQuiet(): boolean {
+    const { lastMessage, runtime, follower, partition } = this.#options
+    if (lastMessage === undefined) return true
+    if (runtime.monotonicNow() - lastMessage.at < quietMs) return false
+    for (const batches of follower.openTransactions(partition).values()) {
+      if (batches.some(({ records }) => records.some(({ key }) => key !== null && isMail(keyKind(key))))) return false
+    }
+    return true
+  }
+
   #nextEnd(): Promise<OpenRecords> {
     this.#next ??= Promise.resolve().then(() => {
       this.#next = undefined
@@ -233,7 +247,7 @@ export class StateIndex {
 
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
-    const { follower, values, layoutChanged } = this.#options
+    const { follower, values, layoutChanged, lastMessage } = this.#options
     const { marked } = this.inbox
     const erasedAt = this.erasures.lastAt
     for (const record of records) {
@@ -242,6 +256,7 @@ export class StateIndex {
       const offset = Number(record.offset)
       if (offsets.isOutdated(key, offset)) continue
       const kind = keyKind(key)
+      if (lastMessage !== undefined && isMail(kind)) lastMessage.at = Math.max(lastMessage.at, record.receivedAt)
       if (kind === 'ids') this.#date(key, record)
       else if (this.#isComplete && kind === 'layout') layoutChanged()
       const replaced = offsets.take(key, offset, record.value === null)
@@ -278,4 +293,8 @@ export class StateIndex {
     if (value === null) this.#idRecordDates.delete(key)
     else this.#idRecordDates.set(key, Math.min(receivedAt, runtime.monotonicNow() - ageMs))
   }
+}
+
+function isMail(kind: ReturnType<typeof keyKind>): boolean {
+  return isMessageOrDiscard(kind) || kind === 'timers'
 }

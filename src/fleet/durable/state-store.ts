@@ -72,7 +72,7 @@ export class StateStore {
   onErasure: (() => void) | undefined
   readonly #services: Services
   readonly #fleet: FleetName
-  readonly #receives: boolean
+  readonly #lastMessage: { at: number } | undefined
   readonly #follower: Follower
   readonly #timeoutMs: number
   readonly #indexes = new Map<number, StateIndex>()
@@ -97,11 +97,11 @@ export class StateStore {
     this.partitionCount = partitionCount
     this.#services = services
     this.#fleet = fleet
-    this.#receives = receive !== undefined
+    this.#lastMessage = receive && { at: Number.NEGATIVE_INFINITY }
     this.#follower = follower
     this.#timeoutMs = timeoutMs
     this.#budget = new ValueBudget(cacheBytes)
-    this.#bodyBudget = new ValueBudget(this.#receives ? Math.min(cacheBytes / 8, maxBodyBytes) : 0)
+    this.#bodyBudget = new ValueBudget(receive ? Math.min(cacheBytes / 8, maxBodyBytes) : 0)
     this.#lookup = new RecordLookup(services.cluster, this.topic, this.#closed.signal)
   }
 
@@ -315,7 +315,7 @@ export class StateStore {
       fleet: this.#fleet,
       partition,
       partitionCount: this.partitionCount,
-      receives: this.#receives,
+      lastMessage: this.#lastMessage,
       runtime: this.#services.runtime,
       values: this.#budget.limit > 0 ? new PartitionValues(this.#budget) : undefined,
       bodies: this.#bodyBudget.limit > 0 ? new PartitionValues(this.#bodyBudget) : undefined,

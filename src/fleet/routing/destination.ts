@@ -92,7 +92,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Me
 
 const urls = new WeakMap<MemberRow, URL | undefined>()
 
-function urlOf(view: FleetView, member: MemberId): URL | undefined {
+export function urlOf(view: FleetView, member: MemberId): URL | undefined {
   const row = view.members.newest.get(member)?.row
   if (row === undefined) return undefined
   if (!urls.has(row)) {

@@ -17,7 +17,15 @@ import type { Placement } from '../placement/placement.js'
 import { joinedIn } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
 import type { CallHealth } from './call-health.js'
-import { type Delivery, destinationOf, type Refusal, refusalText, type Unserved, unserved } from './destination.js'
+import {
+  type Delivery,
+  destinationOf,
+  type Refusal,
+  refusalText,
+  type Unserved,
+  unserved,
+  urlOf,
+} from './destination.js'
 import { maxHops, routeText, type Trail } from './trail.js'
 
 export interface Hop {
@@ -78,6 +86,23 @@ export class Router {
       const why = staleMs === 0 ? delivery.why : `${delivery.why}. ${staleView(staleMs)}`
       return { ...delivery, why, refusals }
     })
+  }
+
+  /** The way to the entity's owner, if that is another member with a live lease. It costs far less than `deliver`. */
+  hopTo(entity: EntityName): Omit<Hop, 'route' | 'unreachable'> | undefined {
+    const log = this.#source.current
+    const member = log?.ownerOf(rowNameOf(log.view, entity))?.member
+    if (
+      log === undefined ||
+      log.ended !== undefined ||
+      member === undefined ||
+      member === this.#client.services.settings.memberId
+    )
+      return undefined
+    const [url, silence] = [urlOf(log.view, member), peersOf(this.#client, log).silenceOf(member)]
+    if (url === undefined || silence?.aborted === true) return undefined
+    const warnUnreachable = (error: Error): void => this.#warnUnreachable({ member, origin: url.origin, error }, true)
+    return { member, url, silence, calls: log.view.members.newest.get(member)?.row?.calls, warnUnreachable }
   }
 
   /** The name of the entity's partition. It is the same for all entities until the fleet's log has been read. */

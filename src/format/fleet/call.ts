@@ -61,8 +61,11 @@ interface OutcomeFlags {
   readonly hasBlocked?: boolean
 }
 
-export interface CallResponse {
+export interface CallResponse extends OwnerClock {
   readonly ended: CallOutcome
+}
+
+export interface OwnerClock {
   /** The brokers' time, in ms since 1970. A caller that is no member has no other source for it. */
   readonly now: number
   /** How long a call to this fleet may take. */
@@ -88,26 +91,25 @@ export function isSignedWith(key: string, subject: string, body: Uint8Array, sig
   return wanted.length === given.length && timingSafeEqual(wanted, given)
 }
 
+/** The body of a request of 0.6.0. */
 export function encodeCallRequest(request: CallRequest): Uint8Array {
+  return Buffer.from(`{"version":${formatVersion},${callText(request).slice(1)}`)
+}
+
+/** The JSON object of a call. */
+export function callText(request: CallRequest): string {
   const { entity, method, input, call, id, deadline, isInDoubt, trace, origin, within } = request
-  const head = JSON.stringify({
-    version: formatVersion,
-    entity,
-    method,
-    call,
-    id,
-    deadline,
-    isInDoubt,
-    trace,
-    origin,
-    within,
-  })
-  return Buffer.from(input === undefined ? head : `${head.slice(0, -1)},"input":${input}}`)
+  const head = JSON.stringify({ entity, method, call, id, deadline, isInDoubt, trace, origin, within })
+  return input === undefined ? head : `${head.slice(0, -1)},"input":${input}}`
 }
 
 /** @throws `FORMAT` */
 export function decodeCallRequest(bytes: Uint8Array): CallRequest {
-  const document = documentIn('call', bytes)
+  return callIn(documentIn('call', bytes))
+}
+
+/** @throws `FORMAT` */
+export function callIn(document: Document): CallRequest {
   const { fields, refusal } = document
   const call = textIn(document, 'call')
   if (!/^[\w-]{16,64}$/.test(call)) throw refusal('call', 'it is not 16 to 64 characters of base64url')
@@ -138,13 +140,22 @@ export function encodeCallResponse({ ended, now, callMs }: CallResponse): Uint8A
 /** @throws `FORMAT` */
 export function decodeCallResponse(bytes: Uint8Array): CallResponse {
   const document = documentIn('response', bytes)
-  const ended = outcomeIn(document)
-  for (const flag of outcomeFlags) if (document.fields[flag] === true) Object.assign(ended, { [flag]: true })
+  return { ended: outcomeIn(document), ...clockIn(document) }
+}
+
+/** @throws `FORMAT` */
+export function clockIn(document: Document): OwnerClock {
   return {
-    ended,
     now: integerIn(document, 'now', 0, Number.MAX_SAFE_INTEGER),
     callMs: integerIn(document, 'callMs', 1, Number.MAX_SAFE_INTEGER),
   }
+}
+
+/** @throws `FORMAT` */
+export function outcomeIn(document: Document): CallOutcome {
+  const ended = plainOutcomeIn(document)
+  for (const flag of outcomeFlags) if (document.fields[flag] === true) Object.assign(ended, { [flag]: true })
+  return ended
 }
 
 /** The id under which an entity stores the `CallError` of a call. */
@@ -156,7 +167,7 @@ export function fingerprintOf({ method, input = '' }: CallRequest): string {
   return JSON.stringify(method) + input
 }
 
-function outcomeIn(document: Document): CallOutcome {
+function plainOutcomeIn(document: Document): CallOutcome {
   const { outcome, result, error } = document.fields
   if (outcome === 'returned') return { outcome, result }
   if (outcome === 'retry' || outcome === 'unknown') return { outcome, why: textIn(document, 'why') }
@@ -166,7 +177,7 @@ function outcomeIn(document: Document): CallOutcome {
   throw document.refusal('error', 'it lacks a name or a message')
 }
 
-function textIn({ fields, refusal }: Document, field: string): string {
+export function textIn({ fields, refusal }: Document, field: string): string {
   const value = fields[field]
   if (typeof value === 'string') return value
   throw refusal(field, 'it is no text')

@@ -75,6 +75,8 @@ export interface MemberRow {
 }
 
 export interface CallAccess {
+  /** Set if the member takes several calls in one request. */
+  readonly takesBatches?: true
   /** The name of the member's host, if the member listens only on loopback. */
   readonly host?: string | undefined
   /** The random key of the member's refusals. It is also the key of calls, unless they need a secret. */
@@ -107,6 +109,7 @@ const tags = [
   'call_host',
   'needs_secret',
   'readable_shape',
+  'takes_batches',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -133,6 +136,7 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
     textField('host', row.calls?.host),
     flagField(row.calls?.needsSecret === true),
     readableShape > shape ? int32Field(checkedInteger('readableShape', readableShape, 1, maxInt32)) : undefined,
+    flagField(row.calls?.takesBatches === true),
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -181,7 +185,12 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     ...(shape > 0 && { shape }),
     ...(readableShape > shape && { readableShape }),
     ...(token !== undefined && {
-      calls: { host: textOf(fields, 'call_host'), token, needsSecret: flagOf(fields, 'needs_secret') },
+      calls: {
+        host: textOf(fields, 'call_host'),
+        token,
+        needsSecret: flagOf(fields, 'needs_secret'),
+        ...(flagOf(fields, 'takes_batches') && { takesBatches: true }),
+      },
     }),
   }
 }

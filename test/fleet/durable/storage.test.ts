@@ -224,7 +224,7 @@ describe('join refuses a topic in which state could look empty', () => {
     await overwrite('/partitions', '{"version":0,"partitions":2}', 0)
     await overwrite('acme', '{"balance":3}')
     const error = await failure(pod('a', { partitions: undefined }).fleet.join())
-    expect(error).toMatchObject({ code: 'TOPIC', message: expect.stringContaining('set durable.partitions to 2') })
+    expect(error).toMatchObject({ code: 'TOPIC', message: expect.stringContaining('set the option partitions to 2') })
     expect(await balanceOf(await wallet(await joined('b', { partitions: 2 })))).toBe(3)
   })
 

@@ -283,7 +283,7 @@ describe('limits name the entity, and the others go on', () => {
     const acme = await wallet(await joined('a'))
     expect(await outcomes([acme.update(debit(1, stateTopic))])).toEqual(['CONFIG'])
     const { send } = await clock.settle(acme.update((_, turn) => turn))
-    expect(() => send({ topic: 'orders', messages: [] })).toThrow(/after the function of an update of 'acme'/)
+    expect(() => send({ topic: 'orders', messages: [] })).toThrow(/after its function had ended in 'acme'/)
   })
 
   test('bad options, and a fleet that is not durable', async () => {

@@ -7,7 +7,7 @@ import * as lists from '../../config/lists.js'
 import config from '../../config/vitest.config.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 
-test('each test file is in exactly one project besides `oldest`, and each file of a list exists', () => {
+test('each test file is in exactly one project besides `oldest` and `newest`, and each file of a list exists', () => {
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
   const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot })
   const listed: { file: string; projectName: string }[] = JSON.parse(String(output))
@@ -16,7 +16,7 @@ test('each test file is in exactly one project besides `oldest`, and each file o
       .map((path) => `${folder}/${path}`)
       .filter((path) => /\.test\.(ts|mjs)$/.test(path) && !path.includes('node_modules')),
   )
-  const once = listed.filter(({ projectName }) => projectName !== 'oldest')
+  const once = listed.filter(({ projectName }) => projectName !== 'oldest' && projectName !== 'newest')
   expect(once.map(({ file }) => relative(projectRoot, file)).toSorted()).toEqual(files.toSorted())
   expect(Object.values(lists).flatMap((list) => list.filter((path) => !files.includes(path)))).toEqual([])
 })

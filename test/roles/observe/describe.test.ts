@@ -54,6 +54,7 @@ async function observing(
     readToEnd: async () => {
       seen += 1
     },
+    unmarkedLeaseOffsets: () => [],
     readElsewhere: async () => {},
     applyLookup: () => {},
     stateOf: () => now().log,

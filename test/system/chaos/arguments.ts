@@ -23,7 +23,8 @@ export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [
   --placement            how the wallets are owned: each by itself (count, the default), or by partition
   --wallets-only         runs no roles, shards or plain entities, and makes the faults of pods more often
   --transfers            as --placement partition --wallets-only, but messages and timers move money between the wallets
-  --calls                as --placement partition --wallets-only, but callers use the methods and reads of a definition
+  --calls                as --placement partition --wallets-only, but callers use the methods and reads of a definition;
+                         one of the three members runs the last release
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
 

@@ -1,6 +1,7 @@
 /** A program behind a proxy of its own, which can be ended and started again. Any end that nobody asked for goes into the journal. */
 import { Child } from '../../support/child.js'
 import type { FrameProxy } from '../../support/frame-proxy.js'
+import { type Build, pathIn } from '../interop/service.js'
 import type { Journal } from './journal.js'
 import type { Command, Task } from './programs/setup.js'
 import { killedByMessage } from './transfers/workload.js'
@@ -19,6 +20,8 @@ export interface PodOptions {
   readonly port?: number
   readonly podPorts?: readonly number[]
   readonly hasCalls?: boolean
+  /** Default: the current one. */
+  readonly build?: Build
 }
 
 /** `close` may take 15 s for the fleet and 10 s for the roles. */
@@ -97,7 +100,9 @@ export class Pod implements AsyncDisposable {
       memberId: this.#memberId,
       process: `${name}.${this.#starts++}`,
     }
-    const child = Child.start(`test/system/chaos/programs/${program}.js`, { arguments: [JSON.stringify(task)] })
+    const child = Child.start(pathIn(this.#options.build ?? 'current', `test/system/chaos/programs/${program}.js`), {
+      arguments: [JSON.stringify(task)],
+    })
     this.#endedBy = undefined
     this.#started = child.next('started')
     this.#started.catch(() => undefined)

@@ -1,4 +1,6 @@
 /** One run: starts brokers and processes, makes the faults, lets everything recover, and collects the evidence. */
+
+import { cpSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -8,11 +10,14 @@ import { freePorts } from '../../support/free-ports.js'
 import { holdsWithin } from '../../support/holds-within.js'
 import { followByJava, readByJava } from '../../support/java.js'
 import { kafkaAt } from '../../support/kafkajs.js'
+import { projectPath } from '../../support/project-root.js'
 import { headerText, type RawRecord } from '../../support/raw-log.js'
 import { configureTopics, makeTopics } from '../../support/topics.js'
 import { archiveClasses } from '../../tools/brokers/class-archive.js'
 import { type KafkaCluster, startCluster } from '../../tools/brokers/cluster.js'
 import { chosenKafkaVersion } from '../../tools/brokers/versions.js'
+import { buildOlder, lastRelease } from '../interop/older-build.js'
+import { pathIn } from '../interop/service.js'
 import { type Evidence, entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'
 import { servedSince, violationsOf } from './checker/rules.js'
@@ -114,6 +119,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
   await using copy = await LogCopy.of(bootstrap, hasEagerCleaner ? judged : [])
   using follower = isByPartition ? await followByJava(bootstrap, ofWallets) : undefined
   const note = openJournal(folder, 'run')
+  if (hasCalls) await prepareRelease()
   const podPorts = await freePorts(3)
   const idMs = hasTransfers ? transfersIdMs : undefined
   const start = async (program: PodOptions['program'], name: string, number = 0): Promise<Pod> => {
@@ -127,6 +133,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
       idMs,
       podPorts,
       hasCalls,
+      build: hasCalls && name === 'c' ? lastRelease : 'current',
       ...own,
       proxy: await startFrameProxy(bootstrap),
     })
@@ -289,4 +296,15 @@ function logRecordOf(record: RawRecord): LogRecord {
 
 function progress(text: string): void {
   console.error(`${process.uptime().toFixed(0).padStart(5)} s  ${text}`)
+}
+
+/** Puts today's programs beside the last release, where their imports lead to it. */
+async function prepareRelease(): Promise<void> {
+  await buildOlder(lastRelease)
+  for (const folder of ['test/system/chaos', 'test/support', 'test/tools']) {
+    cpSync(projectPath('build', folder), projectPath('build', pathIn(lastRelease, folder)), {
+      recursive: true,
+      force: folder.endsWith('chaos'),
+    })
+  }
 }

@@ -9,6 +9,7 @@ import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
 import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
 import { decodeCallRequest, decodeCallResponse } from '../../../src/format/fleet/call.js'
+import { decodeCallBatch, decodeResponsePart } from '../../../src/format/fleet/call-batch.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { parseReceiptKey } from '../../../src/format/fleet/erasure.js'
 import { decodeImportRecord } from '../../../src/format/fleet/import-record.js'
@@ -61,7 +62,9 @@ const timers: Record<'keys' | 'values' | 'shapes', { key: string; text: string }
 )
 const erasures: { value: string; receipt: string }[] = JSON.parse(published('erasures-v0/vectors.json')).requests
 const backups: Record<'files' | 'imports', { text: string }[]> = JSON.parse(published('backups-v0/vectors.json'))
-const calls: Record<'requests' | 'responses', { body: string }[]> = JSON.parse(published('calls-v0/vectors.json'))
+const calls: Record<'requests' | 'responses' | 'batches' | 'streams', { body: string }[]> = JSON.parse(
+  published('calls-v0/vectors.json'),
+)
 const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
@@ -125,6 +128,14 @@ export const decoders: readonly Decoder[] = [
   format(
     decodeCallResponse,
     calls.responses.map(({ body }) => Buffer.from(body)),
+  ),
+  format(
+    decodeCallBatch,
+    calls.batches.map(({ body }) => Buffer.from(body)),
+  ),
+  format(
+    decodeResponsePart,
+    (calls.streams[0]?.body.match(/\{.*/g) ?? []).map((json) => Buffer.from(json)),
   ),
   format(decodeStoreKey, [...vectors('lease-keys/'), ...vectors('node-keys/')]),
   format(decodeLeaseRow, vectors('store-leases/')),

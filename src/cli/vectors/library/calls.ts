@@ -1,7 +1,10 @@
 /** Checks this library against the vectors of calls. */
+
+import { isCoordinationError } from '../../../base/errors.js'
 import {
   type CallRequest,
   callPath,
+  callText,
   decodeCallRequest,
   decodeCallResponse,
   encodeCallRequest,
@@ -11,6 +14,15 @@ import {
   refusalSubject,
   signatureOf,
 } from '../../../format/fleet/call.js'
+import {
+  type CallBatch,
+  decodeCallBatch,
+  encodeCallBatch,
+  outcomeText,
+  partReader,
+  partWriter,
+  type ResponsePart,
+} from '../../../format/fleet/call-batch.js'
 import { decodeLoadRow, encodeLoadRow } from '../../../format/fleet/load.js'
 import { decodeMemberRow, encodeMemberRow } from '../../../format/fleet/member.js'
 import { erasureBody, erasureTimer, instructionIn, methodBody } from '../../../format/fleet/method-body.js'
@@ -38,6 +50,35 @@ export const callChecks: Checks = {
     const response = decodeCallResponse(Buffer.from(body))
     same([response, encodeCallResponse(response)], [{ now, callMs, ended }, hex(body)])
     same(signatureOf(key, request, Buffer.from(body)), signature)
+  },
+  batches({ fields, body }: { fields: CallBatch & Fields<'batch'>; body: string }) {
+    const { batch, withdrawn = [] } = fields
+    const calls = (fields.calls as readonly CallRequest[]).map((call) => ({
+      ...call,
+      input: JSON.stringify(call.input),
+    }))
+    same(
+      [encodeCallBatch(batch, calls.map(callText), withdrawn), decodeCallBatch(Buffer.from(body))],
+      [hex(body), { batch, calls, withdrawn }],
+    )
+  },
+  streams({ key, request, body, parts }: Fields<'key' | 'request' | 'body'> & { parts: readonly ResponsePart[] }) {
+    const believed: ResponsePart[] = []
+    const [read, write] = [partReader(key, request, (part) => believed.push(part)), partWriter(key, request)]
+    try {
+      for (const byte of Buffer.from(body)) read(Uint8Array.of(byte))
+    } catch (error) {
+      if (!isCoordinationError(error, 'FORMAT')) throw error
+    }
+    const written = parts
+      .map((part) =>
+        write(
+          part,
+          part.outcomes.map((outcome) => outcomeText(...outcome)),
+        ),
+      )
+      .join('')
+    same([believed, written], [parts, body.slice(0, written.length)])
   },
   refusals({ token, reason, request, body, signature }: Signed & Fields<'token' | 'reason' | 'request'>) {
     same(signatureOf(token, refusalSubject(reason, request), Buffer.from(body)), signature)

@@ -2,7 +2,7 @@
 import { withSignal } from '../../../../../src/base/linked-signal.js'
 import { internalsOf } from '../../../../../src/client/internals.js'
 import { endpointOf } from '../../../../../src/entities/endpoint.js'
-import type { Flight, Responder, WireRequest, WireResponse } from '../../../../../src/entities/network.js'
+import type { Connection, Flight, Responder, WireRequest, WireResponse } from '../../../../../src/entities/network.js'
 import type { SimulatedProcess } from '../../../../support/simulated-process.js'
 import type { FleetWorld, Host } from '../world.js'
 
@@ -12,7 +12,13 @@ interface Listener {
   readonly respond: Responder
 }
 
-const mishaps = ['request lost', 'request outlives its connection', 'response lost', 'response late'] as const
+const mishaps = [
+  'request lost',
+  'request outlives its connection',
+  'response lost',
+  'response late',
+  'response swallowed',
+] as const
 /** So soon a caller learns that the process at the other end has died. */
 const resetMs = 300
 
@@ -40,12 +46,12 @@ export class CallNetwork {
         this.#listeners.set(url.origin, { process, respond, closing: internals.closing })
         return url.origin
       },
-      send: async ({ url, silence }, request, flight) => {
+      send: async ({ url, silence }, request, flight, take) => {
         silence?.throwIfAborted()
         const listener = this.#listeners.get(url.origin)
         if (listener === undefined || !isOpen(listener)) throw new Error('the connection was refused')
         flight.isSent = true
-        return await withSignal(this.#exchange(process, url.origin, listener, request, flight), silence)
+        return await withSignal(this.#exchange(process, url.origin, listener, request, flight, take), silence)
       },
     })
   }
@@ -62,8 +68,17 @@ export class CallNetwork {
     listener: Listener,
     request: WireRequest,
     flight: Flight,
+    take: Connection['write'] | undefined,
   ): Promise<WireResponse> {
-    const connection: Pick<Flight, 'cancel'> = { cancel: undefined }
+    const held: Uint8Array[] = []
+    const connection: Connection = {
+      cancel: undefined,
+      write(bytes) {
+        held.push(bytes)
+        if (mishap !== 'response late')
+          clock.setTimer(random() * 2, () => caller.enter(() => take?.(Buffer.concat(held.splice(0)))))
+      },
+    }
     flight.cancel = () => void clock.setTimer(random() * 20, () => listener.process.enter(() => connection.cancel?.()))
     const { clock, random } = this.#world
     const mishap = this.#drawMishap()
@@ -90,7 +105,11 @@ export class CallNetwork {
         request,
         (response) => {
           if (mishap === 'response lost') cut()
-          else end(mishap === 'response late' ? 2_000 : 2, () => resolve(response))
+          else if (mishap === 'response swallowed') watch.cancel()
+          else
+            end(mishap === 'response late' ? 2_000 : 2, () =>
+              resolve({ ...response, body: Buffer.concat([...held.splice(0), response.body]) }),
+            )
         },
         connection,
       )
@@ -101,7 +120,7 @@ export class CallNetwork {
     listener: Listener,
     request: WireRequest,
     take?: (response: WireResponse) => void,
-    connection?: Pick<Flight, 'cancel'>,
+    connection: Connection = { cancel: undefined, write() {} },
   ): void {
     const { clock, random } = this.#world
     clock.setTimer(random() * 2, () => {
