@@ -65,7 +65,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
       ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],
       ...['message-beside-bad', 'message-beside-bad-terms'],
-      ...['call-local', 'call-remote', 'call-remote-rate', 'call-remote-cpu', 'call-read'],
+      ...['call-local', 'call-local-bytes', 'call-remote-all', 'call-remote-cpu', 'call-read'],
     ]
     // The first row of each measure runs too. In `idle-*` that is the one by partition.
     const subjects = [

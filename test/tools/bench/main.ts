@@ -10,7 +10,7 @@ import { chosenKafkaVersion } from '../brokers/versions.js'
 import { type Comparison, compareBuilds } from './against.js'
 import { type WarmCluster, warmCluster, withBenches } from './cluster.js'
 import { headlines } from './headlines.js'
-import type { Bench } from './measure.js'
+import type { Bench, Subject } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
 import { runsOf, withTable } from './page.js'
@@ -97,8 +97,8 @@ function save(file: string, figures: object): void {
 
 const minutes = (ms: number): string => (ms / 60_000).toFixed(1)
 
-function isChosen({ subjects }: Options, name: string): boolean {
-  return subjects?.some((text) => name.includes(text)) ?? true
+function isChosen({ subjects }: Options, subject: Subject | undefined): boolean {
+  return subjects?.some((text) => subject?.name.includes(text)) ?? subject?.isOptional !== true
 }
 
 /** Measures all subjects of each measure, and those that use the library also on `older`. */
@@ -111,7 +111,7 @@ async function* sideBySide(
   for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
     const contestants = measure.subjects
       .map(({ name }, index) => ({ name, index, bench }))
-      .filter(({ name, index }) => index === 0 || isChosen(options, name))
+      .filter(({ index }) => index === 0 || isChosen(options, measure.subjects[index]))
       .flatMap((row) =>
         older !== undefined && measure.subjects[row.index]?.usesLibrary
           ? [row, { ...row, name: `${row.name}, ${older.commit}`, bench: { ...bench, library: older.folder } }]
@@ -137,8 +137,8 @@ async function* against(
       { name: older.commit, bench: { ...bench, library: older.folder } },
       { name: 'this checkout', bench },
     ] as const
-    for (const [index, { name, usesLibrary }] of measure.subjects.entries()) {
-      if (!usesLibrary || !isChosen(options, name)) continue
+    for (const [index, subject] of measure.subjects.entries()) {
+      if (!subject.usesLibrary || !isChosen(options, subject)) continue
       const comparison = await compareBuilds(measure, index, builds, options.rounds, signal)
       comparisons.push(comparison)
       yield comparison

@@ -37,6 +37,8 @@ export interface Subject {
   readonly name: string
   /** Whether `open` uses the build at `bench.library`. `--against` compares these subjects. Default false. */
   readonly usesLibrary?: boolean
+  /** Whether it runs only if `--subject` names it, so that the default run stays short. Default false. */
+  readonly isOptional?: boolean
   /** Says why the subject cannot run here, such as which program to install; undefined if it can. */
   readonly missing?: (bench: Bench) => string | undefined
   /** Resolves when the subject is warm: connected, its topics made, its code run often enough. */

@@ -64,7 +64,7 @@ async function withMethods(bench: Bench, work?: () => Promise<void>) {
   return { client, accounts, fleet: accounts.fleet, deposit: (name: string) => accounts.get(name).deposit(1) }
 }
 
-function depositing(name: string, start: (bench: Bench) => Promise<Member>): Subject {
+function depositing(name: string, start: (bench: Bench) => Promise<Member>, more: Partial<Load> = {}): Subject {
   return {
     name,
     usesLibrary: true,
@@ -74,12 +74,16 @@ function depositing(name: string, start: (bench: Bench) => Promise<Member>): Sub
       const total = async (): Promise<number> => sumOf(await Promise.all(names.map((one) => balanceOf(fleet, one))))
       // Builds the indexes.
       await total()
-      return await withCallers(bench, load, {
-        deposit: (account) => deposit(names[account] ?? ''),
-        forgetsBetweenRounds: false,
-        totals: async () => ({ 'The sum of the balances': await total() }),
-        close: () => client.close(),
-      })
+      return await withCallers(
+        bench,
+        { ...load, ...more },
+        {
+          deposit: (account) => deposit(names[account] ?? ''),
+          forgetsBetweenRounds: false,
+          totals: async () => ({ 'The sum of the balances': await total() }),
+          close: () => client.close(),
+        },
+      )
     },
   }
 }
@@ -128,4 +132,9 @@ export const localRows: readonly Subject[] = [
 export const readRows: readonly Subject[] = [
   reading('mandate, an idle entity', false),
   reading('mandate, beside a method of 10 s', true),
+]
+
+export const allocationRows: readonly Subject[] = [
+  depositing('mandate, one call at a time', withMethods, { callers: 1, sample: 'kB' }),
+  depositing('mandate, 512 callers', withMethods, { sample: 'kB' }),
 ]

@@ -1,102 +1,110 @@
-/** Debits from a process that owns no wallet. The time, the rate and the CPU time come from the same rounds. */
-import { randomUUID } from 'node:crypto'
-import type { CoordinationClient } from '../../../../src/index.js'
-import {
-  accountName,
-  check,
-  countNotices,
-  type DurableStage,
-  defaultStage,
-  memberClientOn,
-} from '../durable/accounts.js'
-import { type Bank, cpuUs, type Load, withCallers } from '../durable/callers.js'
-import { type Bench, loadEntities, loadFleet, type Subject } from '../measure.js'
+/** Deposits from a process that owns no account. All figures of a way come from the same rounds. */
+import { subscribe } from 'node:diagnostics_channel'
+import { accountName, check, shrunk, shrunkAccounts, sumOf } from '../durable/accounts.js'
+import { cpuUs } from '../durable/callers.js'
+import type { Bench, Subject } from '../measure.js'
 import { sharedRounds } from '../once-per-run.js'
 import { Remote } from '../remote.js'
-import type { Commands, Debit, WalletDefinition } from './wallet.js'
+import { allocatedBytes, cpuUsOf, cpuUsOfFamily } from '../usage.js'
+import type { Commands } from './owner.js'
+import { type Way, ways } from './ways.js'
 
-interface Way {
-  readonly name: string
-  readonly serve: 'serveExpress' | 'serveMethods'
-  connect(client: CoordinationClient, stage: DurableStage): Promise<(account: string, debit: Debit) => Promise<unknown>>
-}
+export type Figure = 'allCpu' | 'rate' | 'ms' | 'cpu' | 'kB' | 'fewCpu' | 'connections'
 
-interface Rounds {
-  round(): Promise<Record<Load['sample'], readonly number[]>>
-  close(): Promise<void>
-}
+/** In shorter rounds, the figure depends on whether a full collection falls into them. */
+const roundMs = 5_000
+/** A way that is too slow to use each account in this time creates the others in its rounds. */
+const longestFillMs = 20_000
 
-const crowd: Load = { entities: 1_000, callers: 64, sample: 'rate', hasDefaults: true }
-
-const ways: readonly Way[] = [
-  {
-    name: 'mandate, an Express route behind fleet.fetch',
-    serve: 'serveExpress',
-    async connect(client, stage) {
-      const fleet = new (await loadFleet(stage.library)).Fleet({ client, name: stage.fleet, placement: 'partition' })
-      return async (account, { id, amount }) => {
-        const headers = { 'idempotency-key': id, 'content-type': 'application/json' }
-        const body = JSON.stringify({ account, amount })
-        const response = await fleet.fetch(account, '/debits', { method: 'POST', headers, body })
-        check('The status of a debit', response.status, 200)
-        return await response.json()
-      }
-    },
-  },
-  {
-    name: 'mandate, a call of a method',
-    serve: 'serveMethods',
-    async connect(client, stage) {
-      const accounts = (await loadEntities(stage.library)).connect<WalletDefinition>({ client, name: stage.fleet })
-      return (account, debit) => accounts.get(account).debit(debit, { id: debit.id })
-    },
-  },
-]
-
-async function start(bench: Bench, way: Way): Promise<Rounds> {
-  const stage = await defaultStage(bench, 'partition')
-  const owner = new Remote<Commands>('calls/wallet', stage)
-  await owner.ask(way.serve)
-  const client = await memberClientOn(stage)
-  const debit = await way.connect(client, stage)
-  let debits = 0
-  const bank: Bank = {
-    deposit(account) {
-      debits += 1
-      return debit(accountName(account), { id: randomUUID(), amount: 1 })
-    },
-    forgetsBetweenRounds: false,
-    totals: async () => ({}),
-    close: async () => {},
+async function start(bench: Bench, way: Way) {
+  const balances = Array<number>(shrunkAccounts(bench, 20_000)).fill(0)
+  const owner = new Remote<Commands>('calls/owner', {})
+  const send = await way.connect(bench, owner, balances.length)
+  let [calls, connections, hasBurst] = [0, 0, false]
+  subscribe('net.client.socket', () => (connections += 1))
+  // The step is a prime, so every account has its turn.
+  const deposit = (at = (calls * 7_919) % balances.length): Promise<unknown> => {
+    calls += 1
+    balances[at] = (balances[at] ?? 0) + 1
+    return send(accountName(at))
   }
-  const count = async () => ({ debits, cpuUs: cpuUs() + (await owner.ask('cpuUs')) })
-  const many = await withCallers(bench, crowd, bank)
-  const one = await withCallers(bench, { ...crowd, callers: 1, sample: 'ms' }, bank)
+  async function load(callers: number, ms: number, most = Number.POSITIVE_INFINITY): Promise<readonly number[]> {
+    const [end, times]: [number, number[]] = [performance.now() + shrunk(bench, ms), []]
+    await Promise.all(
+      Array.from({ length: callers }, async () => {
+        for (let at = performance.now(); at < end && calls < most; at = performance.now()) {
+          await deposit()
+          if (callers === 1) times.push(performance.now() - at)
+        }
+      }),
+    )
+    return times
+  }
+  async function usage() {
+    const ofOwner = await owner.ask('usage')
+    const ofBrokers = way.isMandate ? sumOf(bench.brokerPids?.map(cpuUsOf) ?? []) : 0
+    return {
+      calls,
+      cpu: cpuUs() + ofOwner.cpuUs,
+      allCpu: cpuUsOfFamily() + ofBrokers,
+      bytes: allocatedBytes() + ofOwner.bytes,
+      ms: performance.now(),
+    }
+  }
+  async function costOf(callers: number, ms: number) {
+    const before = await usage()
+    await load(callers, ms)
+    const after = await usage()
+    return (figure: keyof typeof after): number => (after[figure] - before[figure]) / (after.calls - before.calls)
+  }
+  async function bursts(): Promise<readonly number[]> {
+    const before = connections
+    hasBurst = true
+    for (let left = 10; left > 0; left--)
+      await Promise.all(Array.from({ length: shrunk(bench, 1_000) }, () => deposit()))
+    return [connections - before]
+  }
+  await load(256, longestFillMs, balances.length)
+  await load(16, 2_000)
   return {
-    async round() {
-      const [ms, before, rate, after] = [await one.round(), await count(), await many.round(), await count()]
-      return { ms, rate, cpu: [(after.cpuUs - before.cpuUs) / (after.debits - before.debits)] }
+    async round(): Promise<Record<Figure, readonly number[]>> {
+      const opened = way.isMandate && !hasBurst ? await bursts() : []
+      const many = await costOf(256, roundMs)
+      const fewCpu = way.isMandate ? [(await costOf(16, roundMs / 2))('cpu')] : []
+      return {
+        allCpu: [many('allCpu')],
+        cpu: [many('cpu')],
+        kB: [many('bytes') / 1_000],
+        rate: [1_000 / many('ms')],
+        fewCpu,
+        connections: opened,
+        ms: await load(1, 1_000),
+      }
     },
     async close() {
       await using _owner = owner
-      await using _client = client
+      for (let at = 0; at < Math.min(100, balances.length); at++)
+        check(`The balance of ${accountName(at)}`, await deposit(at), balances[at])
       await owner.ask('close')
-      check('The number of committed debits', await countNotices(client, stage), debits)
     },
   }
 }
 
-export function remoteRows(figure: Load['sample']): readonly Subject[] {
-  return ways.map((way) => ({
-    name: way.name,
-    usesLibrary: true,
-    async open(bench) {
-      let rounds: Rounds | undefined
-      const next = sharedRounds(bench, `call-remote ${way.name}`, async () => {
-        rounds ??= await start(bench, way)
-        return await rounds.round()
-      })
-      return { round: async () => (await next())[figure], close: async () => await rounds?.close() }
-    },
-  }))
+/** The rows of the ways at these places. */
+export function remoteRows(figure: Figure, places: readonly number[]): readonly Subject[] {
+  return ways
+    .filter((_, place) => places.includes(place))
+    .map((way) => ({
+      name: way.name,
+      usesLibrary: way === ways[0],
+      missing: () => way.missing?.(),
+      async open(bench) {
+        let rounds: Awaited<ReturnType<typeof start>> | undefined
+        const next = sharedRounds(bench, `call-remote ${way.name}`, async () => {
+          rounds ??= await start(bench, way)
+          return await rounds.round()
+        })
+        return { round: async () => (await next())[figure], close: async () => await rounds?.close() }
+      },
+    }))
 }

@@ -1,13 +1,14 @@
 /** Callers that make one deposit after another, and the samples that they give. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Bench, OpenSubject } from '../measure.js'
+import { allocatedBytes } from '../usage.js'
 import { check, idMsOf, shrunk, shrunkAccounts } from './accounts.js'
 
 export interface Load {
   readonly entities: number
   readonly callers: number
-  /** `ms`: the time of each call. `rate`: calls a second. `cpu`: µs of this process's CPU time for each call. */
-  readonly sample: 'ms' | 'rate' | 'cpu'
+  /** `ms`: the time of each call. `rate`: calls a second. `cpu`: µs of this process's CPU time for each call. `kB`: its allocations. */
+  readonly sample: 'ms' | 'rate' | 'cpu' | 'kB'
   /** Each caller waits for a random time up to this before each call. That is not timed. Default none. */
   readonly pauseMs?: number
   /** Whether all options have their defaults. No id expires during a run then. Default false. */
@@ -42,8 +43,10 @@ export async function withCallers(bench: Bench, load: Load, bank: Bank): Promise
   let deposits = 0
 
   async function run(leadInMs: number, sliceCount: number): Promise<readonly number[]> {
-    const samples: Record<Load['sample'], number[]> = { ms: [], rate: [], cpu: [] }
-    let slice: { readonly at: number; readonly cpuUs: number; readonly deposits: number } | undefined
+    const samples: Record<Load['sample'], number[]> = { ms: [], rate: [], cpu: [], kB: [] }
+    let slice:
+      | { readonly at: number; readonly cpuUs: number; readonly bytes: number; readonly deposits: number }
+      | undefined
     const timedFrom = performance.now() + leadInMs
     const isOver = (): boolean => slice !== undefined && samples.rate.length >= sliceCount
     const call = async (): Promise<void> => {
@@ -56,11 +59,13 @@ export async function withCallers(bench: Bench, load: Load, bank: Bank): Promise
         if (at < timedFrom || isOver()) continue
         if (slice !== undefined && load.sample === 'ms') samples.ms.push(at - calledAt)
         if (slice !== undefined && at - slice.at < sliceMs) continue
+        const bytes = load.sample === 'kB' ? allocatedBytes() : 0
         if (slice !== undefined) {
+          samples.kB.push((bytes - slice.bytes) / (deposits - slice.deposits) / 1_000)
           samples.rate.push(((deposits - slice.deposits) / (at - slice.at)) * 1_000)
           samples.cpu.push((cpuUs() - slice.cpuUs) / (deposits - slice.deposits))
         }
-        slice = { at, cpuUs: cpuUs(), deposits }
+        slice = { at, cpuUs: cpuUs(), bytes, deposits }
       }
     }
     const work = async (): Promise<void> => void (await Promise.all(Array.from({ length: load.callers }, call)))

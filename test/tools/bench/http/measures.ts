@@ -1,5 +1,4 @@
 /** Deposits over HTTP to any of three pods, which forward them to the owner: their CPU time, and a rolling deploy. */
-import { readFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { rolloutOf } from '../../../project/examples/kubernetes/manifests.js'
@@ -9,6 +8,7 @@ import { byPartition, million, storedFleet } from '../idle/fleets.js'
 import { indexAll } from '../idle/indexing.js'
 import type { Bench, Measure, Subject } from '../measure.js'
 import { sharedRounds } from '../once-per-run.js'
+import { cpuUsOf } from '../usage.js'
 import { missingJava } from '../writes.js'
 import { Service } from './service.js'
 
@@ -22,12 +22,6 @@ const slowRow = `mandate, a million entities, ${slowMegabits} Mbit/s from Kafka 
 
 async function unstored(bench: Bench, accounts: number): Promise<Stored> {
   return { stage: await defaultStage(bench, 'partition'), accounts: shrunkAccounts(bench, accounts) }
-}
-
-/** Linux counts the user and system time of a process in ticks of 10 ms. */
-function cpuUsOf(pid: number): number {
-  const afterName = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /s, '')
-  return sumOf(afterName.split(' ').slice(11, 13).map(Number)) * 10_000
 }
 
 const cpuSubject: Subject = {

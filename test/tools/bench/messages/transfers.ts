@@ -13,8 +13,13 @@ import { inMandate, type Variant } from './transfer-fleet.js'
 
 /** The row of the CPU time has the rounds of the row of the rate, if that ran before it. */
 function mandateRows(name: string, variant: Variant): Record<'rate' | 'cpu', Subject> {
-  // Release 0.5.0 has no `feed`, so that row gets no twin of another commit.
-  const row = (open: Subject['open']): Subject => ({ name, usesLibrary: !variant.usesFeed, missing: missingJava, open })
+  const row = (open: Subject['open']): Subject => ({
+    name,
+    usesLibrary: true,
+    isOptional: variant !== service,
+    missing: missingJava,
+    open,
+  })
   const start = (bench: Bench) => withFeed(bench, (feed) => inMandate(bench, feed, variant))
   const keyOf = ({ library, series }: Bench): string => `transfers ${name} ${library} ${series}`
   return {
@@ -71,8 +76,9 @@ export const transferMeasure: Measure = {
   rounds: 3,
   subjects: [
     ...mandate.map(({ rate }) => rate),
-    ...inPostgresql,
+    ...inPostgresql.map((row) => ({ ...row, isOptional: !row.name.includes('function') })),
     {
+      isOptional: true,
       name: 'Kafka Streams, exactly_once_v2, RocksDB',
       missing: missingJava,
       open: (bench) => withFeed(bench, (feed) => inStreams(bench, feed)),

@@ -1,11 +1,14 @@
 /** Installs the packages of the rivals, which the project itself does without. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { projectPath } from '../../../support/project-root.js'
 
 const folder = projectPath('test/tools/bench/rivals')
+export const requireRival: NodeJS.Require = createRequire(join(folder, 'package.json'))
+
 let outcome: { readonly failure: string | undefined } | undefined
 
 /** Installs the packages at the first call, unless they are there. Says why that failed; undefined if they are there now. */
@@ -29,7 +32,8 @@ function packagesOf(lockFile: string): Readonly<Record<string, unknown>> {
 function install(): string | undefined {
   console.error(`Installing the packages of the rivals: npm ci in ${folder} ...`)
   try {
-    execFileSync('npm', ['ci', '--no-audit', '--no-fund'], { cwd: folder, stdio: 'pipe' })
+    // Restate's package would report its installation.
+    execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder, stdio: 'pipe' })
     return undefined
   } catch (error) {
     return error instanceof Error ? error.message.trim() : String(error)
