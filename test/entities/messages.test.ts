@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { closableRuntime } from '../../src/base/closable-runtime.js'
 import { deferred } from '../../src/base/deferred.js'
+import { internalsOf } from '../../src/client/internals.js'
 import { defineEntity } from '../../src/entities/index.js'
 import { clock, cluster, durationOf, failure } from '../support/memory.js'
 import { Account, defineAccount, processOf, script, served, stateTopic, useAccounts, type Wallet } from './accounts.js'
@@ -84,7 +85,10 @@ test.each(['call', 'message'])('a wall clock that is set forward during a %s doe
 })
 
 test('an owner without messages rests between its fetches, and the first message waits for one rest at most', async () => {
-  const carol = (await served()).get('carol')
+  const owner = processOf('a')
+  // A connection in memory skips the rests between Fetches, which one to a real broker takes.
+  internalsOf(owner.client).services.connection.resting = () => undefined
+  const carol = (await served(owner)).get('carol')
   await clock.advance(10_000)
   const fetches = cluster.rule(
     {

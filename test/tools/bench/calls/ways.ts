@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { Registry } from 'prom-client'
 import type { EntityDefinition } from '../../../../src/entities/index.js'
-import { eventually } from '../../../support/eventually.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { missingServer, postgresql, redis, type ServerKind, startServer } from '../../../support/servers.js'
 import { defaultStage, memberClientOn } from '../durable/accounts.js'
@@ -115,15 +115,16 @@ export const ways: readonly Way[] = [
       const [uri, ports] = [await owner.ask('restate'), await freePorts(2)]
       const { address } = await startServer(restate(ports))
       const deposit = (account: string) => post(`http://${address}/accounts/${account}/deposit`, '1')
-      await eventually(() =>
-        post(`http://127.0.0.1:${ports[0]}/deployments`, JSON.stringify({ uri }))
-          .then(() => deposit('first'))
-          .then(
-            () => true,
-            () => false,
-          ),
-      )
-      return deposit
+      // The server listens before its partitions have leaders.
+      for (let left = 60; ; await setTimeout(500)) {
+        try {
+          await post(`http://127.0.0.1:${ports[0]}/deployments`, JSON.stringify({ uri }))
+          await deposit('first')
+          return deposit
+        } catch (error) {
+          if (--left === 0) throw error
+        }
+      }
     },
   },
 ]
