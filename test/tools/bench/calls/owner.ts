@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
 import type { AddressInfo, Server } from 'node:net'
 import { Registry } from 'prom-client'
+import { deferred } from '../../../../src/base/deferred.js'
 import { type Account, type DurableStage, largeAccount, longIdleMs, memberClientOn } from '../durable/accounts.js'
 import { cpuUs } from '../durable/callers.js'
 import { startDatabase } from '../durable/database.js'
@@ -96,6 +97,8 @@ const commands = {
   },
   restate(): Promise<string> {
     process.env.RESTATE_LOGGING = 'ERROR'
+    // The SDK needs this function of Node.js 22.
+    if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers: deferred })
     const { object, createEndpointHandler } = requireRival('@restatedev/restate-sdk')
     async function deposit(context: RestateContext, amount: number): Promise<number> {
       const state = (await context.get('state')) ?? { ...largeAccount }

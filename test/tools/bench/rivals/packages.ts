@@ -20,9 +20,12 @@ export function missingPackages(): string | undefined {
 function areInstalled(): boolean {
   const installed = join(folder, 'node_modules', '.package-lock.json')
   if (!existsSync(installed)) return false
-  // npm leaves out the project itself.
+  // npm leaves out the project itself, and the packages for other platforms.
   const { '': _project, ...wanted } = packagesOf(join(folder, 'package-lock.json'))
-  return isDeepStrictEqual(packagesOf(installed), wanted)
+  const found = packagesOf(installed)
+  return Object.entries(wanted).every(([name, one]) =>
+    name in found ? isDeepStrictEqual(found[name], one) : Object(one).optional === true,
+  )
 }
 
 function packagesOf(lockFile: string): Readonly<Record<string, unknown>> {
