@@ -14,10 +14,13 @@ export interface Headline {
 const stores = [['etcd'], ['ZooKeeper'], ['PostgreSQL'], ['redlock, not fenced', 'Redis (not fenced)']] as const
 const kafkajs = ['stock kafkajs, retries after 1 ms', 'kafkajs'] as const
 const writers = [['mandate'], ['Java client', 'Kafka’s Java client'], kafkajs, ...stores] as const
+const callers = [['mandate'], ['a PostgreSQL function', 'PostgreSQL'], ['BullMQ'], ['Restate']] as const
 const pool = ['PostgreSQL, synchronous_commit on, 512 callers, pool of 32', 'PostgreSQL'] as const
 
 export const headlines: Readonly<Record<string, readonly Headline[]>> = {
   [performancePage]: [
+    { measure: 'call-remote-all', title: 'CPU time of a call, 256 in flight', better: 'lower', rows: callers },
+    { measure: 'call-remote-one', title: 'One call at a time', better: 'lower', rows: callers },
     { measure: 'write-one', title: 'One fenced write at a time', better: 'lower', rows: writers },
     { measure: 'write-512-200b', title: 'Fenced writes, 512 in flight', better: 'higher', rows: writers },
     {
@@ -66,15 +69,6 @@ export const headlines: Readonly<Record<string, readonly Headline[]>> = {
           'PostgreSQL, synchronous_commit on, pool of 32, one call of a stored function',
           'PostgreSQL (stored function)',
         ],
-      ],
-    },
-    {
-      measure: 'call-remote-rate',
-      title: '64 callers in another process',
-      better: 'higher',
-      rows: [
-        ['mandate, a call of a method', 'a method'],
-        ['mandate, an Express route behind fleet.fetch', 'an Express route'],
       ],
     },
     {
