@@ -42,6 +42,7 @@ interface Wait {
   readonly until?: number
 }
 
+const nextTurn: Wait = { queue: 'turn' }
 const firstBatchSize = 16
 /** After a death, each message of the sole suspect's batch has to run alone. */
 const maxSuspectsInBatch = 16
@@ -91,11 +92,6 @@ export class Mailbox implements BatchOwner {
     return this.#failure === undefined ? (this.#borrowedAt ?? now) - this.#due.earliestDueAt : 0
   }
 
-  /** Call it when a further message is due. */
-  wake(): void {
-    if (this.#wait === undefined && this.#suspect === undefined) this.resume()
-  }
-
   /** Carries out the request to discard the message as soon as no update receives it. */
   discard(message: MessageKey): void {
     this.#due.discards = [...this.#due.discards, message]
@@ -114,6 +110,7 @@ export class Mailbox implements BatchOwner {
   close(): void {
     this.isClosed = true
     this.#wait?.cancel()
+    this.#context.slots.leaveQueue(this)
     this.#endTrial()
   }
 
@@ -133,7 +130,7 @@ export class Mailbox implements BatchOwner {
         wait = await this.#receiveNext()
         // A request that has come meanwhile must not wait for a pause, which may take hours.
         if (due.discards.length > 0) wait = undefined
-        if (wait === undefined && due.size > 0 && !this.isClosed && !slots.renew(this)) wait = { queue: 'turn' }
+        else if (due.size > 0) wait ??= nextTurn
       }
     }
     this.#isRunning = false
@@ -151,7 +148,7 @@ export class Mailbox implements BatchOwner {
     const state = this.trial?.state
     if (pauseMs !== undefined) this.#wait = clock.setTimer(pauseMs, () => this.#beginWait({ queue }))
     else if (state === 'alone') this.resume()
-    else if (state !== 'waiting') this.#wait = slots.enqueue(this, queue)
+    else if (state !== 'waiting') slots.enqueue(this, state === 'shared' ? 'suspect' : queue)
   }
 
   async #deleteDiscarded(message: MessageKey): Promise<Wait | undefined> {
@@ -174,7 +171,7 @@ export class Mailbox implements BatchOwner {
   /** Makes one attempt. It awaits nothing but the commit if the messages and the state are in memory. */
   async #receiveNext(): Promise<Wait | undefined> {
     const { slots, inbox, attempts: log, membership } = this.#context
-    if (this.#mustStandBack) return { queue: 'turn' }
+    if (this.#mustStandBack) return nextTurn
     const size = this.#failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
     const { erasures } = inbox
     let left = this.#due.lend(size)
@@ -232,11 +229,11 @@ export class Mailbox implements BatchOwner {
     if (until !== undefined && until > membership.brokerNow()) return { queue: 'retry', until }
     if (this.#suspect?.id !== id || !isSuspect(attempts)) this.#endTrial()
     if (isSuspect(attempts) && this.#suspect === undefined) {
-      const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait({ queue: 'turn' }))
+      const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait(nextTurn))
       this.#suspect = { id, trial: search.join(attempts, admitted) }
       health.suspects += 1
     }
-    if (this.trial?.state === 'waiting' || this.#mustStandBack) return { queue: 'turn' }
+    if (this.trial?.state === 'waiting' || this.#mustStandBack) return nextTurn
     if (this.trial !== undefined) health.reportSearch()
     return undefined
   }

@@ -56,12 +56,13 @@ export class Mailboxes {
     return (this.#byEntity.get(entity) ?? this.#pauses.get(entity))?.status
   }
 
-  /** Wakes the mailboxes of due messages while there is room. Returns the number of steps that it took. */
+  /** Gives due messages to their mailboxes while the queue takes new ones. Returns the number of steps that it took. */
   wakeDue(now: number, mostSteps: number): number {
+    const { slots } = this.#context
     let steps = 0
     for (const entity of this.inbox.admitDue(now)) {
-      if (entity !== undefined && this.#pauses.get(entity) === undefined) this.#of(entity).wake()
-      if (++steps === mostSteps || !this.#context.slots.hasRoom) break
+      if (entity !== undefined && !this.#has(entity)) slots.admit(this.#of(entity))
+      if (++steps === mostSteps || !slots.takesNew) break
     }
     return steps
   }
@@ -88,7 +89,7 @@ export class Mailboxes {
 
   /** Ends the pause of the entity's mailbox, whose failing message may be gone. */
   resume(entity: EntityName): void {
-    if (this.#byEntity.has(entity) || this.#pauses.get(entity) !== undefined) this.#of(entity).resume()
+    if (this.#has(entity)) this.#of(entity).resume()
   }
 
   /** No further `receive` begins. A running one ends with its handle. */
@@ -104,6 +105,10 @@ export class Mailboxes {
   writeLast(): Promise<void> | undefined {
     const [withdrawn, marked] = [this.#context.attempts.withdraw(), this.marks?.finish()]
     return withdrawn?.then(() => marked) ?? marked
+  }
+
+  #has(entity: EntityName): boolean {
+    return this.#byEntity.has(entity) || this.#pauses.get(entity) !== undefined
   }
 
   /** Ends the pause of a mailbox, so the caller must let that go on. */

@@ -118,7 +118,7 @@ export class Scheduler {
     let steps = 0
     for (const mailboxes of indexed) {
       // The next slot that is freed begins another round.
-      if (!this.#slots.hasRoom) return
+      if (!this.#slots.takesNew) return
       if (!mailboxes.endPauses(now, stepsPerPartition)) this.wake()
       const taken = mailboxes.wakeDue(now, stepsPerPartition)
       if (taken > 0 && this.#queue.delete(mailboxes)) this.#queue.add(mailboxes)

@@ -1,11 +1,11 @@
 /**
  * Decides which mailboxes of a member may receive now. It bounds their number, their memory and the rate of retries.
+ * A slot serves one batch, and all who wait for one share a first-come queue.
  *
  * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
  */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
-import { inMicrotask } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/loop-budget.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { Search, Workload } from './search.js'
@@ -15,22 +15,24 @@ export interface SlotHolder {
   bytes: number
   /** Set by the slots while it only waits for its commit. */
   isWriting: boolean
-  /** Called when it has got the slot for which it has queued. */
+  /** Called at its turn. It must `take` its slot at once. */
   resume(): void
 }
 
 /**
- * - `turn`: the mailbox has found no room for its next batch, or has stood back for the search for a deadly message.
- * - `retry`, `stuck`: its message has failed a few times, or many times. A pause by the retry policy counts as many.
+ * - `turn`: the queue itself.
+ * - `suspect`: goes first, because the search for a deadly message waits for it.
+ * - `retry`, `stuck`: join the queue at the rate of retries. The message has failed a few times, or many times. A pause
+ *   by the retry policy counts as many.
  */
-export type SlotQueue = 'turn' | 'retry' | 'stuck'
+export type SlotQueue = 'turn' | 'suspect' | 'retry' | 'stuck'
 
 export interface SlotsOptions {
   readonly runtime: Runtime
   readonly search: Search
   /** While functions use up the event loop, further mailboxes would only wait for it. */
   readonly budget: Pick<LoopBudget, 'isBusy'>
-  /** Called when `hasRoom` may have become true. */
+  /** Called when `takesNew` may have become true. */
   freed(): void
 }
 
@@ -38,6 +40,8 @@ export interface SlotsOptions {
 const maxCalling = 512
 /** The others only wait for their commit, and the more of them share a transaction, the less each costs. */
 const maxSlots = 2_048
+/** Further entities wait in the inbox, where they take less memory. */
+const maxNewInQueue = 2_048
 const maxBytesInSlots = 32 * 1024 * 1024
 const slowAfterMs = 1_000
 const maxSlow = 10_000
@@ -53,9 +57,12 @@ export class Slots implements Workload {
   readonly #slow = new Map<SlotHolder, number>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
     turn: new Set(),
+    suspect: new Set(),
     retry: new Set(),
     stuck: new Set(),
   }
+  /** Those in the queue that wait for their first slot. The others have no bound, or they could keep new ones out. */
+  readonly #new = new Set<SlotHolder>()
   #slowBytes = 0
   /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
   #meanBytes = 1_000_000
@@ -70,6 +77,10 @@ export class Slots implements Workload {
 
   get hasRoom(): boolean {
     return !this.#options.search.stopsOthers && !this.#isFull
+  }
+
+  get takesNew(): boolean {
+    return this.#new.size < maxNewInQueue
   }
 
   /** How many messages one batch may have now. */
@@ -94,17 +105,10 @@ export class Slots implements Workload {
 
   /** Gives the holder a slot, also if there is no room. */
   take(holder: SlotHolder): void {
-    this.#dropSlow(holder)
+    this.leaveQueue(holder)
     this.#holders.add(holder)
     this.#calling.add(holder)
     holder.isWriting = false
-  }
-
-  /** Lets the slot begin anew for a further batch. False if the holder has to queue for that. */
-  renew(holder: SlotHolder): boolean {
-    if (holder.isWriting && this.#holders.has(holder) && this.#calling.size >= maxCalling) return false
-    this.take(holder)
-    return true
   }
 
   /** Call it when the holder only waits for its commit. */
@@ -113,7 +117,7 @@ export class Slots implements Workload {
     if (this.#calling.delete(holder)) inNoCallersContext(() => this.grant())
   }
 
-  /** Frees the holder's slot, and takes it out of its queue. */
+  /** Frees the holder's slot. */
   release(holder: SlotHolder): void {
     this.#dropSlow(holder)
     this.#holders.delete(holder)
@@ -121,12 +125,23 @@ export class Slots implements Workload {
     this.grant()
   }
 
-  /** Returns the way to leave the queue. */
-  enqueue(holder: SlotHolder, queue: SlotQueue): Timer {
+  /** Call it for a holder that has had no slot yet. */
+  admit(holder: SlotHolder): void {
+    const { turn } = this.#queues
+    if (turn.size === 0 && this.hasRoom) return void holder.resume()
+    turn.add(holder)
+    this.#new.add(holder)
+  }
+
+  enqueue(holder: SlotHolder, queue: SlotQueue): void {
     this.#queues[queue].add(holder)
-    // The caller stores the result before its holder is resumed.
-    inMicrotask(() => this.grant())
-    return { cancel: () => void this.#queues[queue].delete(holder) }
+    this.grant()
+  }
+
+  leaveQueue(holder: SlotHolder): void {
+    const { turn, suspect, retry, stuck } = this.#queues
+    if (turn.delete(holder)) this.#new.delete(holder)
+    else if (!suspect.delete(holder) && !retry.delete(holder)) stuck.delete(holder)
   }
 
   noteBytes(holder: SlotHolder, bytes: number): void {
@@ -175,15 +190,19 @@ export class Slots implements Workload {
   }
 
   grant(): void {
-    const { turn, retry, stuck } = this.#queues
+    const { turn, suspect, retry, stuck } = this.#queues
     if (this.isQuiet) this.#options.search.noteQuiet()
-    while (this.hasRoom && turn.size > 0) this.#resumeFirstOf(turn)
-    while (this.hasRoom && retry.size + stuck.size > 0 && this.#takeRetry()) {
+    while (retry.size + stuck.size > 0 && this.#takeRetry()) {
       this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
-      this.#resumeFirstOf(this.#isTurnOfStuck ? stuck : retry)
+      turn.add(takeFirst(this.#isTurnOfStuck ? stuck : retry))
     }
     if (retry.size + stuck.size > 0) this.#grantLater()
-    if (this.hasRoom) this.#options.freed()
+    while (suspect.size + turn.size > 0 && this.hasRoom) {
+      const next = takeFirst(suspect.size > 0 ? suspect : turn)
+      this.#new.delete(next)
+      next.resume()
+    }
+    if (this.takesNew) this.#options.freed()
   }
 
   #takeRetry(): boolean {
@@ -200,12 +219,11 @@ export class Slots implements Workload {
       this.grant()
     })
   }
+}
 
-  #resumeFirstOf(queue: Set<SlotHolder>): void {
-    const [first] = queue
-    if (first === undefined) return
-    queue.delete(first)
-    this.take(first)
-    first.resume()
-  }
+/** The set must not be empty. */
+function takeFirst(holders: Set<SlotHolder>): SlotHolder {
+  const first = holders.values().next().value as SlotHolder
+  holders.delete(first)
+  return first
 }

@@ -5,6 +5,7 @@ import { violationsOfCalls } from './calls/checkers.js'
 import { callFaults } from './calls/faults.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
+import { violationsOfFairness } from './fairness.js'
 import { durableFaults, faults } from './faults.js'
 import { violationsOfLifecycles } from './lifecycle/checkers.js'
 import { lifecycleFaultsOf } from './lifecycle/faults.js'
@@ -44,7 +45,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
     ...violationsOfPartitions(world, ledger),
   ]
   for (const { process } of [...world.lives, ...world.calling.outsiders]) process.kill()
-  violations.push(...(await violationsOfTime(world)))
+  violations.push(...(await violationsOfTime(world)), ...(await violationsOfFairness(world)))
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   return { seed, violations, counts, story: world.story }
 }
