@@ -19,7 +19,7 @@ export interface ShapedState {
   readonly shape: number
   /** Set if the state was read from the topic, so another program may have encoded it. */
   readonly isLoaded: boolean
-  /** Why the state has the newest shape in spite of `down`. */
+  /** Why `down` has not brought the state to the oldest shape. */
   readonly whyIrreversible?: string
 }
 
@@ -90,8 +90,7 @@ function inOwnShape(settings: DurableSettings, encoded: Encoded): ShapedState {
   const { migrations, storedShape } = settings
   const newest = { encoded, shape: migrations.length, isLoaded: false }
   if (storedShape === newest.shape || typeof encoded !== 'string') return newest
-  const older = migrateDown(settings, encoded, maxBytes)
-  return typeof older === 'string' ? { encoded: older, shape: storedShape, isLoaded: false } : { ...newest, ...older }
+  return { ...migrateDown(settings, encoded, maxBytes), isLoaded: false }
 }
 
 /** @throws `SCHEMA` if the timers do not fit into one record */

@@ -1,4 +1,4 @@
-/** Reports the states that were committed in the newest shape in spite of `down`. */
+/** Reports the states that were committed in a newer shape in spite of `down`. */
 import type { Runtime } from '../../base/runtime.js'
 import type { CommittedEntity } from './committed-entity.js'
 import { type EntityNames, named } from './encoding.js'

@@ -17,7 +17,7 @@ export interface ReversibleMigration {
   readonly up: Migration
   /**
    * Undoes `up`. While the last migrations have a `down`, state is stored in the shape before them. A state that `down`
-   * and then `up` would change is stored in the newest shape, with a warning. Not allowed with a `codec`.
+   * and then `up` would change is stored in the oldest shape that keeps it, with a warning. Not allowed with a `codec`.
    */
   readonly down?: Migration | undefined
 }

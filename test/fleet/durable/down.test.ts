@@ -61,6 +61,13 @@ test.each([
   },
 )
 
+test('a state that cannot go back through all migrations is stored in the oldest shape that keeps it', async () => {
+  const a = await joined('a', { migrations: [tenfold, plus20] })
+  await clock.settle(add(a, 'acme', 1))
+  expect([await history(), a.warnings]).toEqual([[[1, { balance: 81 }]], [expect.stringContaining('in shape 1')]])
+  expect(await balanceAfter(a, { migrations: [tenfold] })).toBe(81)
+})
+
 test.each([
   [100, [0, { balance: 10 }], 0],
   [101, [1, { balance: 101 }], 1],
