@@ -60,7 +60,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
       ...['durable-export', 'durable-import'],
       ...['idle-trips', 'idle-trips-beside', 'idle-index', 'idle-eviction', 'idle-eviction-all'],
       ...['idle-share', 'idle-share-start', 'idle-share-keys', 'http-deploy-read'],
-      ...['message-transfers', 'message-transfers-cpu'],
+      ...['message-transfers', 'message-transfers-cpu', 'message-transfers-bytes'],
       ...['message-credit', 'message-lateness', 'message-backlog', 'message-pending-memory'],
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
       ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],

@@ -23,8 +23,8 @@ export interface Ledger {
   /** Default 3. */
   readonly warmUpRounds?: number
   warmedUp?(): Promise<unknown>
-  /** The CPU time of all its threads so far. */
-  cpuUs?(): Promise<number>
+  /** The total so far. */
+  used?(cost: Cost): Promise<number>
   /** Resolves when the credits of the topic's first `count` transfers are committed. */
   credited(count: number): Promise<unknown>
   balances(): Promise<ReadonlyMap<string, number>>
@@ -33,9 +33,12 @@ export interface Ledger {
   close(): Promise<unknown>
 }
 
+/** The CPU time of all threads, or the allocations. */
+export type Cost = 'cpuUs' | 'kB'
+
 export interface FedSubject extends OpenSubject {
-  /** The ledger's CPU time for a transfer in each round so far, in µs. */
-  readonly cpuSamples: readonly number[]
+  /** The ledger's costs for a transfer in each round so far. */
+  readonly costs: readonly Record<Cost, number>[]
 }
 
 const feedAccounts = 100_000
@@ -61,7 +64,7 @@ export async function withFeed(
   const producer = kafkaAt(bench.brokers).producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
   const expected = Array<number>(accounts).fill(ledger.opening)
-  const cpuSamples: number[] = []
+  const costs: Record<Cost, number>[] = []
   let [sent, rate] = [0, 1_000]
 
   function draw(): { readonly key: string; readonly value: string } {
@@ -98,9 +101,10 @@ export async function withFeed(
 
   async function run(ms: number): Promise<readonly number[]> {
     const count = Math.ceil((rate * shrunk(bench, ms)) / 1_000)
-    const cpuBefore = (await ledger.cpuUs?.()) ?? 0
+    const used = async (cost: Cost): Promise<number> => ((await ledger.used?.(cost)) ?? 0) / count
+    const [kB, cpuUs] = [await used('kB'), await used('cpuUs')]
     const found = (count / (await timeOf(count))) * 1_000
-    if (ledger.cpuUs) cpuSamples.push(((await ledger.cpuUs()) - cpuBefore) / count)
+    costs.push({ cpuUs: (await used('cpuUs')) - cpuUs, kB: (await used('kB')) - kB })
     // A shrunk round is mostly latency, and would shrink the next one further.
     rate = Math.max(1_000, found)
     await ledger.tidy?.()
@@ -109,10 +113,10 @@ export async function withFeed(
 
   for (let left = shrunk(bench, ledger.warmUpRounds ?? 3); left > 0; left--)
     await (sample === 'ms' ? oneByOne(5) : run(roundMs / 2))
-  cpuSamples.length = 0
+  costs.length = 0
   await ledger.warmedUp?.()
   return {
-    cpuSamples,
+    costs,
     round: () => (sample === 'ms' ? oneByOne(50) : run(roundMs)),
     async close() {
       const balances = await ledger.balances()

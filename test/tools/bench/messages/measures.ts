@@ -5,11 +5,12 @@ import { badEntityMeasures } from './bad-entities.js'
 import { creditMeasure } from './credit.js'
 import { latenessMeasure } from './lateness.js'
 import { namedTimerMeasures } from './named-timers.js'
-import { transferCpuMeasure, transferMeasure, transferTimeMeasure } from './transfers.js'
+import { transferBytesMeasure, transferCpuMeasure, transferMeasure, transferTimeMeasure } from './transfers.js'
 
 export const messageMeasures: readonly Measure[] = [
   transferMeasure,
   transferCpuMeasure,
+  transferBytesMeasure,
   transferTimeMeasure,
   creditMeasure,
   latenessMeasure,

@@ -6,7 +6,7 @@ import { fill } from '../durable/stored.js'
 import type { Bench } from '../measure.js'
 import { Remote } from '../remote.js'
 import { bankOn, storedBalances } from './bank.js'
-import type { Feed, Ledger } from './feed.js'
+import type { Cost, Feed, Ledger } from './feed.js'
 import type { Commands, Setup } from './transfer-member.js'
 
 export interface Variant extends Pick<Setup, 'isService' | 'usesFeed'> {
@@ -35,7 +35,7 @@ export async function inMandate(bench: Bench, feed: Feed, variant: Variant): Pro
     warmUpRounds: 2 + members.length,
     warmedUp: async () => profiles && (await Promise.all(members.map((member) => member.ask('startProfile')))),
     credited: (count) => untilCredited(members, count),
-    cpuUs: () => totalOf(members, 'cpuUs'),
+    used: (cost) => totalOf(members, cost),
     async balances() {
       const reader = await bankOn(stage)
       await using _client = reader.client
@@ -51,7 +51,7 @@ export async function inMandate(bench: Bench, feed: Feed, variant: Variant): Pro
   }
 }
 
-async function totalOf(members: Members, figure: 'credits' | 'pending' | 'cpuUs'): Promise<number> {
+async function totalOf(members: Members, figure: 'credits' | 'pending' | Cost): Promise<number> {
   return sumOf(await Promise.all(members.map((member) => member.ask(figure))))
 }
 

@@ -7,6 +7,7 @@ import type { DurableStage } from '../durable/accounts.js'
 import { cpuUs } from '../durable/callers.js'
 import { loadMetrics } from '../measure.js'
 import { obey } from '../remote.js'
+import { allocatedBytes } from '../usage.js'
 import { bankOn, pendingOf } from './bank.js'
 import type { Feed } from './feed.js'
 
@@ -47,6 +48,7 @@ const commands = {
   credits: (): number => credits,
   pending: (): number => pendingOf(bank) ?? 0,
   cpuUs: (): number => cpuUs(),
+  kB: (): number => allocatedBytes() / 1_000,
 
   async startProfile(): Promise<void> {
     profiler.connect()

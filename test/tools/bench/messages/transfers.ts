@@ -7,12 +7,12 @@ import { oncePerRun, wasDone } from '../once-per-run.js'
 import { freshName } from '../place.js'
 import { compileWithStreams } from '../streams-program.js'
 import { missingJava } from '../writes.js'
-import { type Feed, type Ledger, withFeed } from './feed.js'
+import { type Cost, type Feed, type Ledger, withFeed } from './feed.js'
 import { inPostgresql } from './postgresql.js'
 import { inMandate, type Variant } from './transfer-fleet.js'
 
-/** The row of the CPU time has the rounds of the row of the rate, if that ran before it. */
-function mandateRows(name: string, variant: Variant): Record<'rate' | 'cpu', Subject> {
+/** The row of a cost has the rounds of the row of the rate, if that ran before it. */
+function mandateRows(name: string, variant: Variant): Record<'rate' | Cost, Subject> {
   const row = (open: Subject['open']): Subject => ({
     name,
     usesLibrary: true,
@@ -22,20 +22,23 @@ function mandateRows(name: string, variant: Variant): Record<'rate' | 'cpu', Sub
   })
   const start = (bench: Bench) => withFeed(bench, (feed) => inMandate(bench, feed, variant))
   const keyOf = ({ library, series }: Bench): string => `transfers ${name} ${library} ${series}`
+  const rowOf = (cost: Cost): Subject =>
+    row(async (bench) => {
+      if (wasDone(bench, keyOf(bench))) {
+        const samples = await oncePerRun<Record<Cost, number>[]>(bench, keyOf(bench), async () => [])
+        return { round: async () => samples.splice(0).map((one) => one[cost]), close: async () => {} }
+      }
+      const { round, close, costs } = await start(bench)
+      return { round: () => round().then(() => costs.slice(-1).map((one) => one[cost])), close }
+    })
   return {
     rate: row(async (bench) => {
-      const { round, close, cpuSamples } = await start(bench)
-      const share = async () => void (await oncePerRun(bench, keyOf(bench), async () => cpuSamples))
+      const { round, close, costs } = await start(bench)
+      const share = async () => void (await oncePerRun(bench, keyOf(bench), async () => costs))
       return { round, close: () => close().then(share) }
     }),
-    cpu: row(async (bench) => {
-      if (wasDone(bench, keyOf(bench))) {
-        const samples = await oncePerRun<number[]>(bench, keyOf(bench), async () => [])
-        return { round: async () => samples.splice(0), close: async () => {} }
-      }
-      const { round, close, cpuSamples } = await start(bench)
-      return { round: () => round().then(() => cpuSamples.slice(-1)), close }
-    }),
+    cpuUs: rowOf('cpuUs'),
+    kB: rowOf('kB'),
   }
 }
 
@@ -92,7 +95,15 @@ export const transferCpuMeasure: Measure = {
   unit: 'µs',
   better: 'lower',
   rounds: 3,
-  subjects: mandate.map(({ cpu }) => cpu),
+  subjects: mandate.map(({ cpuUs }) => cpuUs),
+}
+
+export const transferBytesMeasure: Measure = {
+  ...transferCpuMeasure,
+  name: 'message-transfers-bytes',
+  title: 'The allocations of all members for a transfer of message-transfers',
+  unit: 'kB',
+  subjects: mandate.map(({ kB }) => kB),
 }
 
 export const transferTimeMeasure: Measure = {
