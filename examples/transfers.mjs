@@ -41,4 +41,4 @@ const logger = { ...console, debug() {} } // It gets the errors of methods.
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
 gracefulShutdown({ client })
 const accounts = await Account.serve({ client })
-await accounts.feed('transfers', recordFor, { groupId: 'accounts' })
+await accounts.feed('transfers', recordFor, { groupId: 'accounts', from: 'earliest' })

@@ -76,3 +76,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Messages of {{ $labels.fleet }} are over a minute late. Run mandate fleet messages."
+      - alert: MandateDeadLetters
+        expr: sum by (cluster, namespace, job, fleet, topic) (increase(mandate_feed_dead_letters_total[10m]) > 0 or (mandate_feed_dead_letters_total > 0 unless mandate_feed_dead_letters_total offset 10m))
+        labels: { severity: warning }
+        annotations:
+          summary: "The feed of {{ $labels.topic }} makes dead letters. Read their header mandate-error."

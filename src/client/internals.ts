@@ -8,11 +8,13 @@ export { batchesOf } from '../consumer/batches.js'
 export { Commits } from '../consumer/commits.js'
 export type { FeedRecord } from '../consumer/fetch/feed.js'
 export { isOtherTopic } from '../consumer/fetch/log-change.js'
+export { groupLookup } from '../consumer/group-lookup.js'
 export { messageOf, stampOf } from '../consumer/messages.js'
 export { readPlanOf } from '../consumer/options.js'
 export { type ReadOwner, warnOnce } from '../consumer/owner.js'
 export { type PassOptions, passOver } from '../consumer/partition-pass.js'
 export { Stalls } from '../consumer/stalls.js'
+export type { StoredStart } from '../consumer/start.js'
 export { tableOf } from '../consumer/table.js'
 export { parseCron, previewOf } from '../jobs/cron.js'
 export { type EncodedStamp, encodeStamp, noStamp } from '../kafka/wire/bytes/record-buffer.js'
@@ -51,6 +53,7 @@ export {
   ensureLayout,
   isEmptyTopic,
   layoutRecords,
+  maxSearches,
   readLayout,
   readTopicHead,
   stateRunbook,

@@ -32,8 +32,10 @@ import { scanPartition } from '../topics/read/scan.js'
 import { decoded, emptyRows, takeRow } from '../topics/table/rows.js'
 import { notesTopicSpec } from '../topics/topic-specs.js'
 
+/** `committedAt` is on the brokers' clock. */
+type DatedPosition = PositionRow & { readonly committedAt: number }
 /** By the name of the partition. */
-type PositionRows = ReadonlyMap<string, PositionRow>
+type PositionRows = ReadonlyMap<string, DatedPosition>
 
 /** The notes topic and the fleet topic have the same number of partitions. */
 function partitionOf(group: string): number {
@@ -115,11 +117,13 @@ export class PositionLookups {
   }
 
   async #scan(topic: string, group: string): Promise<PositionRows> {
-    const newest = emptyRows<string, PositionRow>()
+    const newest = emptyRows<string, DatedPosition>()
     const take = (records: readonly SettledRecord[]): void => {
       for (const record of records) {
         const key = record.transactional && record.key ? decoded(record.key, decodePositionKey).value : undefined
-        if (key?.group === group) takeRow(newest, nameOf(key), record, decodePositionRow)
+        if (key?.group !== group) continue
+        const committedAt = Number(record.markerTime ?? 0)
+        takeRow(newest, nameOf(key), record, (bytes) => ({ ...decodePositionRow(bytes), committedAt }))
       }
     }
     const place = { topic, partition: partitionOf(group) }

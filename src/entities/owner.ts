@@ -177,8 +177,7 @@ export class Owner {
       handle = opened
       if (work.step !== step) throw dropped
       const read = this.#readOf(request)
-      if (read !== undefined)
-        return opened.read().then((state) => work.step === step && this.#read(request, read, state))
+      if (read !== undefined) return opened.read((state) => work.step === step && this.#read(request, read, state))
       // Later, the entity may have forgotten the id of an attempt that has run.
       if (work.failure !== undefined && this.now > request.deadline + this.#host.behaviour.settings.idMs / 8)
         throw dropped

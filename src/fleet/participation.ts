@@ -23,7 +23,7 @@ import { ClaimedEntities } from './entities/claimed-entities.js'
 import type { Entities, EntitiesOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
-import { maxDueMessages } from './feeds/backpressure.js'
+import { Backpressure, maxDueMessages } from './feeds/backpressure.js'
 import { Feeds } from './feeds/feeds.js'
 import type { FeedPlan } from './feeds/options.js'
 import { type FleetLog, staleView } from './log/fleet-log.js'
@@ -386,9 +386,11 @@ export class Participation<State> {
   }
 
   #feedsOf(parts: MemberParts<State>): Feeds {
+    const [{ member, entities }, { services }] = [parts, this.#client]
+    const ownReport = () => (entities instanceof PartitionedEntities ? entities.messageReport : undefined)
     const feeds =
       [...parts.workloads].find((workload) => workload instanceof Feeds) ??
-      new Feeds(parts.member, this.#client.services, this.#shardsOf(parts), this.maxDue)
+      new Feeds(member, services, this.#shardsOf(parts), new Backpressure(member, services, this.maxDue, ownReport))
     parts.workloads.add(feeds)
     return feeds
   }

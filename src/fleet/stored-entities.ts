@@ -5,6 +5,7 @@ import type { ClientInternals } from '../client/internals.js'
 import { shapeIn, stateHeader } from '../format/fleet/state.js'
 import type { ReadMessage } from '../index.js'
 import { decodeState, type EntityNames, encodedOf, undecodable } from './durable/encoding.js'
+import { LoopBudget, shortSliceMs } from './durable/loop-budget.js'
 import type { DurableSettings } from './durable/options.js'
 import { currentState } from './durable/shapes.js'
 import { storedRecords } from './observe/stored-state.js'
@@ -33,11 +34,14 @@ export function storedEntities(
   { prefix, signal: callers }: StoredOptions,
 ): AsyncIterableIterator<StoredEntity> {
   const left = new AbortController()
+  const { runtime, settings } = client.services
+  const budget = new LoopBudget(runtime, settings.policy.leaseMs, shortSliceMs)
   async function* entities(): AsyncGenerator<StoredEntity> {
     const { signal, unlink } = linkedSignal([callers, client.closing, left.signal])
     try {
       for await (const records of storedRecords(client, fleet, { prefix, signal })) {
         for (const { entity, message } of records) {
+          while (!budget.admits(true)) await budget.nextTurn()
           signal.throwIfAborted()
           const state = stateOf(durable, { fleet, entity }, message)
           yield { name: entity, state: state instanceof Promise ? await withSignal(state, signal) : state }

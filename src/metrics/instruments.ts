@@ -16,6 +16,7 @@ export interface Instruments {
   readonly calls: Counter<'fleet' | 'method' | 'outcome'>
   readonly dormant: Counter<'fleet'>
   readonly irreversible: Counter<'fleet'>
+  readonly deadLetters: Counter<'fleet' | 'topic'>
   readonly callRefusals: Counter<'reason'>
   readonly waitingReaders: Gauge<'fleet' | 'reason'>
   readonly renewalSeconds: Histogram<'role'>
@@ -49,6 +50,11 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     calls: counter('mandate_entity_calls_total', ['fleet', 'method', 'outcome'], 'Calls that this process made.'),
     dormant: counter('mandate_dormant_entities_total', ['fleet'], 'Entities that were found owned and not served.'),
     irreversible: counter('mandate_irreversible_states_total', ['fleet'], 'Stored states that down could not undo.'),
+    deadLetters: counter(
+      'mandate_feed_dead_letters_total',
+      ['fleet', 'topic'],
+      'Records that feeds made dead letters.',
+    ),
     callRefusals: counter('mandate_call_refusals_total', ['reason'], 'Requests that the listener for calls refused.'),
     waitingReaders: new Gauge({
       name: 'mandate_shard_readers_waiting',

@@ -57,6 +57,7 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
       const startedAt = runtime.monotonicNow()
       return (settled) => recorders[name]?.(fields, settled, (runtime.monotonicNow() - startedAt) / 1_000)
     },
+    wroteDeadLetters: (feed, count) => instruments.deadLetters.inc(feed, count),
     refusedCall: (reason) => instruments.callRefusals.inc({ reason }),
     storedIrreversible: (fleet) => instruments.irreversible.inc({ fleet }),
     events: {

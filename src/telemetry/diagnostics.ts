@@ -269,6 +269,7 @@ export interface Observer extends TraceObserver {
   storedIrreversible?(fleet: string): void
   /** The listener for calls has refused a request. */
   refusedCall?(reason: string): void
+  wroteDeadLetters?(feed: { readonly fleet: string; readonly topic: string }, count: number): void
 }
 
 export interface Diagnostics {

@@ -108,7 +108,7 @@ class FakeEntityHandle<State> extends Handle<State> {
         return await leadership.send(records, options)
       },
       update: (...given) => updates?.update(...given) ?? Promise.reject(notDurableError(name)),
-      read: () => updates?.read() ?? Promise.reject(notDurableError(name)),
+      read: (use) => updates?.read(use) ?? Promise.reject(notDurableError(name)),
       renew: () => leadership.renew(),
       remainingMs: () => leadership.remainingMs(),
       closed: () => undefined,

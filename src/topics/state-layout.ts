@@ -31,7 +31,7 @@ const keyOfPartitions = utf8(partitionsKey)
 const keyOfPlacement = utf8(placementKey)
 const keyOfImport = utf8(importKey)
 /** An import has one producer id, unless Kafka forgot that id before a rerun. */
-const maxSearches = 4
+export const maxSearches = 4
 const probeBytes = 4 * 1024
 
 /** Runs one request of a longer read, and gives it its deadline. */
@@ -50,7 +50,7 @@ interface LayoutRecord {
 /** What partition 0 holds up to the first layout that counts. */
 export interface TopicHead {
   readonly layout: StateLayout | undefined
-  readonly lastImport: (ImportRecord & { readonly appendedAt: number }) | undefined
+  readonly lastImport: (ImportRecord & { readonly appendedAt: number; readonly offset: bigint }) | undefined
   /** A layout lies behind the record of an unfinished import. It does not count, but release 0.4.0 would accept it. */
   readonly hasStrayLayout: boolean
 }
@@ -166,10 +166,11 @@ export async function storeInHead(
   topic: string,
   all: readonly LayoutRecord[],
   deadline: Deadline,
+  what = 'its partition count',
 ): Promise<void> {
   const timestamp = wallNow(cluster.runtime)
   const records = all.map((record) => ({ ...record, headers: [], timestamp }))
-  await appendPlain(cluster, 'its partition count', [{ topic, partition: 0, records }], deadline)
+  await appendPlain(cluster, what, [{ topic, partition: 0, records }], deadline)
 }
 
 /** It advises a deletion only for a topic that has never held state. */
@@ -265,7 +266,7 @@ export async function readTopicHead(cluster: Cluster, topic: string, within: Wit
         if (isSameBytes(key, keyOfPlacement)) hasPlacement = value !== null
         if (isSameBytes(key, keyOfImport)) {
           const record = value === null ? undefined : decoded(decodeImportRecord, value)
-          lastImport = record && { ...record, appendedAt: Number(maxTimestamp) }
+          lastImport = record && { ...record, appendedAt: Number(maxTimestamp), offset: lastOffset }
         }
         const layout = value !== null && isSameBytes(key, keyOfPartitions) ? decoded(decodeLayout, value) : undefined
         if (layout === undefined) continue

@@ -43,8 +43,11 @@ test.each(['serve', 'connect', 'connect by name'])(
     if (how === 'connect') accounts = connected(b)
     if (how === 'connect by name') accounts = connect<typeof Account>({ client: b.client, name: 'accounts' })
     write(0, ['2', '0'])
-    const feeding = accounts.feed('in', async ({ value }) =>
-      String(value) === '0' ? undefined : numbers(Number(value)).map(() => Account.message('bob').deposit(1)),
+    const feeding = accounts.feed(
+      'in',
+      async ({ value }) =>
+        String(value) === '0' ? undefined : numbers(Number(value)).map(() => Account.message('bob').deposit(1)),
+      { from: 'earliest' },
     )
     await clock.advance(4_000)
     write(1, ['3'])
@@ -54,6 +57,14 @@ test.each(['serve', 'connect', 'connect by name'])(
     await clock.settle(Promise.all([accounts.fleet.leave(), feeding]))
   },
 )
+
+test('warns when a group without offsets meets old records', async () => {
+  const a = processOf('a')
+  write(0, ['0'])
+  void (await served(a)).feed('in', copy)
+  await until(() => values().length === 1)
+  expect(a.warnings).toEqual([expect.stringContaining("'mandate-feed-accounts' has no offset")])
+})
 
 test('a signal stops the feed, also while its function hangs, and the next feed goes on there', async () => {
   const [accounts, stop] = [await served(), new AbortController()]
@@ -75,11 +86,11 @@ test('each record counts once while members notice added partitions at different
   const [a, b, c] = [processOf('a', { kafka: link }), processOf('b'), processOf('c')]
   const all: string[] = []
   for (const one of [a, b]) {
-    void (await served(one)).feed('in', copy)
+    void (await served(one)).feed('in', copy, { from: 'earliest' })
     await trickle(all, 2, 3)
   }
   await ask({ api: 'CreatePartitions', topic: 'in', count: 5 })
-  void (await served(c)).feed('in', copy)
+  void (await served(c)).feed('in', copy, { from: 'earliest' })
   await trickle(all, 5, 14)
   expect(sorted()).toEqual(all)
   expect([a, b, c].flatMap(({ warnings }) => warnings)).toEqual([])
@@ -257,6 +268,18 @@ describe('the bound for due messages', { timeout: 60_000 }, () => {
     await clock.advance(120_000)
     expect([fed(), fleet.health().isHealthy, fleet.health().notices]).toEqual([300, true, undefined])
     expect(await clock.settle(fleet.backlog())).toMatchObject({ pending: 1, due: 0, paused: 0, mostDue: [] })
+  })
+
+  test('a restart of a lone member lets nothing more through', async () => {
+    const failing = script(() => Promise.reject(new Error('Down')))
+    write(0, numbers(1_000))
+    for (let starts = 0; starts < 3; starts++) {
+      const accounts = await served(processOf('a'), {}, Patient)
+      feedBounded(accounts, () => Account.message('bob').run(failing))
+      await clock.advance(20_000)
+      expect(fed()).toBe(bound)
+      await clock.settle(accounts.fleet.leave())
+    }
   })
 
   test('timers that are not due do not count', async () => {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { internalsOf } from '../../src/client/internals.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { MemoryNetwork } from '../../src/testing/memory-network.js'
 import { defineAccount } from '../entities/accounts.js'
@@ -57,6 +58,7 @@ const alerts = [
     '0x10 30+60x9',
     '0x10 90 150 30x7',
   ],
+  ['MandateDeadLetters', 'mandate_feed_dead_letters_total{fleet="wallets",topic="in"}', '_x15 3x5', '0x5 3x15'],
 ] as const
 
 useCluster(withOrders)
@@ -76,6 +78,8 @@ async function busyRegistry(): Promise<Registry> {
   const called = await clock.settle(defineAccount({ name: 'called' }).serve({ client: pod.client }))
   await clock.settle(called.get('carol').deposit(1))
   createTopics(1)
+  void called.feed('out', () => undefined, { deadLetters: 'orders' })
+  for (const observer of internalsOf(pod.client).services.diagnostics.observers) observer.refusedCall?.('signature')
   await openTransaction('other', { partition: 0, values: ['1'] })
   collectMetrics({ client: lead('reader', 1, copy).client, registry })
   void pod.client.schedule('job', '*/5 * * * * *', async () => {})

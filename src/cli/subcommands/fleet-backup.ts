@@ -46,7 +46,12 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
   return await withSession(flags, fleetSession, async ({ client }) => {
     let progress = 'reading the topic'
     const stop = showProgress(() => progress)
-    const { isSnapshot, skipped, termsProblem } = await exportFleet(internalsOf(client), fleet, {
+    const {
+      isSnapshot,
+      skipped,
+      termsProblem,
+      feedProblems = [],
+    } = await exportFleet(internalsOf(client), fleet, {
       isLive,
       timeoutMs,
       write,
@@ -65,6 +70,7 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
         `The backup is complete, but does not say how high the fleet's terms are, so an import on another cluster cannot raise them: ${termsProblem}`,
       )
     }
+    for (const problem of feedProblems) printMessage(problem)
     if (skipped > 0) {
       printMessage(
         `${skipped} records were left out, because no member of this release reads them: their keys are unknown, or lie in the wrong partition`,

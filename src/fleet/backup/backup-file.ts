@@ -1,7 +1,8 @@
 /** Reads a backup from its text: once to check all of it, and once more for its records. */
 import { isCoordinationError } from '../../base/errors.js'
+import type { SavedFeed } from '../../format/fleet/feed-records.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
-import type { Entry, Head, RecordEntry, SavedTerms } from './entries.js'
+import type { End, Entry, Head, RecordEntry, SavedTerms } from './entries.js'
 import { LineReader, lineError, maxLineCharacters } from './lines.js'
 
 /** Each call gives the text from its start, in pieces of any length. */
@@ -12,6 +13,7 @@ export interface CheckedBackup {
   readonly identity: string
   readonly isSnapshot: boolean
   readonly terms: SavedTerms
+  readonly feeds: readonly SavedFeed[]
   readonly lines: number
   /** The first line with a message or a timer. */
   readonly messageLine: number | undefined
@@ -32,7 +34,7 @@ export async function checkBackup(
   const againAt = new Map<string, number>()
   let head: Head | undefined
   let messageLine: number | undefined
-  let end: SavedTerms & { readonly isSnapshot: boolean } = { isSnapshot: false }
+  let end: End = { kind: 'end', isSnapshot: false }
   for await (const lines of linesOf(text, reader)) {
     for (const line of lines) {
       const entry: Entry | undefined = reader.read(line)
@@ -47,7 +49,16 @@ export async function checkBackup(
   }
   const identity = reader.finish()
   if (head === undefined) throw new Error('A backup has ended without a first line')
-  return { head, identity, isSnapshot: end.isSnapshot, terms: end, lines: reader.number, messageLine, againAt }
+  return {
+    head,
+    identity,
+    isSnapshot: end.isSnapshot,
+    terms: end,
+    feeds: end.feeds ?? [],
+    lines: reader.number,
+    messageLine,
+    againAt,
+  }
 }
 
 /** Yields the entries that count, in batches, with the number of the last line. @throws `CONFIG` if the file has changed. */

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { maxInt32 } from '../../format/bytes.js'
 import { isWithin } from '../../format/fleet/document.js'
+import { isSavedFeed, type SavedFeed } from '../../format/fleet/feed-records.js'
 import { isMessageId } from '../../format/fleet/message.js'
 import { maxIdRecords } from '../../format/fleet/state.js'
 
@@ -36,6 +37,12 @@ export interface SavedTerms {
   readonly termsBelow?: number | undefined
   /** The id of the topic whose offsets those terms are. */
   readonly fleetTopicId?: string | undefined
+}
+
+export interface End extends SavedTerms {
+  readonly kind: 'end'
+  readonly isSnapshot: boolean
+  readonly feeds?: readonly SavedFeed[] | undefined
 }
 
 export interface WithIds {
@@ -74,7 +81,7 @@ export type Entry =
   | RecordEntry
   /** The entity's earlier lines do not count. */
   | { readonly kind: 'again'; readonly entity: string }
-  | (SavedTerms & { readonly kind: 'end'; readonly isSnapshot: boolean })
+  | End
 
 type Check = (value: unknown) => boolean
 type Checks = Readonly<Record<string, Check>>
@@ -143,6 +150,7 @@ const checksByKind: Readonly<Record<Entry['kind'], Checks>> = {
     isSnapshot: (value) => typeof value === 'boolean',
     termsBelow: optional(isNumber),
     fleetTopicId: optional(isText),
+    feeds: optional(listOf(isSavedFeed)),
   },
 }
 const checks = new Map<unknown, readonly (readonly [string, Check])[]>(

@@ -1,16 +1,19 @@
 /** Writes all that a durable fleet has committed as the lines of a backup. It writes nothing to Kafka. */
-import { type ClientInternals, stateTopicSpec } from '../../client/internals.js'
+import { type ClientInternals, type FeedRecord, stateTopicSpec } from '../../client/internals.js'
+import type { FeedSource, FeedStart } from '../../format/fleet/feed-records.js'
 import { markKey } from '../../format/fleet/mark.js'
 import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
 import { parseFleetName } from '../../format/fleet/names.js'
 import { wayOf } from '../../format/fleet/state.js'
 import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import { feedRecordIn } from '../feeds/start-rules.js'
 import { checkSameTopic, openPasses } from '../observe/stored-state.js'
 import { hasChanged } from './changes.js'
 import { backupVersion, entryText } from './entries.js'
 import { LineWriter } from './lines.js'
 import { partitionEntries } from './partition-export.js'
+import { saveFeeds } from './saved-feeds.js'
 import { FleetTerms } from './terms.js'
 
 export interface ExportOptions {
@@ -31,6 +34,8 @@ export interface Exported {
   readonly skipped: number
   /** Why the backup does not say how high the fleet's terms are. */
   readonly termsProblem?: string | undefined
+  /** Why it lacks the offsets of feeds. */
+  readonly feedProblems?: readonly string[]
 }
 
 const writeCharacters = 256 * 1024
@@ -60,13 +65,19 @@ export async function exportFleet(client: ClientInternals, name: string, options
     unwritten = ''
     return options.write(text)
   }
+  const feedRecords: (FeedSource | FeedStart)[] = []
+  const other = (record: FeedRecord): void => {
+    const ofFeed = feedRecordIn(record)
+    if (ofFeed === undefined) skipped += 1
+    else feedRecords.push(ofFeed)
+  }
   const spec = stateTopicSpec(settings, fleet, false)
   const follower = await services.follow(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
   try {
     const id = messageIdOf(runtime.randomBytes(messageIdBytes))
     const layout = { placement: wayOf(pass), partitions, startedAt: Math.floor(runtime.wallNow()) }
     await options.write(writer.line(entryText({ kind: 'backup', version: backupVersion, id, fleet, ...layout })))
-    const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, skipped: () => skipped++ }
+    const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, other }
     for (let partition = 0; partition < partitionCount; partition++) {
       for await (const texts of partitionEntries(source, partition)) {
         for (const text of texts) {
@@ -83,12 +94,16 @@ export async function exportFleet(client: ClientInternals, name: string, options
   } finally {
     follower.close()
   }
+  // The check for changes comes later, so it also proves that these offsets fit the entities.
+  const { feeds, problems: feedProblems } = await saveFeeds(client, feedRecords, timeoutMs)
   let isSnapshot = true
   for (const [partition, end] of (await ends()).entries()) isSnapshot &&= !(await isChanged(partition, end))
   await checkSameTopic(services, fleet, pass)
   if (!isSnapshot && !isLive) return { isSnapshot, skipped }
   const saved = await new FleetTerms(client, fleet, timeoutMs).save()
   const [terms, termsProblem] = typeof saved === 'string' ? [{}, saved] : [saved, undefined]
-  await options.write(writer.line(entryText({ kind: 'end', isSnapshot, ...terms })))
-  return { isSnapshot, skipped, termsProblem }
+  await options.write(
+    writer.line(entryText({ kind: 'end', isSnapshot, ...terms, ...(isSnapshot && feeds.length > 0 && { feeds }) })),
+  )
+  return { isSnapshot, skipped, termsProblem, feedProblems }
 }

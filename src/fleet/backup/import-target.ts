@@ -11,7 +11,7 @@ import {
   type TopicHead,
 } from '../../client/internals.js'
 import { utf8 } from '../../format/bytes.js'
-import { encodeImportRecord, importKey } from '../../format/fleet/import-record.js'
+import { encodeImportRecord, type ImportOrigin, importKey } from '../../format/fleet/import-record.js'
 import { parseMessageKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { readingOf } from '../../kafka/requests/at-leader.js'
@@ -136,10 +136,10 @@ export class ImportTarget {
   }
 
   /** Call it when all records are committed. Members read the layout without regard to transactions, so it is in none. */
-  async release({ partitions }: HeldTarget): Promise<void> {
+  async release({ partitions }: HeldTarget, origin: ImportOrigin): Promise<void> {
     const layout = layoutRecords({ partitions, isByPartition: this.#options.isByPartition })
     await this.#ownImport(partitions)
-    await this.#store([this.#record(partitions, true), ...layout])
+    await this.#store([this.#record(partitions, true, origin), ...layout])
   }
 
   /** This read covers all imported records of partition 0, so the timeout applies to each request. */
@@ -171,8 +171,15 @@ export class ImportTarget {
     throw this.#joinedError()
   }
 
-  #record(partitions: number, isDone: boolean): { readonly key: Uint8Array; readonly value: Uint8Array } {
-    return { key: utf8(importKey), value: utf8(encodeImportRecord({ file: this.#options.file, partitions, isDone })) }
+  #record(
+    partitions: number,
+    isDone: boolean,
+    origin?: ImportOrigin,
+  ): { readonly key: Uint8Array; readonly value: Uint8Array } {
+    return {
+      key: utf8(importKey),
+      value: utf8(encodeImportRecord({ file: this.#options.file, partitions, isDone, origin })),
+    }
   }
 
   #ask<T>(question: (deadline: Deadline) => Promise<T>): Promise<T> {

@@ -22,8 +22,8 @@ export interface PartitionSource extends Pick<CutOptions, 'follower' | 'deadline
   readonly partitions: number
   /** The values of timers that may wait for their turn, in characters. More of them take further passes. */
   readonly timerCharacters: number
-  /** Called for a record that no member reads: one with an unknown key, or in another partition than its entity. */
-  skipped(): void
+  /** Called for a record that belongs to no entity, or lies in another partition than its entity. */
+  other(record: FeedRecord): void
 }
 
 interface Timer {
@@ -89,7 +89,7 @@ async function* cutEntries(
       const named = parseEntityKey(fleet, key)
       const name = named?.kind === 'state' ? key : Buffer.from(named?.entity ?? '')
       if (named === undefined || keyPartition(name, partitions) !== partition) {
-        source.skipped()
+        source.other(record)
         continue
       }
       const entry = entryOf(cut, named, record)

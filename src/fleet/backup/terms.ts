@@ -93,7 +93,8 @@ export class FleetTerms {
   }
 }
 
-function reasonOf(error: unknown): string {
+/** @throws an error that must end the command */
+export function reasonOf(error: unknown): string {
   if (!isCoordinationError(error) || error.code === 'CLOSED') throw error
   return error.message
 }

@@ -177,9 +177,9 @@ export class Cell implements WritesOwner {
     })
   }
 
-  /** Resolves with a copy of a committed state that was the newest at some time during this call. It joins no queue. */
-  async read(): Promise<object> {
-    const { settings } = this.#context
+  /** Calls `use` with a copy of a committed state that was the newest at some time during this call. It joins no queue. */
+  async read<T>(use: (state: object) => T): Promise<T> {
+    const { settings, budget } = this.#context
     const { storage } = this
     await storage.commit([], [])
     let { committed } = this.#writes
@@ -188,7 +188,12 @@ export class Cell implements WritesOwner {
       const loaded = await storage.load(Number.POSITIVE_INFINITY)
       committed = this.#writes.committed ?? committedEntity(settings, storage.names, loaded)
     }
-    return await currentState(settings, storage.names, committed.state)
+    while (!budget.admits(true)) await budget.nextTurn()
+    const state = currentState(settings, storage.names, committed.state)
+    if (!(state instanceof Promise)) return use(state)
+    const decoded: object = await state
+    while (!budget.admits(true)) await budget.nextTurn()
+    return use(decoded)
   }
 
   /** Never rejects. The update has taken effect, so a failure of the callback must not tell its caller otherwise. */

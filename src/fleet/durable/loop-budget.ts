@@ -8,7 +8,8 @@
 import { Notifier } from '../../base/notifier.js'
 import { nextTurnOf, type Runtime } from '../../base/runtime.js'
 
-const longestSliceMs = 200
+/** For a loop that runs beside the entities, whose calls wait for a slice at each round trip. */
+export const shortSliceMs = 20
 /** Each round trip of a renewal, and of the transaction before it, may have to wait for a slice. */
 const slicesPerLease = 40
 const firstWindow = 16
@@ -28,7 +29,7 @@ export class LoopBudget {
   #busyUntil = Number.NEGATIVE_INFINITY
   #isAdmitting = false
 
-  constructor(runtime: Runtime, leaseMs: number) {
+  constructor(runtime: Runtime, leaseMs: number, longestSliceMs = 200) {
     this.#runtime = runtime
     this.#sliceMs = Math.min(longestSliceMs, leaseMs / slicesPerLease)
   }

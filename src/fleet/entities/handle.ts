@@ -83,7 +83,7 @@ export interface HandleTools {
   readonly term: bigint
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
-  read(): Promise<object>
+  read<T>(use: (state: object) => T): Promise<T>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -156,12 +156,13 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     return this.run(undefined, change, noOptions)
   }
 
-  /** Resolves with a copy of the last committed state. It waits for no update. */
-  async read(): Promise<object> {
-    const state = await this.#tools.read()
-    // A member keeps its token when it gives an entity away.
-    if (this.#ended !== undefined) throw this.endError
-    return state
+  /** Calls `use` with a copy of the last committed state. It waits for no update. */
+  read<T>(use: (state: object) => T): Promise<T> {
+    return this.#tools.read((state) => {
+      // A member keeps its token when it gives an entity away.
+      if (this.#ended !== undefined) throw this.endError
+      return use(state)
+    })
   }
 
   get call(): MethodCall | undefined {

@@ -448,9 +448,9 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
-  read(): Promise<object> {
+  read<T>(use: (state: object) => T): Promise<T> {
     this.#cell ??= this.#keeper.durables?.cellOf(this)
-    return this.#cell?.read() ?? Promise.reject(notDurableError(this.name))
+    return this.#cell?.read(use) ?? Promise.reject(notDurableError(this.name))
   }
 
   dropState(): boolean {

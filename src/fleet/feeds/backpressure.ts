@@ -4,6 +4,7 @@ import { withSignal } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
+import type { MessageReport } from '../../format/fleet/message-report.js'
 import type { Membership } from '../member/membership.js'
 import { DueEstimate } from './due-estimate.js'
 
@@ -11,6 +12,8 @@ import { DueEstimate } from './due-estimate.js'
 export const maxDueMessages = 500_000
 const refreshEveryMs = 500
 const longPauseMs = 300_000
+/** The part of the bound that a process may send before it knows the backlog. */
+const blindShare = 0.01
 
 export class Backpressure {
   readonly #services: Services
@@ -22,11 +25,11 @@ export class Backpressure {
   #refreshedAt = Number.NEGATIVE_INFINITY
   #alertedAt = Number.NEGATIVE_INFINITY
 
-  constructor(member: Membership, services: Services, maxDue: number) {
+  constructor(member: Membership, services: Services, maxDue: number, ownReport: () => MessageReport | undefined) {
     this.#services = services
     this.#fleet = member.fleet
     this.#maxDue = maxDue
-    this.#estimate = new DueEstimate(member)
+    this.#estimate = new DueEstimate(member, ownReport)
   }
 
   get notice(): string | undefined {
@@ -57,7 +60,7 @@ export class Backpressure {
     this.#waiting.push(waiter)
     try {
       while (this.#waiting[0] !== waiter) await withSignal(this.#left.wait(), signal)
-      while (!this.#hasRoom()) await sleep(runtime, refreshEveryMs, signal)
+      while (!this.#hasRoom(count)) await sleep(runtime, refreshEveryMs, signal)
     } finally {
       this.#waiting.splice(this.#waiting.indexOf(waiter), 1)
       this.#left.notify()
@@ -78,8 +81,9 @@ export class Backpressure {
     return now - (this.#waiting[0]?.since ?? now)
   }
 
-  #hasRoom(): boolean {
+  #hasRoom(wanted: number): boolean {
     this.refresh()
-    return this.#estimate.count < this.#maxDue
+    const { count, isInformed } = this.#estimate
+    return isInformed ? count < this.#maxDue : count + wanted <= blindShare * this.#maxDue
   }
 }

@@ -1,38 +1,63 @@
-/** Decides which errors of a feed's function make a dead letter, and builds that record. Pure. */
-import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+/** Builds and reports the dead letters of one feed in one process. */
+
+import { thrownMessage } from '../../base/errors.js'
 import { errorTextOf } from '../../format/fleet/attempts.js'
 import type { GuardedRecord } from '../../index.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { FedRecord } from './options.js'
 
-const networkCode = /^(ECONN|EHOST|ENET|ETIMEDOUT$|EPIPE$|ENOTFOUND$|EAI_AGAIN$|UND_ERR_(SOCKET|\w+_TIMEOUT)$)/
-/** Causes may form a cycle. */
-const maxCauses = 8
+export interface BadRecord {
+  readonly record: FedRecord
+  readonly error: unknown
+}
+
+/** `keyed` is `whole`, with the origin as the key of a record that has none. `short` has only the origin and the error. */
+export type LetterForm = 'whole' | 'keyed' | 'short'
+
 /** With our headers, a record of this size still fits Kafka's default limit. */
 const maxCopiedBytes = 1_000_000
 
-/** False if the error or one of its causes tells of an outage, or of a reader that cannot handle a valid record. */
-export function isFaultOfRecord(error: unknown, depth = 0): boolean {
-  if (typeof error !== 'object' || error === null || depth > maxCauses) return true
-  if (isCoordinationError(error, 'SCHEMA')) return error.incompatible !== true
-  // `message` throws `CONFIG` for a bad name or delay.
-  if (isCoordinationError(error)) return error.code === 'CONFIG' || error.code === 'FORMAT'
-  const { retriable, name, code, cause } = error as Readonly<Record<string, unknown>>
-  const isOutage = retriable === true || name === 'TimeoutError' || (typeof code === 'string' && networkCode.test(code))
-  return !isOutage && isFaultOfRecord(cause, depth + 1)
-}
+export class DeadLetters {
+  /** A compacted topic refuses a record without a key, and each refusal aborts a transaction. */
+  usualForm: LetterForm = 'whole'
+  readonly #topic: string
+  readonly #feed: { readonly fleet: string; readonly topic: string }
+  readonly #diagnostics: Diagnostics
+  #count = 0
 
-export function deadLetterOf(topic: string, record: FedRecord, error: unknown): GuardedRecord {
-  const { key, value, headers } = record
-  const origin = {
-    'mandate-origin-topic': record.topic,
-    'mandate-origin-partition': String(record.partition),
-    'mandate-origin-offset': record.offset,
-    'mandate-error': errorTextOf(thrownMessage(error)),
+  constructor(topic: string, feed: { readonly fleet: string; readonly topic: string }, diagnostics: Diagnostics) {
+    this.#topic = topic
+    this.#feed = feed
+    this.#diagnostics = diagnostics
+    // An alert on the counter's increase sees the first letter only if it has seen 0.
+    this.#measure(0)
   }
-  const bytes = [key, value, ...Object.entries(headers).flat(2)].reduce((sum, part) => sum + (part?.length ?? 0), 0)
-  const letter =
-    bytes > maxCopiedBytes
-      ? { value: '', headers: { ...origin, 'mandate-omitted-bytes': String(bytes) } }
-      : { key, value, headers: { ...headers, ...origin } }
-  return { topic, messages: [letter] }
+
+  letterOf({ record, error }: BadRecord, form: LetterForm = this.usualForm): GuardedRecord {
+    const { topic, partition, offset, key, value, headers } = record
+    const origin = {
+      'mandate-origin-topic': topic,
+      'mandate-origin-partition': String(partition),
+      'mandate-origin-offset': offset,
+      'mandate-error': errorTextOf(thrownMessage(error)),
+    }
+    const ownKey = form === 'whole' ? null : `${topic}-${partition}@${offset}`
+    const bytes = [key, value, ...Object.entries(headers).flat(2)].reduce((sum, part) => sum + (part?.length ?? 0), 0)
+    const letter =
+      form === 'short' || bytes > maxCopiedBytes
+        ? { key: ownKey, value: '', headers: { ...origin, 'mandate-omitted-bytes': String(bytes) } }
+        : { key: key ?? ownKey, value, headers: { ...headers, ...origin } }
+    return { topic: this.#topic, messages: [letter] }
+  }
+
+  noteWritten({ record: { topic, partition, offset }, error }: BadRecord): void {
+    this.#measure(1)
+    if (!Number.isInteger(Math.log2(++this.#count))) return
+    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${errorTextOf(thrownMessage(error))}`
+    this.#diagnostics.alert({ fleet: this.#feed.fleet, err: error }, message)
+  }
+
+  #measure(count: number): void {
+    for (const observer of this.#diagnostics.observers) observer.wroteDeadLetters?.(this.#feed, count)
+  }
 }

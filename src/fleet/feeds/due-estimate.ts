@@ -2,7 +2,7 @@
  * Estimates how many messages are due on the fullest member: what it has reported, and all that this process has sent
  * too recently to be in that report. No I/O.
  */
-import type { DueEntity } from '../../format/fleet/message-report.js'
+import type { DueEntity, MessageReport } from '../../format/fleet/message-report.js'
 import { loadOf } from '../log/fleet-view.js'
 import { partitionsOwnedBy } from '../log/partitions.js'
 import type { Membership } from '../member/membership.js'
@@ -20,7 +20,10 @@ const reportedAfterMs = tickMs + 1_000
 const longestMoveMs = 60_000
 
 export class DueEstimate {
-  readonly #member: Pick<Membership, 'log' | 'isExpired'>
+  /** False from the start until all partitions were counted once, or there is no report to wait for. */
+  isInformed = false
+  readonly #ownReport: () => MessageReport | undefined
+  readonly #member: Pick<Membership, 'member' | 'log' | 'isExpired'>
   #fullest: Fullest | undefined
   /** Messages in flight, and those of `#settled` and `#recent`. */
   #unreported = 0
@@ -29,8 +32,9 @@ export class DueEstimate {
   readonly #recent: { readonly at: number; readonly count: number }[] = []
   #incompleteSince: number | undefined
 
-  constructor(member: Pick<Membership, 'log' | 'isExpired'>) {
+  constructor(member: Pick<Membership, 'member' | 'log' | 'isExpired'>, ownReport: () => MessageReport | undefined) {
     this.#member = member
+    this.#ownReport = ownReport
   }
 
   get count(): number {
@@ -65,28 +69,34 @@ export class DueEstimate {
   refresh(now: number): void {
     if (this.#settled > 0) this.#recent.push({ at: now, count: this.#settled })
     this.#settled = 0
-    const { fullest, counted } = this.#survey()
+    const { fullest, counted, owned } = this.#survey()
     this.#incompleteSince = counted === this.#member.log.view.partitions ? undefined : (this.#incompleteSince ?? now)
     // The messages of a partition that moves are in no report, and its next owner must hold them all.
     const isBlind =
       this.#incompleteSince !== undefined && (counted === 0 || now - this.#incompleteSince < longestMoveMs)
     if (!isBlind || (fullest?.due ?? 0) > (this.#fullest?.due ?? 0)) this.#fullest = fullest
+    this.isInformed ||= !isBlind || (owned === 0 && now - (this.#incompleteSince ?? now) >= longestMoveMs)
     if (isBlind) return
     while (now - (this.#recent[0]?.at ?? now) >= reportedAfterMs) this.#unreported -= this.#recent.shift()?.count ?? 0
   }
 
-  #survey(): { readonly fullest: Fullest | undefined; readonly counted: number } {
+  #survey(): { readonly fullest: Fullest | undefined; readonly counted: number; readonly owned: number } {
     const { view } = this.#member.log
     let fullest: Fullest | undefined
-    let counted = 0
+    let [counted, owned] = [0, 0]
     for (const member of view.members.newest.keys()) {
-      const report = loadOf(view, member)?.messages
-      if (report === undefined || this.#member.isExpired(member)) continue
+      if (this.#member.isExpired(member)) continue
+      const share = partitionsOwnedBy(view, member) ?? 0
+      owned += share
+      // A member publishes its first report only after some seconds.
+      const report =
+        member === this.#member.member && !this.isInformed ? this.#ownReport() : loadOf(view, member)?.messages
+      if (report === undefined) continue
       // Release 0.5.0 reports no `due`. Its `pending` cannot stand in, because that includes timers.
       const { due = 0, mostDue = [], partitions } = report
-      counted += Math.min(partitions, partitionsOwnedBy(view, member) ?? 0)
+      counted += Math.min(partitions, share)
       if (due > (fullest?.due ?? 0)) fullest = { member, due, mostDue }
     }
-    return { fullest, counted }
+    return { fullest, counted, owned }
   }
 }

@@ -3,22 +3,29 @@
  *
  * The name of a shard does not depend on their number. So a partition has one reader, also while members disagree on that.
  */
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, isPermanent, isRetriableTransport, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
+import { Stalls } from '../../client/internals.js'
 import { partitionCountOf } from '../../kafka/requests/partition-count.js'
+import { LoopBudget, shortSliceMs } from '../durable/loop-budget.js'
 import { leftError } from '../member/member.js'
 import type { Membership } from '../member/membership.js'
 import type { Shard } from '../shards/shard.js'
 import { defineSet } from '../shards/shard-set.js'
 import type { Shards } from '../shards/shards.js'
-import { Backpressure } from './backpressure.js'
+import type { Backpressure } from './backpressure.js'
+import { DeadLetters } from './dead-letters.js'
 import type { FeedPlan } from './options.js'
-import { PartitionFeed } from './partition-feed.js'
+import { type FeedContext, PartitionFeed } from './partition-feed.js'
+import { preparePosition } from './position.js'
+import { Witnesses } from './witnesses.js'
 
 const recountEveryMs = 10_000
 const retryMs = 1_000
+/** Outlasts the pause before a failed shard starts again. */
+const failureMs = 30_000
 
 export class Feeds {
   readonly longestWait: undefined
@@ -28,31 +35,41 @@ export class Feeds {
   readonly #backpressure: Backpressure
   readonly #running = new Set<PartitionFeed>()
   readonly #closed = new AbortController()
+  readonly #budget: LoopBudget
+  readonly #stalls: Stalls
+  /** The last error of a shard that a restart is unlikely to cure. */
+  #failure: { readonly text: string; readonly until: number } | undefined
 
-  constructor(member: Membership, services: Services, shards: Shards, maxDue: number) {
+  constructor(member: Membership, services: Services, shards: Shards, backpressure: Backpressure) {
     this.#member = member
     this.#services = services
     this.#shards = shards
-    this.#backpressure = new Backpressure(member, services, maxDue)
+    this.#backpressure = backpressure
+    this.#budget = new LoopBudget(services.runtime, member.leaseMs, shortSliceMs)
+    this.#stalls = new Stalls({ fleet: member.fleet }, services.runtime, services.diagnostics)
   }
 
   get problem(): string | undefined {
-    return [...this.#running].find(({ problem }) => problem !== undefined)?.problem ?? this.#backpressure.problem
+    if (this.#services.runtime.monotonicNow() < (this.#failure?.until ?? 0)) return this.#failure?.text
+    return [...this.#running, this.#stalls, this.#backpressure].find(({ problem }) => problem !== undefined)?.problem
   }
 
   get notice(): string | undefined {
     return this.#backpressure.notice
   }
 
-  /** Never resolves. @throws as `Shards.lead`; `REFUSED` if a topic does not exist at the start */
+  /** Never resolves. @throws as `Shards.lead`; `REFUSED` if a topic does not exist at the start; as `preparePosition` */
   async run(plan: FeedPlan, stopped: AbortSignal | undefined): Promise<void> {
     const { topic, deadLetters, read } = plan
     const { signal, unlink } = linkedSignal([stopped, this.#closed.signal])
     try {
       if (deadLetters !== undefined) await this.#count(deadLetters, signal, 'Write')
       const first = await this.#count(topic, signal)
-      const ofAdded: FeedPlan = { ...plan, read: { ...read, from: 'earliest' } }
-      const work = (shard: Shard): Promise<void> => this.#work(shard.number < first ? plan : ofAdded, shard)
+      const context = this.#contextOf(plan)
+      const position = { ...context, groupId: read.groupId, count: first, stalls: this.#stalls }
+      const adopt = await this.#persist(() => preparePosition(position, signal), signal)
+      const ofAdded: FeedContext = { ...context, read: { ...read, from: 'earliest' } }
+      const work = (shard: Shard): Promise<void> => this.#work(shard.number < first ? context : ofAdded, shard, adopt)
       for (let count = first; ; ) count = await this.#lead(topic, count, work, signal)
     } finally {
       unlink()
@@ -109,26 +126,50 @@ export class Feeds {
     }
   }
 
-  /** Waits through an outage. */
-  async #count(topic: string, signal: AbortSignal, operation: 'Read' | 'Write' = 'Read'): Promise<number> {
+  #count(topic: string, signal: AbortSignal, operation: 'Read' | 'Write' = 'Read'): Promise<number> {
     const services = this.#services
-    for (; ; await sleep(services.runtime, retryMs, signal)) {
-      const deadline = services.cluster.deadline(1, signal)
+    return this.#persist(
+      () =>
+        partitionCountOf(services, topic, Number.POSITIVE_INFINITY, services.cluster.deadline(1, signal), operation),
+      signal,
+    )
+  }
+
+  /** Waits through an outage. */
+  async #persist<T>(step: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (; ; await sleep(this.#services.runtime, retryMs, signal)) {
       try {
-        return await withSignal(
-          partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, operation),
-          signal,
-        )
+        return await withSignal(step(), signal)
       } catch (error) {
-        if (!isCoordinationError(error, 'TRANSPORT') || !error.retriable) throw error
+        if (!isRetriableTransport(error)) throw error
       }
     }
   }
 
-  async #work(plan: FeedPlan, shard: Shard): Promise<void> {
-    const context = { ...plan, services: this.#services, fleet: this.#member.fleet, backpressure: this.#backpressure }
+  #contextOf({ deadLetters, ...plan }: FeedPlan): FeedContext {
+    const [services, { fleet }] = [this.#services, this.#member]
+    const letters =
+      deadLetters === undefined
+        ? undefined
+        : new DeadLetters(deadLetters, { fleet, topic: plan.topic }, services.diagnostics)
+    const witnesses = new Witnesses(services, fleet)
+    return { ...plan, services, fleet, letters, witnesses, backpressure: this.#backpressure, budget: this.#budget }
+  }
+
+  async #work(context: FeedContext, shard: Shard, adopt: (shard: Shard) => Promise<void>): Promise<void> {
     const feed = new PartitionFeed(context, shard)
     this.#running.add(feed)
-    await feed.run().finally(() => this.#running.delete(feed))
+    try {
+      await adopt(shard)
+      await feed.run()
+    } catch (error) {
+      if (isPermanent(error) && !shard.signal.aborted) {
+        const text = `The feed has stopped in ${context.topic}-${shard.number}: ${thrownMessage(error)}`
+        this.#failure = { text, until: this.#services.runtime.monotonicNow() + failureMs }
+      }
+      throw error
+    } finally {
+      this.#running.delete(feed)
+    }
   }
 }

@@ -40,12 +40,24 @@ export interface FeedPlan {
 
 /** @throws `CONFIG` */
 export function feedPlanOf(fleet: FleetName, topic: string, toMessages: ToMessages, options: FeedOptions): FeedPlan {
-  // The bare name of the fleet may be the group of other consumers, whose offsets would make the feed skip records.
-  const { groupId = `mandate-feed-${fleet}`, from = 'earliest', maxMessages, deadLetters } = options
+  const { groupId = defaultGroupOf(fleet), from, maxMessages, deadLetters } = options
   const read = { groupId, from, maxMessages }
   readPlanOf('shard.read', [topic], read)
   checkValue('toMessages', toMessages, aFunction)
   if (deadLetters !== undefined) checkTopicName(deadLetters, 'deadLetters')
   if (deadLetters === topic) throw badValueError('deadLetters', topic, 'another topic than the one that the feed reads')
   return { topic, toMessages, read, deadLetters }
+}
+
+/** The bare name of the fleet may be the group of other consumers, whose offsets would make the feed skip records. */
+export function defaultGroupOf(fleet: string): string {
+  return `mandate-feed-${fleet}`
+}
+
+export function fedRecordOf(
+  topic: string,
+  partition: number,
+  { key, value, headers, offset, timestamp, attributes }: ConsumedMessage,
+): FedRecord {
+  return { topic, partition, key, value, headers, offset, timestamp, attributes }
 }

@@ -1,47 +1,46 @@
-/** The work of one shard of a feed: turns the records of its partition into messages, and commits them with the offsets. */
+/** The work of one shard of a feed: runs the user's function for each record of its partition, until that has a result. */
+
 import { thrownMessage } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
-import { sleep } from '../../base/runtime.js'
-import type { MessageRecord, Services } from '../../client/internals.js'
-import type { FleetName } from '../../format/fleet/names.js'
-import { stateTopic } from '../../format/fleet/state.js'
-import type { GuardedOffsets, GuardedRecord } from '../../index.js'
-import { backoffMs } from '../../kafka/requests/retry.js'
+import type { LoopBudget } from '../durable/loop-budget.js'
 import type { Batch, Shard } from '../shards/shard.js'
-import type { Backpressure } from './backpressure.js'
-import { deadLetterOf, isFaultOfRecord } from './dead-letters.js'
-import type { FedMessages, FedRecord, FeedPlan } from './options.js'
+import { type Fault, faultOf } from './faults.js'
+import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
+import { Hold } from './hold.js'
+import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
+import type { Probe, Witnesses } from './witnesses.js'
 
-export interface FeedContext extends FeedPlan {
-  readonly services: Services
-  readonly fleet: FleetName
-  readonly backpressure: Backpressure
+export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'> {
+  readonly budget: LoopBudget
+  readonly witnesses: Witnesses
 }
 
-const pauses = { firstMs: 100, longestMs: 10_000 }
+interface Failure {
+  readonly error: unknown
+  readonly fault: Fault
+}
+
 /** A slow function must not hold back the messages of a batch's first records until it has seen thousands more. */
 const commitEveryMs = 1_000
-/** A record that takes longer, with its retries, makes the member unhealthy. */
-const patienceMs = { failing: 5_000, running: 60_000 }
+/** Bounds the memory of a function that returns many messages for each record. */
+const maxUnsent = 5_000
 
 export class PartitionFeed {
   readonly #context: FeedContext
   readonly #shard: Shard
-  #unsent: GuardedRecord[] = []
-  /** Set while a record waits for the user's promise, or for a retry. */
-  #held: { readonly record: FedRecord; readonly since: number; failure?: string } | undefined
+  readonly #writer: FeedWriter
+  readonly #hold: Hold
   #commitAt = 0
 
   constructor(context: FeedContext, shard: Shard) {
     this.#context = context
     this.#shard = shard
+    this.#writer = new FeedWriter(context, shard)
+    this.#hold = new Hold(context.services, context.fleet)
   }
 
   get problem(): string | undefined {
-    if (this.#held === undefined) return undefined
-    const { record, since, failure } = this.#held
-    if (this.#now - since < patienceMs[failure === undefined ? 'running' : 'failing']) return undefined
-    return failure ?? `${stopText(record)} has not settled for a minute; give what it awaits a timeout`
+    return this.#writer.hold.problem ?? this.#hold.problem
   }
 
   async run(): Promise<void> {
@@ -53,89 +52,95 @@ export class PartitionFeed {
   }
 
   async #feed({ topic, partition, messages, offsets }: Batch): Promise<void> {
+    const { budget } = this.#context
     this.#commitAt = this.#now + commitEveryMs
-    for (const { key, value, headers, offset, timestamp, attributes } of messages) {
-      const record = { topic, partition, key, value, headers, offset, timestamp, attributes }
+    for (const message of messages) {
+      if (this.#writer.size >= maxUnsent || this.#now >= this.#commitAt) await this.#commit(message.offset)
+      while (!budget.admits(true)) await budget.nextTurn()
+      if (this.#shard.signal.aborted) return await this.#commit(message.offset)
+      const record = fedRecordOf(topic, partition, message)
       const attempt = this.#attempt(record)
       if (attempt === undefined) continue
-      await this.#persist(record, attempt)
-      if (this.#now >= this.#commitAt) await this.#commitBefore(BigInt(offset) + 1n)
+      this.#hold.begin(record)
+      for (let failure = await attempt; failure !== undefined; ) failure = await this.#afterFailure(record, failure)
+      this.#hold.end()
     }
-    await this.#commit(offsets)
+    await this.#commit(String(offsets.topics[0]?.partitions[0]?.offset))
   }
 
-  /** Undefined if the function has returned its messages at once, so that such a record costs no promise. */
-  #attempt(record: FedRecord): Promise<void> | undefined {
+  /** Returns a promise only if the function does. */
+  #attempt(record: FedRecord): Failure | undefined | Promise<Failure | undefined> {
     const { toMessages } = this.#context
     try {
       const result = toMessages(record)
-      if (!isThenable(result)) return void this.#add(result)
-      return withSignal(Promise.resolve(result), this.#shard.signal).then((messages) => this.#add(messages))
+      if (isThenable(result)) return this.#await(record, result)
+      if (result !== undefined && result !== null) this.#writer.add({ record, output: result })
+      return undefined
     } catch (error) {
-      return Promise.reject(error)
+      return { error, fault: faultOf(error, record) === 'outage' ? 'outage' : 'record' }
     }
   }
 
-  /** Resolves when the record has its messages, or its dead letter. */
-  async #persist(record: FedRecord, first: Promise<void>): Promise<void> {
-    const { services, fleet, deadLetters } = this.#context
-    const { signal } = this.#shard
-    this.#held = { record, since: this.#now }
-    for (let failures = 0; ; failures++) {
-      try {
-        await (failures === 0 ? first : this.#attempt(record))
-        break
-      } catch (error) {
-        signal.throwIfAborted()
-        const isBad = isFaultOfRecord(error)
-        if (isBad && deadLetters !== undefined) {
-          this.#add(deadLetterOf(deadLetters, record, error))
-          break
-        }
-        const remedy = isBad ? '; correct the function, or set deadLetters' : ' until the cause is gone'
-        this.#held.failure = `${stopText(record)} threw: ${thrownMessage(error)}. The record is tried again${remedy}`
-        if (Number.isInteger(Math.log2(failures + 1)))
-          services.diagnostics.alert({ fleet, err: error }, this.#held.failure)
-      }
-      await this.#commitBefore(BigInt(record.offset))
-      await sleep(services.runtime, backoffMs(services.runtime, failures, pauses), signal)
+  async #await(record: FedRecord, result: PromiseLike<FedMessages>): Promise<Failure | undefined> {
+    try {
+      const output = (await withSignal(Promise.resolve(result), this.#shard.signal)) ?? []
+      if (countOf(output) === 0) return undefined
+      this.#writer.add({ record, output })
+      return void this.#context.witnesses.remember(record)
+    } catch (error) {
+      this.#shard.signal.throwIfAborted()
+      return { error, fault: faultOf(error, record) }
     }
-    this.#held = undefined
   }
 
-  #add(messages: FedMessages): void {
-    if (isList(messages)) for (const message of messages) this.#unsent.push(message)
-    else if (messages !== undefined && messages !== null) this.#unsent.push(messages)
+  /** Makes a dead letter, or tries the record again after a pause. Resolves with the next failure, if there is one. */
+  async #afterFailure(record: FedRecord, first: Failure): Promise<Failure | undefined> {
+    const hasLetters = this.#context.letters !== undefined
+    const failure = hasLetters && first.fault === 'unknown' ? await this.#examine(record, first) : first
+    if (failure === undefined) return undefined
+    const { error, fault } = failure
+    if (hasLetters && fault === 'record') return void this.#writer.add({ record, error })
+    if (this.#writer.size > 0) await this.#commit(record.offset)
+    const remedy =
+      hasLetters || fault === 'outage' ? ' until the cause is gone' : '; correct the function, or set deadLetters'
+    await this.#hold.pause(
+      `its function threw: ${thrownMessage(error)}. The record is tried again${remedy}`,
+      error,
+      this.#shard.signal,
+      fault === 'unknown' ? this.#context.witnesses.msLeft : undefined,
+    )
+    return await this.#attempt(record)
   }
 
-  async #commitBefore(offset: bigint): Promise<void> {
-    if (this.#unsent.length === 0) return
-    const { topic, read } = this.#context
-    const partitions = [{ partition: this.#shard.number, offset }]
-    await this.#commit({ consumerGroupId: read.groupId, topics: [{ topic, partitions }] })
+  /** The record is bad if it fails between two witnesses. With only one, an outage could have begun or ended in between. */
+  async #examine(record: FedRecord, first: Failure): Promise<Failure | undefined> {
+    const { witnesses } = this.#context
+    const works = (): Promise<boolean> => witnesses.areFound(record, (other) => this.#probe(other), this.#shard.signal)
+    if (witnesses.givesUp()) return { ...first, fault: 'record' }
+    if (!(await works())) return first
+    const again = await this.#attempt(record)
+    return again?.fault === 'unknown' && (await works()) ? { ...again, fault: 'record' } : again
   }
 
-  async #commit(offsets: GuardedOffsets): Promise<void> {
-    const { services, fleet, topic, backpressure } = this.#context
-    const [records, own] = [this.#unsent, stateTopic(services.settings.topic, fleet)]
-    this.#unsent = []
-    // Anything but a record is left for `send` to refuse.
-    const isForFleet = (one?: Partial<MessageRecord>): boolean => one?.fleet === fleet || one?.topic === own
-    const count = records.filter(isForFleet).length
-    const send = (): Promise<unknown> => this.#shard.send(records, { offsets })
-    await (count === 0 ? send() : backpressure.admit(topic, count, this.#shard.signal, send))
+  async #probe(record: FedRecord): ReturnType<Probe> {
+    const { toMessages, budget } = this.#context
+    while (!budget.admits(true)) await budget.nextTurn()
+    try {
+      const result = toMessages(record)
+      const output = isThenable(result) ? await withSignal(Promise.resolve(result), this.#shard.signal) : undefined
+      return countOf(output) > 0 ? 'witness' : 'silent'
+    } catch (error) {
+      this.#shard.signal.throwIfAborted()
+      return faultOf(error, record) === 'record' ? 'silent' : 'failed'
+    }
+  }
+
+  async #commit(next: string): Promise<void> {
+    await this.#writer.commit(next)
     this.#commitAt = this.#now + commitEveryMs
   }
-}
-
-function stopText({ topic, partition, offset }: FedRecord): string {
-  return `The feed has stopped at offset ${offset} of ${topic}-${partition}, because its function`
 }
 
 function isThenable(result: FedMessages | PromiseLike<FedMessages>): result is PromiseLike<FedMessages> {
   return typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then === 'function'
-}
-
-function isList(messages: FedMessages): messages is readonly GuardedRecord[] {
-  return Array.isArray(messages)
 }

@@ -2,6 +2,7 @@
 import { maxInt32 } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn } from './document.js'
+import { isSavedFeed, type SavedFeed } from './feed-records.js'
 
 export interface ImportRecord {
   /** The identity of the backup. */
@@ -10,20 +11,39 @@ export interface ImportRecord {
   readonly partitions: number
   /** A finished import keeps its record, because a replica that was away may miss a tombstone. */
   readonly isDone: boolean
+  /** Set by a finished import, from release 0.7.0 on. */
+  readonly origin?: ImportOrigin | undefined
+}
+
+/** The fields of the backup from which the fleet's feeds learn where to begin. */
+export interface ImportOrigin {
+  readonly fleet: string
+  readonly startedAt: number
+  readonly feeds: readonly SavedFeed[]
 }
 
 /** It lies in partition 0. Members take any key that begins with `/i` for that of an id record. */
 export const importKey = '/backup'
 
-export function encodeImportRecord({ file, partitions, isDone }: ImportRecord): string {
-  return JSON.stringify({ version: formatVersion, file, partitions, isDone })
+export function encodeImportRecord({ file, partitions, isDone, origin }: ImportRecord): string {
+  return JSON.stringify({ version: formatVersion, file, partitions, isDone, origin })
 }
 
 /** @throws `FORMAT` */
 export function decodeImportRecord(bytes: Uint8Array): ImportRecord {
   const document = documentIn('import', bytes)
-  const { file, isDone } = document.fields
+  const { file, isDone, origin } = document.fields
   if (typeof file !== 'string') throw document.refusal('file', 'it is no text')
   if (typeof isDone !== 'boolean') throw document.refusal('isDone', 'it is neither true nor false')
-  return { file, partitions: integerIn(document, 'partitions', 1, maxInt32), isDone }
+  return {
+    file,
+    partitions: integerIn(document, 'partitions', 1, maxInt32),
+    isDone,
+    ...(isOrigin(origin) && { origin }),
+  }
+}
+
+function isOrigin(value: unknown): value is ImportOrigin {
+  const { fleet, startedAt, feeds } = Object(value)
+  return typeof fleet === 'string' && typeof startedAt === 'number' && Array.isArray(feeds) && feeds.every(isSavedFeed)
 }

@@ -619,10 +619,7 @@ export class Follower {
       if (batch.lastOffset < position) continue
       if (batch.undecodable !== undefined) followed.reader.undecodable(batch.baseOffset, batch.undecodable)
       this.#noteAbort(followed, batch)
-      for (const record of settleBatch(followed.open, batch, now)) {
-        record.markerTime = batch.maxTimestamp
-        settled.push(record)
-      }
+      for (const record of settleBatch(followed.open, batch, now)) settled.push(record)
       position = batch.lastOffset + 1n
       followed.lastFetchedEpoch = batch.partitionLeaderEpoch
     }

@@ -20,7 +20,7 @@ export interface SettledRecord {
   readonly leaderEpoch: number
   /** Milliseconds since 1970 on the broker's clock; undefined unless the broker stamped it at append. */
   readonly appendTime: bigint | undefined
-  /** The timestamp of its marker, or of its own batch outside a transaction. The follower sets it. */
+  /** The timestamp of its marker, or of its own batch outside a transaction. */
   markerTime?: bigint | undefined
 }
 
@@ -60,7 +60,9 @@ export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receive
   open.delete(batch.producerId)
   if (batch.control === 'abort') return []
   // Most transactions have one batch, and `flatMap` copies slowly.
-  return batches.length === 1 ? (batches[0]?.records ?? []) : batches.flatMap(({ records }) => records)
+  const committed = batches.length === 1 ? (batches[0]?.records ?? []) : batches.flatMap(({ records }) => records)
+  for (const record of committed) record.markerTime = batch.maxTimestamp
+  return committed
 }
 
 /** The open batches that `settleBatch` will drop for this batch. */
@@ -105,6 +107,6 @@ function received(record: FetchedRecord, batch: FetchedBatch, receivedAt: number
     receivedAt,
     leaderEpoch: batch.partitionLeaderEpoch,
     appendTime: batch.logAppendTime ? batch.maxTimestamp : undefined,
-    markerTime: undefined,
+    markerTime: batch.transactional ? undefined : batch.maxTimestamp,
   }
 }

@@ -23,7 +23,7 @@ export interface Site {
   /** The coordination topic. */
   readonly topic: string
   readonly name: string
-  /** The topic of deposits, and its consumer group. */
+  /** The topic of deposits. */
   readonly feed: string
 }
 
@@ -79,19 +79,9 @@ export async function serve(
   const fleet: Fleet<undefined, Account> = new Fleet({ client, name: site.name, durable })
   await fleet.join()
   const stop = new AbortController()
-  const feeding = fleet.lead(
-    'deposits',
-    1,
-    async (shard) => {
-      for await (const { messages, offsets } of shard.read(site.feed, { groupId: site.feed, from: 'earliest' })) {
-        await shard.send(
-          messages.map(({ value }) => fleet.message(String(value), { amount: deposit })),
-          { offsets },
-        )
-      }
-    },
-    { signal: stop.signal },
-  )
+  const feeding = fleet.feed(site.feed, ({ value }) => fleet.message(String(value), { amount: deposit }), {
+    signal: stop.signal,
+  })
   const patient = { timeout: rounds(120_000, 600_000), interval: rounds(200, 3_000) }
   const audit = async (): Promise<void> => {
     if (books === undefined) return

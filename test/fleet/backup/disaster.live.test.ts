@@ -6,6 +6,7 @@ import { stateTopic } from '../../../src/format/fleet/state.js'
 import { fleetPartitions } from '../../../src/format/fleet/topic.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import { sectionOf } from '../../project/docs/pages.js'
+import { consumerGroups } from '../../support/consumer-groups.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { rounds, tell } from '../../support/form.js'
 import { useAdmin } from '../../support/live.js'
@@ -81,7 +82,7 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
         }
         for (const { brokers } of [source, moved]) await makeTopics(brokers, [{ topic: feed, numPartitions: 1 }])
         await shell.run(`mandate init --durable ${name} --placement partition --state-partitions 8`)
-        await feedDeposits(source, accounts)
+        for (const site of [source, moved]) await feedDeposits(site, accounts)
         await age(source, 1_000n)
         const atBackup = await serve(source, { deposits: accounts, payments: 0 })
         expect(await refusals('until the backup', atBackup)).toBe(0)
@@ -90,7 +91,6 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
         const held = { entities: accounts, messages: some + 1, timers: namedTimers + some, dueTimers: some }
 
         await follow('## Back up a fleet')
-        const [offsets] = await admin().fetchOffsets({ groupId: feed, topics: [feed] })
         await limitProducers(secondBroker, rounds(48, 256) * 1024)
         const copy = await follow('## Copy a fleet')
         await limitProducers(secondBroker, undefined)
@@ -113,7 +113,6 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
 
         const restore = await follow('## Restore a fleet')
         expect(JSON.parse(restore.stdout)).toMatchObject({ ...held, terms: 'above-source' })
-        await admin().setOffsets({ groupId: feed, topic: feed, partitions: offsets?.partitions ?? [] })
         for (const site of [renamed, moved])
           expect(await sendPayments(site, topicOf(site), 1)).toBeLessThan(readOfSource + 2_000)
         books.payments += 1
@@ -121,6 +120,17 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
         expect(await refusals('throughout', restored)).toBe(0)
         expect(await refusals('throughout', atDisaster), 'the old owners').toBe(atDisaster.size)
 
+        // The group of the old name is ahead of the backup.
+        await shell.run(
+          commandsOf('## Restore a fleet')
+            .replace('accounts-2', 'accounts --state-partitions 16')
+            .replaceAll('accounts', name),
+        )
+        await serve(source, { ...books, payments: books.payments - 1 })
+
+        const refusal = await serve(moved, books).catch((error) => error)
+        expect(refusal).toMatchObject({ code: 'CONFIG', message: expect.stringContaining('another cluster') })
+        await consumerGroups(refusal.message.split('`')[1].replace('BROKER', secondBroker).split(' ').slice(1))
         // The second cluster knows only of the terms until the backup.
         expect(await refusals('until the backup', await serve(moved, books))).toBe(0)
         await follow('### Keep the terms rising', Math.max(...[...restored.values()].map(Number)))

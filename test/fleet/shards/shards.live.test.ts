@@ -1,17 +1,13 @@
 /** Shards beside stock kafkajs, on the dev broker and on real brokers. `test/project/examples/billing` kills and freezes processes. */
-import { execFile } from 'node:child_process'
-import { delimiter, join } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { aborted } from '../../support/aborted.js'
+import { consumerGroups } from '../../support/consumer-groups.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
 import { kinds } from '../../support/kinds.js'
-import { projectPath } from '../../support/project-root.js'
-import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { describeWithKafka, describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { Pipeline, underLoad } from './pipeline.js'
 
@@ -152,23 +148,6 @@ if (isLongForm) {
   })
 }
 
-/** Runs the class behind `kafka-consumer-groups.sh`. */
-async function describeGroup(brokers: readonly string[], groupId: string): Promise<string> {
-  const run = promisify(execFile)
-  const folder = projectPath('build', 'kafka-tools')
-  const artifact = `-Dartifact=org.apache.kafka:kafka-tools:${defaultKafkaVersion}`
-  await run('mvn', [
-    '-q',
-    '-B',
-    '-f',
-    projectPath('test/tools/brokers/pom.xml'),
-    'dependency:copy',
-    artifact,
-    `-DoutputDirectory=${folder}`,
-  ])
-  const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-  const jars = [join(folder, `kafka-tools-${defaultKafkaVersion}.jar`), classpath].join(delimiter)
-  const command = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand'
-  const flags = ['--bootstrap-server', brokers.join(), '--describe', '--group', groupId, '--timeout', '60000']
-  return (await run(java, ['-cp', jars, command, ...flags])).stdout
+function describeGroup(brokers: readonly string[], groupId: string): Promise<string> {
+  return consumerGroups(['--bootstrap-server', brokers.join(), '--describe', '--group', groupId])
 }

@@ -1,0 +1,50 @@
+/** Tells by an error of a feed's function whether the record is at fault. Pure. */
+import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+import type { FedRecord } from './options.js'
+
+/** `unknown` leaves it to witnesses. */
+export type Fault = 'record' | 'outage' | 'unknown'
+
+const networkCode = /^(ECONN|EHOST|ENET|ETIMEDOUT$|EPIPE$|ENOTFOUND$|EAI_AGAIN$|UND_ERR_(SOCKET|\w+_TIMEOUT)$)/
+/** Causes may form a cycle. */
+const maxCauses = 8
+
+/** A reader that cannot handle a valid record counts as an outage. */
+export function faultOf(error: unknown, record: Pick<FedRecord, 'value'>, depth = 0): Fault {
+  if (typeof error !== 'object' || error === null || depth > maxCauses) return 'unknown'
+  const { retriable, name, code, cause, status, message } = error as Readonly<Record<string, unknown>>
+  // A registry that has lost its data, or a proxy before it, also gives 404.
+  if (isOfRegistry(error)) return status === 404 ? 'unknown' : 'outage'
+  if (isCoordinationError(error)) return isOfBadValue(error) ? 'record' : 'outage'
+  if (retriable === true || name === 'TimeoutError' || (typeof code === 'string' && networkCode.test(code)))
+    return 'outage'
+  const ofCause = faultOf(cause, record, depth + 1)
+  if (ofCause !== 'unknown') return ofCause
+  return retriable === false || (name === 'SyntaxError' && !isOfOtherJson(String(message), record))
+    ? 'record'
+    : 'unknown'
+}
+
+/** Whether the library has refused a value, such as the name of an entity. */
+export function isOfBadValue(error: unknown): boolean {
+  if (isCoordinationError(error, 'SCHEMA')) return error.incompatible !== true
+  return isCoordinationError(error, 'CONFIG') || isCoordinationError(error, 'FORMAT')
+}
+
+/** `@kafkajs/confluent-schema-registry` throws its `ResponseError` for a refused connection too. */
+function isOfRegistry(error: object): boolean {
+  return (
+    isCoordinationError(error, 'REGISTRY') ||
+    (Reflect.get(error, 'name') === 'ResponseError' && 'unauthorized' in error)
+  )
+}
+
+/** `response.json()` throws a `SyntaxError` at the error page of a service that is down. */
+function isOfOtherJson(message: string, { value }: Pick<FedRecord, 'value'>): boolean {
+  try {
+    JSON.parse(String(value))
+  } catch (own) {
+    if (thrownMessage(own) === message) return false
+  }
+  return message.includes('JSON')
+}

@@ -1,0 +1,191 @@
+/**
+ * Ties the offsets of a feed to its fleet. It records the group for backups, and adopts the offsets of an imported backup once.
+ *
+ * An adoption commits the offset, then stores a `FeedStart`, and only then reads. A crash between those steps is harmless.
+ */
+
+import {
+  groupLookup,
+  maxSearches,
+  passOver,
+  readTopicHead,
+  type Services,
+  type Stalls,
+  storeInHead,
+  type TopicHead,
+} from '../../client/internals.js'
+import { encodeFeedRecord, type FeedSource, type FeedStart, startCovers } from '../../format/fleet/feed-records.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import { stateTopic } from '../../format/fleet/state.js'
+import { topicIdOf } from '../../kafka/requests/source.js'
+import type { Shard } from '../shards/shard.js'
+import { decideStart, feedRecordIn, isAdded, type StartFacts, savedOffset, unknownStartError } from './start-rules.js'
+
+export interface PositionContext {
+  readonly services: Services
+  readonly fleet: FleetName
+  readonly topic: string
+  readonly groupId: string
+  /** The number of the topic's partitions. */
+  readonly count: number
+  readonly stalls: Stalls
+}
+
+interface Imported extends PositionContext {
+  readonly lastImport: NonNullable<TopicHead['lastImport']>
+}
+
+/**
+ * Returns the step that a shard takes before it reads. No partition begins unless all can, so that an operator may reset the
+ * whole topic.
+ *
+ * @throws `CONFIG` if an offset is unknown; `TRANSPORT`
+ */
+export async function preparePosition(
+  context: PositionContext,
+  signal: AbortSignal,
+): Promise<(shard: Shard) => Promise<void>> {
+  const {
+    services: { cluster },
+    topic,
+    groupId,
+    count,
+  } = context
+  const { lastImport } = await readTopicHead(
+    cluster,
+    stateTopicOf(context),
+    (request) => request(cluster.deadline(2, signal)),
+    maxSearches,
+  )
+  const imported = lastImport && { ...context, lastImport }
+  const unadopted = imported && (await offsetsToAdopt(imported, [...Array(count).keys()], signal))
+  await store(context, [{ kind: 'source', topic, groupId, isImported: imported !== undefined }], signal)
+  return async (shard) => {
+    const { number: partition } = shard
+    if (imported === undefined || !unadopted?.has(partition)) return
+    // Another member may have owned the shard meanwhile.
+    const offset = (await offsetsToAdopt(imported, [partition], shard.signal)).get(partition)
+    if (offset === undefined) return
+    await shard.send([], {
+      offsets: { consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition, offset }] }] },
+    })
+    await storeStarts(context, [partition], shard.signal)
+  }
+}
+
+/** Stores the starts of the partitions that have nothing to adopt. */
+async function offsetsToAdopt(
+  context: Imported,
+  all: readonly number[],
+  signal: AbortSignal,
+): Promise<Map<number, bigint>> {
+  const { services, fleet, topic, groupId } = context
+  const facts = await factsOf(context, await unstarted(context, all, signal), signal)
+  // The group may have moved because another member has started meanwhile.
+  const open = new Set(await unstarted(context, [...facts.keys()], signal))
+  const offsets = new Map<number, bigint>()
+  for (const [partition, known] of facts) {
+    if (!open.has(partition)) continue
+    const decision = decideStart(known)
+    if (decision.kind === 'refuse') throw unknownStartError(known, { topic, partition }, decision.why)
+    if (decision.kind === 'adopt') offsets.set(partition, decision.offset)
+    else if (typeof known.offset === 'bigint' && known.offset !== known.stored?.offset) {
+      services.diagnostics.alert(
+        { fleet },
+        `The feed begins in ${topic}-${partition} at offset ${known.stored?.offset} and not at the backup's ${known.offset}, because the group '${groupId}' was reset or has been used since the import`,
+      )
+    }
+  }
+  await storeStarts(
+    context,
+    [...open].filter((partition) => !offsets.has(partition)),
+    signal,
+  )
+  return offsets
+}
+
+async function factsOf(
+  context: Imported,
+  partitions: readonly number[],
+  signal: AbortSignal,
+): Promise<Map<number, StartFacts>> {
+  const {
+    services,
+    fleet,
+    topic,
+    groupId,
+    lastImport: { origin, appendedAt: importedAt },
+  } = context
+  const saved = origin?.feeds.find((feed) => feed.topic === topic)
+  const noteStall = context.stalls.track(undefined, topic)
+  const lookup = groupLookup(services, { topic, groupId, signal, noteStall })
+  try {
+    const starts = await Promise.all(partitions.map(lookup.start))
+    const ids = { clusterId: services.metadata.clusterId, topicId: topicIdOf(services.cluster, topic) }
+    const entries = partitions.map(async (partition, at): Promise<[number, StartFacts]> => {
+      const [earliest, latest, committedAt] = await Promise.all([
+        lookup.bound(partition, 'earliest'),
+        lookup.bound(partition, 'latest'),
+        lookup.committedAt(partition),
+      ])
+      const offset = savedOffset(saved, { ...ids, partition, earliest, latest })
+      const ofGroup = { stored: starts[at], committedAt, isAdded: isAdded(starts, partition) }
+      return [partition, { fleet, groupId, importedAt, origin, saved, offset, ...ofGroup }]
+    })
+    return new Map(await Promise.all(entries))
+  } finally {
+    noteStall(undefined)
+  }
+}
+
+/** The starts lie close behind the import, so this read is short however much the fleet has written since. */
+async function unstarted(
+  context: Imported,
+  partitions: readonly number[],
+  signal: AbortSignal,
+): Promise<readonly number[]> {
+  const { services, fleet, topic, lastImport } = context
+  let left = partitions
+  if (left.length === 0) return left
+  for await (const records of passOver(services, 0, {
+    topic: stateTopicOf(context),
+    subject: { fleet },
+    signal,
+    from: lastImport.offset,
+  })) {
+    for (const start of records.map(feedRecordIn)) {
+      if (start?.kind === 'start') left = left.filter((partition) => !startCovers(start, topic, partition))
+    }
+    if (left.length === 0) break
+  }
+  return left
+}
+
+async function storeStarts(context: PositionContext, numbers: readonly number[], signal: AbortSignal): Promise<void> {
+  const { topic, count: partitions } = context
+  if (numbers.length > 0)
+    await store(
+      context,
+      numbers.map((partition) => ({ kind: 'start', topic, partition, partitions })),
+      signal,
+    )
+}
+
+function store(
+  context: PositionContext,
+  records: readonly (FeedSource | FeedStart)[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { cluster } = context.services
+  return storeInHead(
+    cluster,
+    stateTopicOf(context),
+    records.map(encodeFeedRecord),
+    cluster.deadline(1, signal),
+    'the record of a feed',
+  )
+}
+
+function stateTopicOf({ services, fleet }: PositionContext): string {
+  return stateTopic(services.settings.topic, fleet)
+}

@@ -1,0 +1,93 @@
+/** Decides where the feed of an imported fleet begins in one partition. Pure. */
+
+import { coordinationError } from '../../base/errors.js'
+import { dateOf } from '../../base/runtime.js'
+import { shellWord } from '../../base/shell-word.js'
+import { type FeedRecord, isOtherTopic, type StoredStart } from '../../client/internals.js'
+import { decodeFeedRecord, type FeedSource, type FeedStart, type SavedFeed } from '../../format/fleet/feed-records.js'
+import type { ImportOrigin } from '../../format/fleet/import-record.js'
+import type { TopicPartition } from '../../kafka/requests/at-leader.js'
+import { nameOf } from '../../kafka/requests/source.js'
+import { decoded } from '../../topics/table/rows.js'
+import { defaultGroupOf } from './options.js'
+
+export interface StartFacts {
+  readonly fleet: string
+  readonly groupId: string
+  readonly importedAt: number
+  /** Undefined after an import by release 0.6.0 or an earlier one. */
+  readonly origin: ImportOrigin | undefined
+  readonly saved: SavedFeed | undefined
+  /** The backup's offset, or why it has none that is of use. */
+  readonly offset: bigint | string
+  readonly stored: StoredStart | undefined
+  /** When a shard last committed to the group. */
+  readonly committedAt: number | undefined
+  readonly isAdded: boolean
+}
+
+export type StartDecision =
+  /** The group's offset fits the fleet. */
+  | { readonly kind: 'keep' }
+  | { readonly kind: 'adopt'; readonly offset: bigint }
+  | { readonly kind: 'refuse'; readonly why: string }
+
+interface InputPartition {
+  readonly clusterId: string | undefined
+  readonly topicId: string | undefined
+  readonly partition: number
+  readonly earliest: bigint
+  readonly latest: bigint
+}
+
+const keep = { kind: 'keep' } as const
+
+export function decideStart(facts: StartFacts): StartDecision {
+  const { fleet, groupId, origin, offset, stored, committedAt } = facts
+  // Our readers commit the count of partitions, so an offset without one is an operator's choice.
+  if (stored !== undefined && stored.firstPartitions === undefined) return keep
+  if (stored !== undefined && (committedAt ?? 0) > facts.importedAt) {
+    // An older release may have fed this fleet since.
+    const isShared = facts.saved?.groupId === groupId && origin?.fleet !== fleet && stored.offset !== offset
+    return isShared
+      ? { kind: 'refuse', why: `its group has moved since, perhaps for the fleet '${origin?.fleet}'` }
+      : keep
+  }
+  if (typeof offset === 'bigint') return { kind: 'adopt', offset }
+  return (stored === undefined ? facts.isAdded : isAsAtBackup(facts)) ? keep : { kind: 'refuse', why: offset }
+}
+
+function isAsAtBackup({ fleet, groupId, origin, committedAt = Number.POSITIVE_INFINITY }: StartFacts): boolean {
+  if (origin === undefined) return true
+  const isOfEarlierCopy = origin.fleet !== fleet && groupId === defaultGroupOf(fleet)
+  return !isOfEarlierCopy && committedAt <= origin.startedAt
+}
+
+/** The field `offset` of `StartFacts`. */
+export function savedOffset(saved: SavedFeed | undefined, input: InputPartition): bigint | string {
+  const text = saved === undefined ? null : saved.offsets[input.partition]
+  if (saved === undefined || text === null) return 'its backup has no offset for that partition'
+  if (saved.clusterId !== input.clusterId) return 'the offsets of its backup are those of another cluster'
+  if (isOtherTopic(saved.topicId, input.topicId)) return 'the topic was created again after its backup'
+  const offset = BigInt(text ?? 0)
+  return offset >= input.earliest && offset <= input.latest
+    ? offset
+    : `the partition no longer has the offset ${offset} of its backup`
+}
+
+/** Whether the offsets of other partitions prove that this one was added after the group began to read. */
+export function isAdded(stored: readonly (StoredStart | undefined)[], partition: number): boolean {
+  return stored.some((start) => (start?.firstPartitions ?? Number.POSITIVE_INFINITY) <= partition)
+}
+
+export function unknownStartError({ fleet, groupId, origin }: StartFacts, place: TopicPartition, why: string): Error {
+  const time = origin === undefined ? 'TIME' : dateOf(origin.startedAt).toISOString()
+  const command = `kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${place.topic} --reset-offsets --to-datetime ${time} --execute`
+  const message = `The feed does not know where to begin in ${nameOf(place)}, because '${fleet}' was imported, and ${why}. To begin at the time of the backup, run \`${command}\`. That may repeat or skip records; see docs/operations/backup.md#tell-a-feed-where-to-begin`
+  return coordinationError('CONFIG', message, { option: 'groupId' })
+}
+
+/** Undefined for any other record of a state topic. */
+export function feedRecordIn({ key, value }: FeedRecord): FeedSource | FeedStart | undefined {
+  return key && value ? decoded(value, (bytes) => decodeFeedRecord(key, bytes)).value : undefined
+}

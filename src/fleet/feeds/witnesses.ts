@@ -1,0 +1,101 @@
+/**
+ * Tells a bad record from an outage, where the error does not: it runs the feed's function for other records.
+ *
+ * A *witness* is a record for which the function's promise gives a message. One that the function skips proves nothing.
+ */
+
+import { linkedSignal, withSignal } from '../../base/linked-signal.js'
+import { type FeedRecord, messageOf, passOver, type Services } from '../../client/internals.js'
+import type { ConsumedMessage } from '../../index.js'
+import { retryListOffset } from '../../kafka/requests/at-leader.js'
+import { untilAborted } from '../../kafka/requests/retry.js'
+import { type FedRecord, fedRecordOf } from './options.js'
+
+/** Runs the function, and drops its result. */
+export type Probe = (record: FedRecord) => Promise<'witness' | 'failed' | 'silent'>
+
+const rememberedCount = 3
+/** While the function has never succeeded, an outage and a run of bad records look the same. */
+const patienceMs = { lone: 30_000, run: 15 * 60_000 }
+/** So many offsets before a record, and at the end of its partition, hold further candidates. */
+const nearOffsets = 8n
+/** A read waits for open transactions. */
+const readMs = 2_000
+
+export class Witnesses {
+  readonly #services: Services
+  readonly #fleet: string
+  /** The newest ones, of all partitions. */
+  readonly #remembered: FedRecord[] = []
+  #successes = 0
+  /** The first record that has failed while there was no witness. */
+  #doubt: { readonly record: FedRecord; readonly since: number; isLone: boolean } | undefined
+
+  constructor(services: Services, fleet: string) {
+    this.#services = services
+    this.#fleet = fleet
+  }
+
+  /** The time until `givesUp`. */
+  get msLeft(): number {
+    if (this.#successes > 0 || this.#doubt === undefined) return Number.POSITIVE_INFINITY
+    const { since, isLone } = this.#doubt
+    return Math.max(0, Math.floor(since + patienceMs[isLone ? 'lone' : 'run'] - this.#services.runtime.monotonicNow()))
+  }
+
+  remember(record: FedRecord): void {
+    this.#remembered[this.#successes++ % rememberedCount] = record
+  }
+
+  /** Whether the function now works for another record than this failing one. @throws the signal's reason */
+  async areFound(record: FedRecord, probe: Probe, signal: AbortSignal): Promise<boolean> {
+    for (const witness of this.#remembered) if ((await probe(witness)) === 'witness') return true
+    this.#doubt ??= { record, since: this.#services.runtime.monotonicNow(), isLone: true }
+    const doubt = this.#doubt
+    doubt.isLone &&= doubt.record.partition === record.partition && doubt.record.offset === record.offset
+    for (const other of await this.#neighboursOf(record, signal)) {
+      const result = await probe(other)
+      if (result === 'failed') doubt.isLone = false
+      if (result !== 'witness') continue
+      this.remember(other)
+      return true
+    }
+    return false
+  }
+
+  /** Whether a failing record counts as bad without a witness. The wait for a lone one ends with it. */
+  givesUp(): boolean {
+    const isOver = this.msLeft === 0
+    if (isOver && this.#doubt?.isLone) this.#doubt = undefined
+    return isOver
+  }
+
+  /** Those nearby, some at growing distances, and the newest ones. Fewer if Kafka does not respond in time. */
+  async #neighboursOf({ topic, partition, offset }: FedRecord, stopped: AbortSignal): Promise<readonly FedRecord[]> {
+    const services = this.#services
+    const late = new AbortController()
+    const timer = services.runtime.setTimer(readMs, () => late.abort())
+    const { signal, unlink } = linkedSignal([stopped, late.signal])
+    const found = new Map<bigint, FeedRecord>()
+    const readNear = async (near: bigint): Promise<void> => {
+      const from = near > nearOffsets ? near - nearOffsets : 0n
+      for await (const records of passOver(services, partition, {
+        topic,
+        subject: { fleet: this.#fleet },
+        signal,
+        from,
+      })) {
+        for (const one of records.filter((_, at) => at < 2n * nearOffsets || Number.isInteger(Math.log2(at) / 2)))
+          found.set(one.offset, one)
+        if ((records.at(-1)?.offset ?? 0n) > near) return
+      }
+    }
+    const end = retryListOffset(services.cluster, { topic, partition }, 'stable', untilAborted(signal))
+    await Promise.allSettled([readNear(BigInt(offset)), withSignal(end, signal).then(readNear)])
+    timer.cancel()
+    unlink()
+    stopped.throwIfAborted()
+    found.delete(BigInt(offset))
+    return [...found.values()].map((one) => fedRecordOf(topic, partition, messageOf(one, false) as ConsumedMessage))
+  }
+}

@@ -1,0 +1,77 @@
+/** What a state topic and a backup say about the feeds of their fleet. `golden-vectors/backup.md` describes it. */
+import { maxInt32, utf8, utf8Text } from '../bytes.js'
+import { formatVersion } from '../version.js'
+import { documentIn, integerIn } from './document.js'
+import { keyKind } from './key-kind.js'
+
+/** A running feed writes this record, so that an export finds its offsets. */
+export interface FeedSource {
+  readonly kind: 'source'
+  readonly topic: string
+  readonly groupId: string
+  /** Whether the fleet was imported. The group's offsets then count only with a `FeedStart`. */
+  readonly isImported: boolean
+}
+
+/** Says that the group's offset for one partition belongs to this imported fleet. */
+export interface FeedStart {
+  readonly kind: 'start'
+  readonly topic: string
+  readonly partition: number
+  /** How many partitions the topic had. Those that are added later need no such record. */
+  readonly partitions: number
+}
+
+/** The position of a feed in an exact backup. */
+export interface SavedFeed {
+  readonly topic: string
+  readonly groupId: string
+  readonly clusterId?: string | undefined
+  readonly topicId?: string | undefined
+  /** By partition, as decimal text, or null if unknown. The feed has read nothing of further partitions. */
+  readonly offsets: readonly (string | null)[]
+}
+
+const keyPattern = /^\/(?:source|start\/(\d{1,9}))\/([^/]+)$/
+
+/** Both kinds lie in partition 0. */
+export function encodeFeedRecord(record: FeedSource | FeedStart): {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+} {
+  const [prefix, fields] =
+    record.kind === 'source'
+      ? ['/source', { groupId: record.groupId, isImported: record.isImported }]
+      : [`/start/${record.partition}`, { partitions: record.partitions }]
+  return { key: utf8(`${prefix}/${record.topic}`), value: utf8(JSON.stringify({ version: formatVersion, ...fields })) }
+}
+
+/** Undefined for a key of another kind. @throws `FORMAT` */
+export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedSource | FeedStart | undefined {
+  const [, partition, topic] = (keyKind(key) === 'other' && keyPattern.exec(utf8Text(key) ?? '')) || []
+  if (topic === undefined) return undefined
+  const document = documentIn('feed', value)
+  if (partition !== undefined)
+    return {
+      kind: 'start',
+      topic,
+      partition: Number(partition),
+      partitions: integerIn(document, 'partitions', 1, maxInt32),
+    }
+  const { groupId, isImported } = document.fields
+  if (typeof groupId !== 'string') throw document.refusal('groupId', 'it is no text')
+  return { kind: 'source', topic, groupId, isImported: isImported === true }
+}
+
+export function startCovers(start: FeedStart, topic: string, partition: number): boolean {
+  return start.topic === topic && (start.partition === partition || start.partitions <= partition)
+}
+
+export function isSavedFeed(value: unknown): value is SavedFeed {
+  const { topic, groupId, clusterId = '', topicId = '', offsets } = Object(value)
+  return (
+    [topic, groupId, clusterId, topicId].every((text) => typeof text === 'string') &&
+    Array.isArray(offsets) &&
+    offsets.every((offset) => offset === null || (typeof offset === 'string' && /^\d{1,18}$/.test(offset)))
+  )
+}
