@@ -5,15 +5,28 @@ import { defineEntity } from 'mandate/entities'
 
 const { KAFKA_BROKERS = 'localhost:9092', POD_NAME, PORT = 8080, PAUSES_MS = '60000,600000,3600000' } = process.env
 
+function deadLetter(customer, failed, turn) {
+  customer.givenUp += 1
+  turn.send({ topic: 'dead-events', messages: [{ key: turn.name, value: JSON.stringify(failed) }] })
+}
+
 const Customer = defineEntity({
   name: 'webhooks',
-  initial: () => ({ url: '', delivered: 0, givenUp: 0 }),
+  initial: () => ({ url: '', paused: false, suspendedUntil: 0, delivered: 0, givenUp: 0 }),
   timeoutMs: 5_000,
   methods: {
     register: (customer, url) => (customer.url = new URL(url).href),
-    async deliver(customer, { id, body }, { signal }) {
-      const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': id }
-      const response = await fetch(customer.url, { method: 'POST', headers, body, signal, redirect: 'manual' })
+    pause: (customer) => (customer.paused = true),
+    resume(customer, _input, turn) {
+      Object.assign(customer, { paused: false, suspendedUntil: 0 })
+      turn.retryNow()
+    },
+    async deliver(customer, input, turn) {
+      if (customer.paused) return turn.postpone()
+      if (turn.now < customer.suspendedUntil) return deadLetter(customer, { input, error: 'Suspended' }, turn)
+      const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': input.id }
+      const request = { method: 'POST', headers, body: input.body, signal: turn.signal, redirect: 'manual' }
+      const response = await fetch(customer.url, request)
       await response.body?.cancel()
       if (!response.ok) throw new Error(`Status ${response.status}`)
       customer.delivered += 1
@@ -23,8 +36,8 @@ const Customer = defineEntity({
   retry: {
     pausesMs: PAUSES_MS.split(',').map(Number),
     giveUp(customer, failed, turn) {
-      customer.givenUp += 1
-      turn.send({ topic: 'dead-events', messages: [{ key: turn.name, value: JSON.stringify(failed) }] })
+      customer.suspendedUntil = turn.now + 3_600_000 // A dead customer's events must not pile up.
+      deadLetter(customer, failed, turn)
     },
   },
 })
@@ -36,4 +49,4 @@ gracefulShutdown({ client, server: probe.listen(PORT, () => console.log(`Health 
 
 const toMessage = ({ key, value, partition, offset }) =>
   Customer.message(key?.toString()).deliver({ id: `${partition}-${offset}`, body: String(value) })
-await customers.feed('events', toMessage, { deadLetters: 'dead-events' })
+await customers.feed('events', toMessage, { from: 'earliest', deadLetters: 'dead-events' })

@@ -81,3 +81,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The feed of {{ $labels.topic }} makes dead letters. Read their header mandate-error."
+      - alert: MandatePausedBacklog
+        expr: max by (cluster, namespace, job, fleet, entity) (mandate_fleet_paused_backlog)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Paused entities of {{ $labels.fleet }} may soon stop its feeds. {{ $labels.entity }} holds {{ $value }} messages. Resume it, or run mandate fleet discard --all."

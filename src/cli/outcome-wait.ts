@@ -1,7 +1,11 @@
-/** Waits for the outcome of a request to an entity's owner, for `fleet discard` and `fleet forget`. */
+/** Waits for the outcome of a request to an entity's owner. */
 import { thrownMessage } from '../base/errors.js'
 import { systemRuntime } from '../base/runtime.js'
 import { printMessage } from './output/print-message.js'
+
+export interface OutcomeFlags {
+  readonly waitMs?: number
+}
 
 const defaultWaitMs = 5_000
 

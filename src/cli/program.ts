@@ -31,6 +31,7 @@ import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { ExportFlags, ImportFlags } from './subcommands/fleet-backup.js'
 import type { CallFlags } from './subcommands/fleet-call.js'
+import type { RetryFlags } from './subcommands/fleet-commands.js'
 import type { ForgetFlags } from './subcommands/fleet-forget.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DiscardFlags } from './subcommands/fleet-messages.js'
@@ -292,14 +293,30 @@ export function programOf(
     example: 'mandate fleet show tenants acme',
     act: async ([name = '', entity], flags) => (await import('./subcommands/fleet.js')).showFleet(name, entity, flags),
   })
+  add<FleetShowFlags>(fleet, 'list', {
+    summary: 'name the fleets, with their members and stuck entities',
+    description: 'Lists each fleet that has a member or stored state. Members report their figures every 5 s.',
+    flags: fleetFlags,
+    example: 'mandate fleet list',
+    act: async (_, flags) => (await import('./subcommands/fleet-list.js')).listFleets(flags),
+  })
   add<StateFlags>(fleet, 'state', {
-    summary: 'print the state of a durable entity, or of all',
+    summary: 'print the state of an entity or of all, or replace one',
     description:
       'Prints the newest committed state of an entity of a durable fleet, and exits with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for all' },
-    flags: { prefix: text('<text>', 'only entities whose names begin with this text'), ...fleetFlags },
+    flags: {
+      prefix: text('<text>', 'only entities whose names begin with this text'),
+      set: text('<file>', 'replace the state by the JSON in this file'),
+      digest: text('<digest>', 'with --set: the digest of the state that you have read'),
+      dryRun: given('with --set: only show the difference'),
+      waitMs: waitForOutcome,
+      ...fleetFlags,
+    },
     example: 'mandate fleet state accounts acme -o json',
     act: async ([name = '', entity], flags) => {
+      if ((flags.set ?? flags.digest ?? flags.dryRun) !== undefined)
+        return await (await import('./subcommands/fleet-commands.js')).setState(name, entity, flags)
       const { listStates, showState } = await import('./subcommands/fleet-state.js')
       return await (entity === undefined ? listStates(name, flags) : showState(name, entity, flags))
     },
@@ -333,14 +350,28 @@ export function programOf(
     act: async ([name = '', entity], flags) =>
       (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
   })
+  add<RetryFlags>(fleet, 'retry', {
+    summary: "end the pause of an entity's first message",
+    description:
+      "Asks an entity's owner to run its first message now, whether that has failed or was postponed. A message that has ended a process stays held.",
+    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
+    flags: { waitMs: waitForOutcome, ...fleetFlags },
+    example: 'mandate fleet retry webhooks acme',
+    act: async ([name = '', entity = ''], flags) =>
+      (await import('./subcommands/fleet-commands.js')).retryEntity(name, entity, flags),
+  })
   add<DiscardFlags>(fleet, 'discard', {
-    summary: 'delete a pending message',
+    summary: 'delete a pending message, or all that are due',
     description:
       "Asks an entity's owner to delete a message without receiving it, and says whether it was discarded or had been received. What its sender has committed stays. Exits with 2 if the message is not pending.",
-    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '<id>': 'the id from fleet messages' },
-    flags: { waitMs: waitForOutcome, ...fleetFlags },
+    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '[id]': 'the id from fleet messages' },
+    flags: {
+      all: given('all messages and timers of the entity that are due now'),
+      waitMs: waitForOutcome,
+      ...fleetFlags,
+    },
     example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
-    act: async ([name = '', entity = '', id = ''], flags) =>
+    act: async ([name = '', entity = '', id], flags) =>
       (await import('./subcommands/fleet-messages.js')).discardMessage(name, entity, id, flags),
   })
   add<ExportFlags>(fleet, 'export', {

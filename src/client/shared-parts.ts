@@ -36,8 +36,10 @@ export interface MessageStats {
   /** The number of entities whose next message keeps failing, and the names of the first ten. */
   readonly stuck: number
   readonly stuckEntities: readonly string[]
-  /** The number of entities whose next message waits by the retry policy. */
+  /** The number of entities whose next message waits by the retry policy or by `turn.postpone`. */
   readonly paused: number
+  /** The fullest ten of them, while all hold half of the messages at which feeds stop. */
+  readonly crowding: readonly { readonly entity: string; readonly due: number }[]
   /** The number of entities whose next message waits or runs as a suspect of having ended a process. */
   readonly suspects: number
   /** The number of messages that have come back below the mark. */

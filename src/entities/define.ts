@@ -41,7 +41,8 @@ export function defineEntity<
     | Migration
     | ReversibleMigration
   )[],
->(options: EntityOptions<State, M, R, Body, Chain>): EntityDefinition<State, M, R>
+  Known = unknown,
+>(options: EntityOptions<State, M, R, Body, Chain, Known>): EntityDefinition<State, M, R>
 export function defineEntity(options: object): object {
   const behaviour = behaviourOf(options as AnyEntityOptions)
   const { fleet } = behaviour

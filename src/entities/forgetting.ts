@@ -2,12 +2,12 @@
  * Forgets an entity in two steps: a reset now, and its tombstone once its ids have expired. With an immediate tombstone,
  * the retry of an earlier call would run again.
  */
-import { encodeInitial, type ShapedState } from '../fleet/durable/encoding.js'
+import { encodeInitial } from '../fleet/durable/encoding.js'
 import type { TurnControl } from '../fleet/durable/methods.js'
 import type { DurableSettings, EntityTurn } from '../fleet/durable/options.js'
 import { controlOf } from '../fleet/durable/turn.js'
 import { erasureBody, erasureTimer } from '../format/fleet/method-body.js'
-import { fingerprintDigest } from '../format/fleet/state.js'
+import { stateDigest } from '../format/fleet/state.js'
 
 /** Call it when a method that has called `turn.forget` has returned. */
 export function resetEntity(
@@ -17,7 +17,7 @@ export function resetEntity(
 ): void {
   const state = encodeInitial(settings, { fleet, entity: turn.name })
   control.resetTo(state)
-  turn.setTimer(erasureTimer, erasureBody(digestOf(state)), { afterMs: settings.idMs })
+  turn.setTimer(erasureTimer, erasureBody(stateDigest(state, 'base64url')), { afterMs: settings.idMs })
 }
 
 /** Cancels the tombstone of an entity that is used again. */
@@ -28,12 +28,7 @@ export function keepEntity(turn: EntityTurn, control: TurnControl): void {
 /** A plain `update` knows nothing of the timer, so only the state and the other timers show that it has used the entity. */
 export function eraseIfUnused(turn: EntityTurn, digest: string): void {
   const { hasTimers, storedState, msUntilIdsExpire: afterMs } = controlOf(turn)
-  if (hasTimers || storedState === undefined || digestOf(storedState) !== digest) return
+  if (hasTimers || storedState === undefined || stateDigest(storedState, 'base64url') !== digest) return
   if (afterMs > 0) turn.setTimer(erasureTimer, erasureBody(digest), { afterMs })
   else turn.forget()
-}
-
-/** The same bytes mean another state in another shape. */
-function digestOf({ encoded, shape }: ShapedState): string {
-  return fingerprintDigest(shape === 0 ? encoded : `${shape} ${fingerprintDigest(encoded)}`)
 }

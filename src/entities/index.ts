@@ -17,6 +17,7 @@ export type {
   EntityInbox,
   EntityOptions,
   FailedMethod,
+  FailedMethodOf,
   InputOf,
   InputWithoutType,
   JsonPart,

@@ -40,6 +40,18 @@ export interface MethodTurn<Body = never> extends ReceiveTurn<TimerBody | Body> 
    * deleted after `idMs`, unless it is used again.
    */
   forget(): void
+  /**
+   * Pauses this message or timer, and commits nothing of this run. It uses up no attempt, and later messages wait. Write
+   * `return turn.postpone()`.
+   *
+   * @throws `CONFIG` in a call
+   */
+  postpone(options?: {
+    /** The length of the pause. Default: until `retryNow`, `mandate fleet retry`, or a new owner. */
+    readonly afterMs?: number | undefined
+  }): undefined
+  /** Ends the pause of the entity's first message when this method commits. A message that has ended a process stays held. */
+  retryNow(): void
 }
 
 /** The third argument of a read: the entity's name, and the messages that it has yet to receive. */
@@ -52,7 +64,7 @@ export interface EntityInbox {
   readonly attempts: number
   /** The message of the error with which the last attempt failed. */
   readonly error?: string | undefined
-  /** When the first message is tried again, in ms since 1970. Absent unless it pauses. */
+  /** When the first message is tried again, in ms since 1970. Absent unless it pauses for a set time. */
   readonly retryAt?: number | undefined
 }
 
@@ -140,13 +152,27 @@ export interface FailedMethod extends Omit<FailedMessage, 'body'> {
   readonly input: unknown
 }
 
+/** The `FailedMethod` of one of the methods `M`, so that a check of `method` narrows `input`. */
+export type FailedMethodOf<M> = [keyof M] extends [never]
+  ? FailedMethod
+  : {
+      [Name in keyof M & string]: FailedMethod & Readonly<Record<'method', Name> & Record<'input', InputOf<M[Name]>[0]>>
+    }[keyof M & string]
+
+// `Known` is `M` again. If `retry` stands before `methods`, the compiler settles it too early, and `M` must not suffer from that.
 /** The argument of `defineEntity`. */
-export interface EntityOptions<State, M, R, Body = never, Chain = readonly (Migration | ReversibleMigration)[]>
-  extends Omit<DurableOptions<State>, 'migrations' | 'receive' | 'retry'> {
+export interface EntityOptions<
+  State,
+  M,
+  R,
+  Body = never,
+  Chain = readonly (Migration | ReversibleMigration)[],
+  Known = unknown,
+> extends Omit<DurableOptions<State>, 'migrations' | 'receive' | 'retry'> {
   /** The name of the fleet, which is part of its topic's name. */
   readonly name: string
   /** Functions `(state, input, turn)` that change the state in place. Each runs by a call, a message or a timer. */
-  readonly methods: Checked<M, State, MethodTurn>
+  readonly methods: Checked<M, State, MethodTurn> & ([Known] extends [never] ? Known : unknown)
   /** Synchronous functions `(state, input, inbox)` of the last committed state. They do not wait for a running method. */
   readonly reads?: Checked<R, Readonly<State>, EntityInbox> | undefined
   /**
@@ -160,7 +186,11 @@ export interface EntityOptions<State, M, R, Body = never, Chain = readonly (Migr
   readonly receive?: ((state: State, body: Body, turn: MethodTurn<Body>) => unknown) | undefined
   /** The policy for a message or a timer whose method throws. It does not apply to calls. Default: pauses from 0.1 to 30 s, for ever. */
   readonly retry?:
-    | RetryPolicy<State, FailedMethod | ([Body] extends [never] ? never : FailedMessage<Body>), MethodTurn<Body>>
+    | RetryPolicy<
+        State,
+        FailedMethodOf<Known> | ([Body] extends [never] ? never : FailedMessage<Body>),
+        MethodTurn<Body>
+      >
     | undefined
 }
 

@@ -202,7 +202,15 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     hasFinish: finish !== undefined,
     capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },
     cost,
-    facts: { ...flags, address, location, weight, programVersion: version, ...shapes },
+    facts: {
+      ...flags,
+      address,
+      location,
+      weight,
+      programVersion: version,
+      ...shapes,
+      ...(durable?.isByPartition && { commands: durable.codec === undefined ? 'all' : 'retry' }),
+    },
   }
 }
 

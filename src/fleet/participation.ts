@@ -90,7 +90,7 @@ export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
   /** A reason to report the member as unhealthy, other than a long wait. */
   readonly problem?: string | undefined
-  readonly notice?: string | undefined
+  readonly notice?: string | readonly string[] | undefined
   terms?(): Iterable<TermControl>
   /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
   endAll(signal: AbortSignal, graceMs: number, last: LeaveDeadline): Promise<void>
@@ -461,6 +461,7 @@ export class Participation<State> {
             diagnostics,
             firstReads: services.firstReads,
             isBare: !hasStart && !hasFinish,
+            maxDue: () => this.maxDue,
           })
         : new ClaimedEntities(options, placement === 'partition' ? 'load' : placement)
     const movable = entities instanceof ClaimedEntities ? entities : immovable

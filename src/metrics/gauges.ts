@@ -1,6 +1,6 @@
 /** The gauges of state. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
 import { Gauge, type Registry } from 'prom-client'
-import type { FleetStats } from '../client/internals.js'
+import type { FleetStats, MessageStats } from '../client/internals.js'
 import type { RoleHealth } from '../index.js'
 import type { AnyRegistry } from './instruments.js'
 
@@ -127,7 +127,7 @@ const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
   },
   {
     name: 'mandate_fleet_paused_entities',
-    help: 'Entities of this process whose next message waits by the retry policy.',
+    help: 'Entities of this process whose next message is postponed or waits by the retry policy.',
     aggregator: 'sum',
     read: ({ messages }) => messages?.paused,
   },
@@ -150,21 +150,39 @@ export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unkno
     register(registry, gauge, 'role', () => [...sources.values()].flatMap((source) => source.roles()))
   const fleets: GaugeSource['fleets'] = () => [...sources.values()].flatMap((source) => source.fleets())
   for (const gauge of ofFleets) register(registry, gauge, 'fleet', fleets)
-  registerStuckNames(registry, fleets)
-}
-
-/** The only metric with names of entities. A member gives at most ten, so the series stay few. */
-function registerStuckNames(registry: AnyRegistry, fleets: GaugeSource['fleets']): void {
-  new Gauge({
+  registerNames(registry, fleets, {
     name: 'mandate_fleet_stuck_entity',
     help: '1 for each of the first ten entities of this process whose next message keeps failing.',
+    read: ({ stuckEntities }) => stuckEntities.map((entity) => [entity, 1]),
+  })
+  registerNames(registry, fleets, {
+    name: 'mandate_fleet_paused_backlog',
+    help: 'The due messages of the ten fullest paused entities, from half of the bound at which feeds stop.',
+    read: ({ crowding }) => crowding.map(({ entity, due }) => [entity, due]),
+  })
+}
+
+interface NamingGauge {
+  readonly name: string
+  readonly help: string
+  read(stats: MessageStats): readonly (readonly [entity: string, value: number])[]
+}
+
+/** Only these metrics have names of entities. A member gives at most ten, so the series stay few. */
+function registerNames(
+  registry: AnyRegistry,
+  fleets: GaugeSource['fleets'],
+  { read, ...definition }: NamingGauge,
+): void {
+  new Gauge({
+    ...definition,
     aggregator: 'max',
     labelNames: ['fleet', 'entity'],
     registers: [registry as Registry],
     collect() {
       this.reset()
       for (const [fleet, { messages }] of fleets()) {
-        for (const entity of messages?.stuckEntities ?? []) this.set({ fleet, entity }, 1)
+        for (const [entity, value] of messages ? read(messages) : []) this.set({ fleet, entity }, value)
       }
     },
   })

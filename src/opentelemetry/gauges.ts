@@ -62,7 +62,7 @@ const gauges: readonly GaugeDefinition[] = [
   },
   {
     name: 'mandate.fleet.paused_entities',
-    description: 'Entities of this process whose next message waits by the retry policy.',
+    description: 'Entities of this process whose next message is postponed or waits by the retry policy.',
     unit: '{entity}',
     read: ({ paused }) => paused,
   },

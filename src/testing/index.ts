@@ -43,4 +43,5 @@ export type {
   TransactionState,
 } from './memory/transactional-id.js'
 export type { CommittedGroupOffsets } from './recorded-connection.js'
-export { type EntityWorld, testEntities } from './test-entities.js'
+export type { StoredTestState } from './stored-states.js'
+export { type EntityWorld, type EntityWorldOptions, testEntities } from './test-entities.js'

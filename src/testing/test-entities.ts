@@ -1,5 +1,7 @@
 /** Serves definitions on a cluster in memory, for tests that await calls and skip time. */
 import { badValueError } from '../base/config-errors.js'
+import { noOptions, optionChecker } from '../base/option-checks.js'
+import { rule } from '../base/option-rules.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'
 import { sleep } from '../base/runtime.js'
 import { CoordinationClient } from '../client/client.js'
@@ -12,6 +14,7 @@ import { coldStartMs } from '../fleet/shards/shard-set.js'
 import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import { MemoryNetwork } from './memory-network.js'
+import { type StoredTestState, storedRecordsOf } from './stored-states.js'
 import { TopicMakingConnection } from './topic-making-connection.js'
 import { WorldTime } from './world-time.js'
 
@@ -35,6 +38,16 @@ export interface EntityWorld {
   /** Does what `close` does, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>
 }
+
+/** Options of `testEntities`. */
+export interface EntityWorldOptions {
+  /** States that exist from the start, as for the test of a migration. Default: none. */
+  readonly stored?: readonly StoredTestState[] | undefined
+}
+
+const checkOptions = optionChecker<EntityWorldOptions>('testEntities', {
+  stored: rule('a list of { definition, name, shape, state }', Array.isArray),
+})
 
 type AnyEntities = Entities<unknown, unknown, unknown>
 
@@ -64,11 +77,17 @@ export async function testEntities(
     /** Makes a client own the entities. */
     serve(options: ServeOptions): Promise<unknown>
   }[],
+  options: EntityWorldOptions = noOptions,
 ): Promise<EntityWorld> {
   const given: unknown = definitions
   if (!Array.isArray(given) || given.some((one) => typeof one?.serve !== 'function')) {
     throw badValueError('definitions', given, 'a list of results of defineEntity, such as [Account]')
   }
+  checkOptions(options)
+  const stored = storedRecordsOf(
+    options.stored ?? [],
+    definitions.map(({ name }) => name),
+  )
   const time: WorldTime = new WorldTime(() => internals.services.userWork.isUpdating)
   const { cluster, runtime } = time
   const connection = new TopicMakingConnection(cluster.connectCluster(runtime), cluster, 1, '__coordination_')
@@ -122,6 +141,8 @@ export async function testEntities(
     for (const definition of definitions) {
       // Each further partition would slow down every commit.
       await time.settle(client.prepareTopic({ durable: [definition.name], statePartitions: 1, placement: 'partition' }))
+      for (const { fleet, topic, records } of stored)
+        if (fleet === definition.name) cluster.append(topic, 0, { records })
       const entities = (await time.settle(definition.serve({ client }))) as AnyEntities
       const { participation } = internalsOfFleet(entities.fleet)
       await time.until(() => participation.servesAll)

@@ -1,6 +1,7 @@
 /** A dead letter means a bad record, and no record stops a feed in silence. */
 import { Registry } from 'prom-client'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { coordinationError } from '../../src/base/errors.js'
 import { internalsOf } from '../../src/client/shared-parts.js'
 import { collectMetrics } from '../../src/metrics/collect.js'
 import { scrape } from '../metrics/scrape.js'
@@ -130,15 +131,9 @@ test('a topic whose codec is missing makes the process unhealthy', async () => {
   const request = connection.request.bind(connection)
   connection.request = async (node, channel, asked, given) => {
     const response = await request(node, channel, asked, given)
-    const partitions =
-      asked.api === 'Fetch' && Object(asked).topics[0]?.topic === 'in' ? Object(response).partitions : []
-    for (const one of partitions)
-      one.batches = one.batches.map((batch: object) => ({
-        ...batch,
-        records: [],
-        undecodable: 'lz4',
-        missingCodec: 'lz4',
-      }))
+    const decode = () => Promise.reject(coordinationError('UNSUPPORTED', 'Install lz4-napi', { wanted: 'lz4' }))
+    for (const one of asked.api === 'FetchCommitted' ? Object(response).topics[0].partitions : [])
+      one.batches = one.batches.map((batch: object) => ({ ...batch, decode }))
     return response
   }
   write(0, ['0'])

@@ -6,9 +6,10 @@ import { join as joinPath } from 'node:path'
 import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
+import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { MemoryNetwork } from '../../src/testing/memory-network.js'
-import { defineAccount } from '../entities/accounts.js'
+import { defineAccount, script } from '../entities/accounts.js'
 import { join, open } from '../fleet/members.js'
 import { member } from '../fleet/partitions/pods.js'
 import { copy, lead } from '../fleet/shards/leaders.js'
@@ -59,6 +60,7 @@ const alerts = [
     '0x10 90 150 30x7',
   ],
   ['MandateDeadLetters', 'mandate_feed_dead_letters_total{fleet="wallets",topic="in"}', '_x15 3x5', '0x5 3x15'],
+  ['MandatePausedBacklog', 'mandate_fleet_paused_backlog{fleet="wallets",entity="acme"}', '_x15 9x5', '_x15 9 9 stale'],
 ] as const
 
 useCluster(withOrders)
@@ -77,6 +79,14 @@ async function busyRegistry(): Promise<Registry> {
   new MemoryNetwork().attach(pod.client)
   const called = await clock.settle(defineAccount({ name: 'called' }).serve({ client: pod.client }))
   await clock.settle(called.get('carol').deposit(1))
+  internalsOfFleet(called.fleet).participation.maxDue = 2
+  await clock.settle(
+    (await open(pod)).send(
+      defineAccount({ name: 'called' })
+        .message('bob')
+        .run(script((_, turn) => turn.postpone())),
+    ),
+  )
   createTopics(1)
   void called.feed('out', () => undefined, { deadLetters: 'orders' })
   for (const observer of internalsOf(pod.client).services.diagnostics.observers) observer.refusedCall?.('signature')

@@ -141,10 +141,10 @@ export class FleetRegistry {
   }
 }
 
-function prefixOf({ role }: LeadershipStatus): string {
+export function prefixOf({ role }: LeadershipStatus): string {
   return role.slice(0, Math.max(0, role.indexOf('/')))
 }
 
-function isHeldByNamesake(status: LeadershipStatus): boolean {
+export function isHeldByNamesake(status: LeadershipStatus): boolean {
   return status.role === `${prefixOf(status)}/${status.holder}`
 }

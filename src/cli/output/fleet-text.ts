@@ -58,7 +58,7 @@ function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
   return [
     `Pending messages of ${memberId}: ${pending}, overdue by up to ${Math.round(overdueMs / 1_000)} s.`,
     ...(named === '' ? [] : [`Most due messages of ${memberId}: ${named}.`]),
-    ...(paused > 0 ? [`Entities of ${memberId} that wait by the retry policy: ${paused}.`] : []),
+    ...(paused > 0 ? [`Entities of ${memberId} that are postponed or wait by the retry policy: ${paused}.`] : []),
     ...stuckMessages.map(stuckText),
     ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
     ...(stopped > 0 ? [`${stoppedText(stopped)} to ${memberId}; use \`mandate fleet messages\`.`] : []),

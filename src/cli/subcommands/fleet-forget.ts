@@ -4,15 +4,15 @@ import { forgetOutcome, requestForget } from '../../fleet/operate/forget.js'
 import { forgetWindowMs } from '../../format/fleet/erasure.js'
 import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { exitCodes } from '../exit-codes.js'
-import { outcomeWithin } from '../outcome-wait.js'
+import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
 import { fleetSession, withSession } from '../session.js'
-import type { DiscardFlags } from './fleet-messages.js'
+import type { FleetShowFlags } from './fleet.js'
 
-export interface ForgetFlags extends DiscardFlags {
+export interface ForgetFlags extends FleetShowFlags, OutcomeFlags {
   readonly messages?: boolean
 }
 

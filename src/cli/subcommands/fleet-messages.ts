@@ -5,21 +5,23 @@ import { systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
 import { earliestMessages, type StoredMessage, statusOfMessage } from '../../fleet/observe/stored-messages.js'
 import { discardOutcome, requestDiscard } from '../../fleet/operate/discard.js'
+import { dueOutcomes, requestDueDiscards } from '../../fleet/operate/discard-due.js'
 import { stoppedText, stuckText } from '../../format/fleet/message-report.js'
-import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
-import { exitCodes } from '../exit-codes.js'
-import { outcomeWithin } from '../outcome-wait.js'
+import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
+import type { CoordinationClient } from '../../index.js'
+import { exitCodes, usageError } from '../exit-codes.js'
+import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { bytesJson } from '../output/record-text.js'
-import { openOutput, tableText } from '../output/results.js'
+import { openOutput, type Result, tableText } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
 import { fleetSession, withSession } from '../session.js'
 import type { FleetShowFlags } from './fleet.js'
 
-export interface DiscardFlags extends FleetShowFlags {
-  readonly waitMs?: number
+export interface DiscardFlags extends FleetShowFlags, OutcomeFlags {
+  readonly all?: boolean
 }
 
 type MessageJson = ReturnType<typeof messageJson>
@@ -80,11 +82,21 @@ export async function listMessages(name: string, typed: string | undefined, flag
 }
 
 /** Ends with 0 once the request is written, whatever comes of it. */
-export async function discardMessage(name: string, typed: string, id: string, flags: DiscardFlags): Promise<number> {
+export async function discardMessage(
+  name: string,
+  typed: string,
+  id: string | undefined,
+  flags: DiscardFlags,
+): Promise<number> {
+  if ((id === undefined) !== (flags.all === true)) throw usageError('Give either the id of a message, or --all')
   const output = openOutput(flags.output, 'json')
   const fleet = parseFleetName(name)
   const entity = parseEntityName(fleet, typed)
   return await withSession(flags, fleetSession, async ({ client }) => {
+    if (id === undefined) {
+      output.print(await discardDue(client, fleet, entity, flags))
+      return exitCodes.ok
+    }
     const request = await requestDiscard(internalsOf(client), fleet, { entity, id }, { timeoutMs: flags.timeoutMs })
     const ofOwner = await outcomeWithin(flags.waitMs, (signal) => discardOutcome(client, request, signal))
     const outcome = ofOwner === 'too-late' ? 'received' : ofOwner
@@ -102,6 +114,30 @@ export async function discardMessage(name: string, typed: string, id: string, fl
     }
     return exitCodes.ok
   })
+}
+
+async function discardDue(
+  client: CoordinationClient,
+  fleet: FleetName,
+  entity: EntityName,
+  { timeoutMs, waitMs }: DiscardFlags,
+): Promise<Result> {
+  const requests = await requestDueDiscards(internalsOf(client), fleet, entity, { timeoutMs })
+  const due = requests.keys.length
+  let [discarded, received] = [0, 0]
+  await outcomeWithin(waitMs, async (signal) => {
+    for await (const outcome of dueOutcomes(client, requests, signal)) {
+      if (outcome === 'discarded') discarded += 1
+      else if (outcome === 'too-late') received += 1
+    }
+  })
+  const unknown = due - discarded - received
+  if (unknown > 0)
+    printMessage(
+      `The owner has not got to ${unknown} of the requests yet. They stay in force; \`mandate fleet messages\` shows what is left`,
+    )
+  const text = `Due messages of ${printable(entity)}: ${due}. Discarded: ${discarded}. Received meanwhile: ${received}.`
+  return { document: { fleet, request: 'discard', entity, due, discarded, received, unknown }, text }
 }
 
 /** The body is JSON text, as the state of `fleet state` is. So null can stand for a value that cannot be decoded. */
@@ -140,7 +176,11 @@ function messagesTable(messages: readonly MessageJson[]): string {
 }
 
 function failureLines(messages: readonly MessageJson[]): readonly string[] {
-  return messages.flatMap(({ entity, id, attempts, error = '', retryAt }) => {
+  return messages.flatMap(({ entity, id, attempts, error = '', retryAt, isPostponed }) => {
+    if (isPostponed)
+      return printable(
+        `The message ${id} to '${entity}' is postponed until ${retryAt === undefined ? 'it is woken' : localTime(retryAt)}`,
+      )
     if (attempts === undefined) return []
     const pause = retryAt === undefined ? '' : ` (not tried again before ${localTime(retryAt)})`
     return printable(stuckText({ entity, id, attempts, error })) + pause

@@ -1,6 +1,7 @@
 /** `mandate fleet state`: prints the committed state of one durable entity or of all, without joining. */
 import { internalsOf, stampOf } from '../../client/internals.js'
 import { headerFactsOf, type StoredRecord, storedRecords, storedState } from '../../fleet/observe/stored-state.js'
+import { stateDigest } from '../../format/fleet/state.js'
 import type { CoordinationClient } from '../../index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { cells } from '../output/fleet-text.js'
@@ -11,9 +12,9 @@ import { openOutput, streamUntilUnread, tableText } from '../output/results.js'
 import { outputWritten } from '../output/standard-output.js'
 import { localTime } from '../output/status-text.js'
 import { fleetSession, withSession } from '../session.js'
-import type { FleetShowFlags } from './fleet.js'
+import type { SetFlags } from './fleet-commands.js'
 
-export interface StateFlags extends FleetShowFlags {
+export interface StateFlags extends SetFlags {
   readonly prefix?: string
 }
 
@@ -41,7 +42,10 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
     const table = shape
       ? { columns: [...columns, 'SHAPE'], rows: [[...row, ...cells(shape)]] }
       : { columns, rows: [row] }
-    output.print({ document, text: `${tableText(table)}\n\n${bytesText(message.value)}` })
+    output.print({
+      document,
+      text: `${tableText(table)}\nDigest: ${document.digest ?? '-'}\n\n${bytesText(message.value)}`,
+    })
     return exitCodes.ok
   })
 }
@@ -85,6 +89,7 @@ function stateJson(fleet: string, { entity, topic, partition, message }: StoredR
     idRecords: ids?.records ?? null,
     headerIds: ids?.inHeader ?? null,
     ...(ids !== undefined && ids.shape > 0 && { shape: ids.shape }),
+    digest: ids === undefined ? null : stateDigest({ encoded: message.value, shape: ids.shape }, 'hex'),
     // The state stays text, because JSON readers round 64-bit numbers.
     ...bytesJson('state', message.value),
   }

@@ -34,10 +34,10 @@ const topicKeys: ReadonlySet<string | undefined> = new Set([markKey, partitionsK
 const never = Number.MAX_SAFE_INTEGER
 const endOfTime = { monotonic: never, member: never, broker: never, idMs: never, slowestWriteMs: 0 }
 
-/** Whether the record says something only about this topic, or about its owner's attempts. */
+/** Whether the record says something only about this topic, or about its owner's attempts and commands. */
 export function isHousekeeping(key: Uint8Array): boolean {
   const kind = keyKind(key)
-  return kind === 'attempts' || (kind !== 'state' && topicKeys.has(utf8Text(key)))
+  return kind === 'attempts' || kind === 'command' || (kind !== 'state' && topicKeys.has(utf8Text(key)))
 }
 
 /** Undefined for a key that no member reads. */

@@ -5,8 +5,7 @@ import { timersOrUnknown } from '../../format/fleet/timers.js'
 
 export class AttemptedMessages {
   readonly #ids = new Set<string>()
-  /** The named timers among them. */
-  readonly #timers = new Map<EntityName, readonly MessageKey[]>()
+  readonly #byEntity = new Map<EntityName, readonly MessageKey[]>()
   /** By id, those that may be gone. A cancelled timer leaves its record, and so does a message that 0.4.0 has received. */
   readonly #mayBeGone = new Map<string, MessageKey>()
   readonly #isIndexed: (message: MessageKey) => boolean
@@ -24,13 +23,17 @@ export class AttemptedMessages {
     return this.#ids.size > 0 && this.#ids.has(id)
   }
 
+  of(entity: EntityName): readonly MessageKey[] {
+    return this.#byEntity.get(entity) ?? []
+  }
+
   /** Returns whether the message may be gone. */
   add(message: MessageKey): boolean {
     const { id, entity, isNamed } = message
     const isKnown = this.#ids.has(id)
     this.#ids.add(id)
+    if (!isKnown) this.#byEntity.set(entity, [...this.of(entity), message])
     if (isNamed ? isKnown : this.#isIndexed(message)) return false
-    if (isNamed) this.#timers.set(entity, [...(this.#timers.get(entity) ?? []), message])
     this.#mayBeGone.set(id, message)
     return true
   }
@@ -38,9 +41,9 @@ export class AttemptedMessages {
   delete({ id, entity }: MessageKey): void {
     this.#ids.delete(id)
     this.#mayBeGone.delete(id)
-    const timers = this.#timers.get(entity)?.filter((timer) => timer.id !== id) ?? []
-    if (timers.length === 0) this.#timers.delete(entity)
-    else this.#timers.set(entity, timers)
+    const others = this.of(entity).filter((other) => other.id !== id)
+    if (others.length === 0) this.#byEntity.delete(entity)
+    else this.#byEntity.set(entity, others)
   }
 
   noteDeleted(message: MessageKey): void {
@@ -49,10 +52,11 @@ export class AttemptedMessages {
 
   /** Call it with the new value of an entity's record of named timers. */
   noteTimers(entity: EntityName, value: Uint8Array | null): void {
-    const attempted = this.#timers.size === 0 ? undefined : this.#timers.get(entity)
+    const attempted = this.#byEntity.size === 0 ? undefined : this.#byEntity.get(entity)
     if (attempted === undefined) return
     const timers = value === null ? [] : timersOrUnknown(value, 0)
-    for (const timer of attempted) if (!timers.some(({ id }) => id === timer.id)) this.noteDeleted(timer)
+    for (const timer of attempted)
+      if (timer.isNamed && !timers.some(({ id }) => id === timer.id)) this.noteDeleted(timer)
   }
 
   /** Takes out a message that seems to be gone, but whose record of attempts is left. */
@@ -66,7 +70,7 @@ export class AttemptedMessages {
 
   clear(): void {
     this.#ids.clear()
-    this.#timers.clear()
+    this.#byEntity.clear()
     this.#mayBeGone.clear()
   }
 }

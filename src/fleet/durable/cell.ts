@@ -431,7 +431,7 @@ export class Cell implements WritesOwner {
     if (endError !== undefined) return void update.reject(endError)
     if (this.#answersById(update, stored, update.calledAt)) return
     try {
-      const before = update.caller.call?.ignoresState
+      const before = (update.caller.call ?? update.caller).ignoresState
         ? encodeInitial(this.#context.settings, this.storage.names)
         : stored
       const state = currentState(this.#context.settings, this.storage.names, before)

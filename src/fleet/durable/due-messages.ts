@@ -16,9 +16,9 @@ const maxStaleTimers = 32
 const none: readonly never[] = []
 
 export class DueMessages {
-  /** The requests to discard a message that were not carried out yet. */
-  discards: readonly MessageKey[] = none
-  /** The end of the last pause by the retry policy. Until then no message was overdue. */
+  /** The requests to discard a message that were not carried out yet, by id. Never empty. */
+  discards: Map<string, MessageKey> | undefined
+  /** The end of the last planned pause. Until then no message was overdue. */
   pausedUntil = 0
   readonly #index: MessageIndex
   /** The messages that are lent, or the first one that has come. */

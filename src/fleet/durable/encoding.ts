@@ -67,7 +67,7 @@ export function aTurnOf({ isDefinition }: Pick<DurableSettings, 'isDefinition'>,
 }
 
 /** @throws what the codec throws; `SCHEMA`, `CONFIG` */
-function encodeState({ codec }: DurableSettings, names: EntityNames, state: unknown): Encoded {
+export function encodeState({ codec }: Pick<DurableSettings, 'codec'>, names: EntityNames, state: unknown): Encoded {
   return withinLimit(names, 'state', codec === undefined ? jsonOf(names, 'state', state) : encodedValue(state, codec))
 }
 

@@ -9,7 +9,13 @@ import { utf8 } from '../../format/bytes.js'
 import { parseAttemptsKey } from '../../format/fleet/attempts.js'
 import { isMessageOrDiscard, keyKind } from '../../format/fleet/key-kind.js'
 import { covers, type Mark } from '../../format/fleet/mark.js'
-import { encodeMessageKey, entityBytesOf, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
+import {
+  encodeMessageKey,
+  entityBytesOf,
+  type MessageKey,
+  messageNamedBy,
+  parseMessageKey,
+} from '../../format/fleet/message.js'
 import type { DueEntity } from '../../format/fleet/message-report.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import {
@@ -25,6 +31,7 @@ import { AttemptedMessages } from './attempted-messages.js'
 import { DueMessages, type PendingMessage } from './due-messages.js'
 import type { KeyOffsets } from './key-offsets.js'
 import { MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
+import { OpenCommands } from './open-commands.js'
 
 export interface InboxOptions {
   readonly fleet: FleetName
@@ -78,6 +85,9 @@ export class Inbox {
   readonly deleted = { offset: -1, dueAt: -1 }
   /** Counts the erasures of messages by this member. A message that was loaded before one may be gone. */
   erasures = 0
+  /** Counts the messages that this member has begun to receive. */
+  runs = 0
+  readonly commands: OpenCommands = new OpenCommands()
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
   readonly #attempted = new AttemptedMessages((message) => this.#offsetOf(message) !== undefined)
@@ -145,6 +155,11 @@ export class Inbox {
     return Math.max(0, Math.min(count, this.count))
   }
 
+  /** How many due messages wait in paused entities. */
+  get pausedMessages(): number {
+    return this.#pausedMessages
+  }
+
   get stoppedCount(): number {
     return this.#stopped.size
   }
@@ -169,6 +184,7 @@ export class Inbox {
     this.#held.clear()
     this.#discards.clear()
     this.#attempted.clear()
+    this.commands.clear()
     this.#timerCounts.clear()
   }
 
@@ -191,6 +207,15 @@ export class Inbox {
     if (message === undefined || !this.#belongsHere(key)) return
     if (value === null) this.#attempted.delete(message)
     else if (this.#attempted.add(message)) this.#options.changed()
+  }
+
+  /** Call it when the index has taken a record of a command. */
+  takeCommand(key: Uint8Array, { value }: SettledRecord): void {
+    const command = messageNamedBy(this.#options.fleet, key)
+    if (command === undefined || !this.#belongsHere(key)) return
+    if (value === null) return void this.commands.delete(command)
+    this.commands.add(command)
+    this.#options.changed()
   }
 
   /** As `take`, for a key of named timers. */
@@ -227,6 +252,11 @@ export class Inbox {
 
   hasAttempts(id: string): boolean {
     return this.#attempted.has(id)
+  }
+
+  /** The entity's messages that have a record of attempts. */
+  attemptedOf(entity: EntityName): readonly MessageKey[] {
+    return this.#attempted.of(entity)
   }
 
   takeGone(): MessageKey | undefined {
@@ -315,7 +345,7 @@ export class Inbox {
     return due
   }
 
-  /** Call it when the entity's pause by the retry policy begins or ends. */
+  /** Call it when the entity's pause begins or ends. */
   setPaused(entity: EntityName, isPaused: boolean, now: number): void {
     const due = this.dueOf(entity)
     due.pausedUntil = now
@@ -332,7 +362,7 @@ export class Inbox {
     this.#long.delete(entity)
     if (due !== undefined && !this.#unpaused.delete(due)) this.#pausedMessages -= due.size
     if (due === this.#oldest.due) this.#oldest = noneDue
-    for (const discard of due?.discards ?? []) this.#discards.set(discard.id, discard)
+    for (const discard of due?.discards?.values() ?? []) this.#discards.set(discard.id, discard)
     due?.walk((ref) => {
       this.#waiting.add(ref)
       return true

@@ -4,7 +4,9 @@ import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { PreparedSend } from '../../client/internals.js'
+import { commandTombstone, encodeCommand, encodeCommandKey } from '../../format/fleet/command.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
+import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
 import {
   decodeIdsRecord,
   decodeStateHeader,
@@ -106,6 +108,19 @@ export class MemberStorage implements EntityStorage {
     return clocksOf(datingOf(this.#context))
   }
 
+  wake(): Sendable {
+    const { store, runtime, settings } = this.#context
+    if (!settings.isByPartition) return []
+    const { topic, partition, entity } = this.#place
+    const key = encodeCommandKey({ entity, id: messageIdOf(runtime.randomBytes(messageIdBytes)) })
+    const value = encodeCommand({
+      kind: 'wake',
+      term: String(this.#term.term),
+      runs: store.inboxOf(partition)?.runs ?? 0,
+    })
+    return mailboxRecords(topic, partition, [{ key, value }])
+  }
+
   prepare(records: Sendable): readonly PreparedSend[] {
     const { membership } = this.#context
     return membership.prepare(withTraceHeaders(membership, this.#term, records), this.#term)
@@ -159,6 +174,8 @@ export class MemberStorage implements EntityStorage {
       others = await idTombstones(this.#context, place)
     }
     if (request?.withMessages) others = others.concat(await messageTombstones(this.#context, place))
+    const commands = store.inboxOf(place.partition)?.commands.of(place.entity) ?? []
+    others = others.concat(commands.map((key) => commandTombstone(key, 'erased')))
     try {
       for (let first = 0; first < others.length; first += tombstonesPerWrite) {
         await this.#commitErasure([], others.slice(first, first + tombstonesPerWrite))

@@ -43,7 +43,7 @@ export interface TurnControl {
   readonly msUntilIdsExpire: number
   /** Makes the turn that of a method. */
   begin(hooks: MethodHooks): void
-  /** Stores this state in place of the erasure that `turn.forget` has asked for, so that the ids stay. */
+  /** Stores this state in place of the function's, and of an erasure by `turn.forget`. The ids stay. */
   resetTo(state: ShapedState): void
   /** Lets the entity's next message wait for this turn's commit. */
   holdMessages(): void

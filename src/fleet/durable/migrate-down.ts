@@ -1,6 +1,7 @@
 /** Brings a state to the oldest shape from which a load would give the same state back. Pure. */
 import { thrownMessage } from '../../base/errors.js'
-import { maxPathLength, stateJson, stepTo } from './json-faults.js'
+import { differences } from './differences.js'
+import { maxPathLength, stateJson } from './json-faults.js'
 import { checkedState, type MigrationSettings } from './migrations.js'
 
 export interface OlderState {
@@ -35,9 +36,9 @@ function inShape(
     }
     direction = 'up'
     const again = through(migrations.slice(shape), older)
-    const path = again === newest ? undefined : firstDifference(JSON.parse(newest), JSON.parse(again))
-    if (path === undefined) return older
-    return { whyIrreversible: `down and then up would change state${path.slice(0, maxPathLength)}` }
+    const [first] = again === newest ? [] : differences(JSON.parse(newest), JSON.parse(again))
+    if (first === undefined) return older
+    return { whyIrreversible: `down and then up would change state${first.path.slice(0, maxPathLength)}` }
   } catch (error) {
     return { whyIrreversible: `${direction} has failed: ${thrownMessage(error)}` }
   }
@@ -45,17 +46,4 @@ function inShape(
 
 function through(steps: MigrationSettings['migrations'], json: string): string {
   return stateJson(steps.reduce<object>((state, step) => checkedState(step(state as never)), JSON.parse(json)))
-}
-
-/** The path at which two JSON values differ. The order of keys does not count, because renaming a field changes it. */
-function firstDifference(a: unknown, b: unknown): string | undefined {
-  if (a === b) return undefined
-  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b || Array.isArray(a) !== Array.isArray(b)) return ''
-  const stepOf = (key: string): string => (Array.isArray(a) ? `[${key}]` : stepTo(key))
-  for (const key of Object.keys(a)) {
-    const rest = Object.hasOwn(b, key) ? firstDifference(Reflect.get(a, key), Reflect.get(b, key)) : ''
-    if (rest !== undefined) return stepOf(key) + rest
-  }
-  const added = Object.keys(b).find((key) => !Object.hasOwn(a, key))
-  return added === undefined ? undefined : stepOf(added)
 }

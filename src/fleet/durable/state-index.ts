@@ -171,13 +171,18 @@ export class StateIndex {
   }
 
   /**
-   * The wanted keys that have a value as of this call. A transaction that looks open may be committed, so it waits for the
-   * marker of each that has such a key. @throws as `newestOffsetOf`
+   * Brings the wanted keys up to date. A transaction that looks open may be committed, so it waits for the marker of each
+   * that has such a key. @throws as `newestOffsetOf`
    */
-  async newestKeys(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<readonly Uint8Array[]> {
+  async readPast(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<void> {
     const wantedIn = (open: OpenRecords): readonly SettledRecord[] =>
       [...open.values()].flat().filter(({ key }) => key !== null && isWanted(key))
     await this.#readPast(wantedIn, deadline)
+  }
+
+  /** The wanted keys that have a value as of this call. @throws as `newestOffsetOf` */
+  async newestKeys(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<readonly Uint8Array[]> {
+    await this.readPast(isWanted, deadline)
     const keys: Uint8Array[] = []
     for (const key of this.#offsets.keysBelow(Number.POSITIVE_INFINITY)) if (isWanted(key)) keys.push(Buffer.from(key))
     return keys
@@ -266,6 +271,7 @@ export class StateIndex {
       else if (kind === 'mark') this.inbox.marked = { mark: markIn(record, follower.topicId), offset }
       else values?.add(offset, record)
       if (kind === 'attempts') this.inbox.takeAttempts(key, record)
+      else if (kind === 'command') this.inbox.takeCommand(key, record)
       else if (kind === 'timers') this.#takeTimers(key, record, replaced)
     }
     if (this.#isComplete && this.inbox.marked !== marked) this.inbox.stopCovered()

@@ -146,6 +146,10 @@ export class StateStore {
     return index.erasures
   }
 
+  readPast(partition: number, isWanted: (key: Uint8Array) => boolean): Promise<void> {
+    return this.#indexOf(partition).readPast(isWanted, this.loadDeadline())
+  }
+
   newestKeys(partition: number, isWanted: (key: Uint8Array) => boolean): Promise<readonly Uint8Array[]> {
     return this.#indexOf(partition).newestKeys(isWanted, this.loadDeadline())
   }

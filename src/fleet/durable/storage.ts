@@ -43,6 +43,8 @@ export interface EntityStorage {
   timersNow(): number
   /** Whether `timersNow` may be far too high. */
   readonly isTimeInDoubt?: boolean
+  /** The record that ends the pause of the entity's first message. */
+  wake?(): Sendable
   /** Checks and copies records of the user. @throws `CONFIG` */
   prepare(records: Sendable): readonly PreparedSend[]
   /** Commits all records in one transaction, which begins after this call. Without any, it only checks the token. */

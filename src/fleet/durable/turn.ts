@@ -1,5 +1,7 @@
 /** The second argument of an update's function. It collects what is to be committed with the state. */
 import { coordinationError, retriableError } from '../../base/errors.js'
+import { noOptions, optionChecker } from '../../base/option-checks.js'
+import { rule } from '../../base/option-rules.js'
 import { isMessageRecord } from '../../client/internals.js'
 import { messageIdOf } from '../../format/fleet/message.js'
 import { checkIsData, trusted } from '../../format/fleet/method-body.js'
@@ -8,11 +10,15 @@ import type { GuardedRecord, Sendable } from '../../index.js'
 import { encodeBody, named } from './encoding.js'
 import type { EntityWrites, WritesContext } from './entity-writes.js'
 import type { MethodHooks, TurnControl } from './methods.js'
-import { checkTimerName, dueAtOf, noTimers, withoutTimer, withTimer } from './named-timers.js'
+import { checkTimerName, dueAtOf, isDelay, noTimers, withoutTimer, withTimer } from './named-timers.js'
 import type { EntityTurn, ReceiveTurn, TimerOptions } from './options.js'
 import type { EntityStorage } from './storage.js'
 import { UpdateControl } from './turn-control.js'
 import type { Update } from './update.js'
+
+const checkPostponement = optionChecker<{ readonly afterMs?: number | undefined }>('turn.postpone', {
+  afterMs: rule('a delay in ms, from 0 to 30 years', isDelay),
+})
 
 /**
  * A class, so that the signal is made only if the function asks for it. Each method is bound when it is read, because a
@@ -82,6 +88,27 @@ export class UpdateTurn implements ReceiveTurn {
       }
       this.#update.forgets = true
       this.#update.timers = noTimers
+    }
+  }
+
+  get postpone(): (options?: { readonly afterMs?: number | undefined }) => void {
+    return (options = noOptions) => {
+      this.#checkOpen('postpone')
+      checkPostponement(options)
+      if (this.#update.caller.delivery === undefined) {
+        const message = `turn.postpone() of ${named(this.#storage.names)} was called in a call, whose caller cannot wait for that; send the method as a message, or throw`
+        throw coordinationError('CONFIG', message, { option: 'postpone' })
+      }
+      const { afterMs } = options
+      this.#update.postponesUntil =
+        afterMs === undefined ? Number.POSITIVE_INFINITY : Math.ceil(this.#brokerNow() + afterMs)
+    }
+  }
+
+  get retryNow(): () => void {
+    return () => {
+      this.#checkOpen('retryNow')
+      this.send(this.#storage.wake?.() ?? [])
     }
   }
 

@@ -37,6 +37,7 @@ export function outcomeOf(
   answer: unknown,
 ): UpdateOutcome {
   const { id, digest, sends, timers, forgets, change } = update
+  if (update.postponesUntil !== undefined) return { kind: 'read', result: undefined }
   if (forgets) return { kind: 'wrote', result: answer }
   try {
     const state = update.resetsTo ?? encode()

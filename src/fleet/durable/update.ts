@@ -17,6 +17,8 @@ export interface UpdateCaller {
   readonly delivery?: Delivery | undefined
   /** Set if its update is a call of a method. */
   readonly call?: MethodCall | undefined
+  /** As in `MethodCall`. */
+  readonly ignoresState?: boolean
 }
 
 export interface Delivery {
@@ -52,6 +54,8 @@ export class Update {
   resetsTo: ShapedState | undefined
   /** Set if the entity's next message has to wait for this update's commit. */
   holdsMessages = false
+  /** Set by `turn.postpone`: the end of the pause, which may be infinite. The update then changes nothing. */
+  postponesUntil: number | undefined
   isSettled = false
   /** Set once its function has returned, and its change waits for a commit. */
   isApplied = false

@@ -3,6 +3,7 @@
  * too recently to be in that report. No I/O.
  */
 import type { DueEntity, MessageReport } from '../../format/fleet/message-report.js'
+import { dueEntitiesText } from '../../format/fleet/message-report.js'
 import { loadOf } from '../log/fleet-view.js'
 import { partitionsOwnedBy } from '../log/partitions.js'
 import type { Membership } from '../member/membership.js'
@@ -44,7 +45,7 @@ export class DueEstimate {
   /** Sentences for people, without the last full stop. */
   get text(): string {
     const { member, due = 0, mostDue = [] } = this.#fullest ?? {}
-    const named = mostDue.map((one) => `'${one.entity}' (${one.due})`).join(', ')
+    const named = dueEntitiesText(mostDue)
     return [
       ...(due > 0 ? [`Due on '${member}': ${due}`] : []),
       ...(named === '' ? [] : [`Most are for ${named}`]),

@@ -6,6 +6,7 @@ import {
   encodeAttempts,
   encodeAttemptsKey,
   noAttempts,
+  pauseEndOf,
 } from '../../format/fleet/attempts.js'
 import type { MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -14,7 +15,7 @@ import type { PendingMessage } from '../durable/due-messages.js'
 import type { Inbox } from '../durable/inbox.js'
 import type { DurableSettings } from '../durable/options.js'
 import { mailboxRecords } from '../durable/state-records.js'
-import { afterDeath, announced, type Company } from './attempt-rules.js'
+import { afterDeath, afterWake, announced, type Company } from './attempt-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 import { withPolicy } from './retry-policy.js'
 
@@ -64,7 +65,8 @@ export class AttemptLog {
   /** Whether the message may have been due when an owner died, so that it may be the cause. */
   mayHaveKilled({ id, ref }: PendingMessage): boolean {
     // A record without a failure stems from an announcement. So a handover does not make the search begin anew.
-    if (this.#known.get(id)?.failures === 0) return true
+    const known = this.#known.get(id)
+    if (known?.failures === 0 && known.postponed === undefined) return true
     const { uncleanAt, membership } = this.#options
     return uncleanAt !== undefined && Math.min(ref.dueAt, membership.brokerNow()) <= uncleanAt + clockSlackMs
   }
@@ -144,7 +146,7 @@ export class AttemptLog {
 
   async #storeKnown(message: MessageKey): Promise<void> {
     // The rest of the batch waits through the pause, and a crash meanwhile must not make suspects of it.
-    const waiting = this.of(message).policy?.nextAt === undefined ? [] : this.#openAnnouncements(message.entity)
+    const waiting = pauseEndOf(this.of(message)) === undefined ? [] : this.#openAnnouncements(message.entity)
     const messages = [message, ...waiting.filter(({ id }) => id !== message.id)]
     await this.#write(messages, (one) => this.of(one))
     for (const { id } of messages) this.#announced.delete(id)
@@ -156,8 +158,10 @@ export class AttemptLog {
     const record = await store.newest(partition, utf8(encodeAttemptsKey(message)), store.loadDeadline())
     const { aloneIn, policy, ...counts } = attemptsIn(record?.value)
     // A deploy that removes the policy ends its pauses.
-    const attempts = retry === undefined ? counts : { ...counts, policy }
+    const stored = retry === undefined ? counts : { ...counts, policy }
     const now = membership.brokerNow()
+    // New code, or a call at an older release, may have removed the reason for a pause without an end.
+    const attempts = pauseEndOf(stored) === Number.POSITIVE_INFINITY ? afterWake(stored, now) : stored
     const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
     if (hasDied) await this.store(message, withPolicy(retry, attempts, afterDeath(attempts, now), now))
     // The message may wait long for its turn, and a death meanwhile must not count against it.

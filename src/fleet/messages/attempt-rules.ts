@@ -42,8 +42,11 @@ export function groupSizeOf(unfinished: number, count: number, areQuick: boolean
 
 /** A message with a past has an attempt of its own, so that a further failure is certain to be its own. */
 export function mayShareAttempt(first: Attempts, next: Attempts): boolean {
-  const hasPast = first.failures + next.failures > 0 || mustRunAlone(first) || mustRunAlone(next)
-  return !hasPast && first.unfinished === next.unfinished
+  return !hasPast(first) && !hasPast(next) && first.unfinished === next.unfinished
+}
+
+function hasPast(attempts: Attempts): boolean {
+  return attempts.failures > 0 || attempts.postponed !== undefined || mustRunAlone(attempts)
 }
 
 /**
@@ -69,19 +72,60 @@ export function announced(attempts: Attempts, company: Company, process: string)
  * But it is not certain to be the cause, so its `receive` must not be led to give it up.
  */
 export function afterDeath(
-  { failures, caused: before, deaths, unfinished, isBesideSlow }: Attempts,
+  { failures, caused: before, deaths, unfinished, isBesideSlow, postponed }: Attempts,
   now: number,
 ): Attempts {
   const caused = isBesideSlow === true ? before : before + 1
   const retryAt = Math.ceil(now + Math.min(firstHoldMs * 4 ** deaths, longestHoldMs))
-  return { failures: failures + 1, caused, deaths: deaths + 1, unfinished, retryAt, error: deathText }
+  return {
+    failures: failures + 1,
+    caused,
+    deaths: deaths + 1,
+    unfinished,
+    retryAt,
+    error: deathText,
+    ...onlyCounted(postponed),
+  }
 }
 
 /** A failure that the message has not caused does not clear a suspect, because `receive` may not have run. */
 export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean): Attempts {
   const { failures, caused, deaths, unfinished } = attempts
   const counts = isCaused ? { caused: caused + 1, unfinished: 0 } : { caused, unfinished }
-  return { failures: failures + 1, deaths, ...counts, error: errorTextOf(thrownMessage(error)) }
+  return {
+    failures: failures + 1,
+    deaths,
+    ...counts,
+    error: errorTextOf(thrownMessage(error)),
+    ...onlyCounted(attempts.postponed),
+  }
+}
+
+function onlyCounted(postponed: Attempts['postponed']): Pick<Attempts, 'postponed'> | undefined {
+  return postponed && { postponed: { count: postponed.count } }
+}
+
+export function afterPostponement(
+  { failures, caused, deaths, error, policy, postponed }: Attempts,
+  until: number,
+): Attempts {
+  return {
+    failures,
+    caused,
+    deaths,
+    unfinished: 0,
+    error,
+    policy,
+    postponed: { count: (postponed?.count ?? 0) + 1, until },
+  }
+}
+
+/** Ends the pause at `now`, the brokers' time. The hold after a death stays. */
+export function afterWake(attempts: Attempts, now: number): Attempts {
+  const { policy, postponed } = attempts
+  return postponed?.until === undefined
+    ? { ...attempts, policy: policy && { ...policy, nextAt: Math.floor(now) } }
+    : { ...attempts, postponed: { ...postponed, until: Math.floor(now) } }
 }
 
 /** Whether `receive` has passed on an error of the library that tells of an outage, or of another call's failure. */

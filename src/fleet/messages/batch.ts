@@ -29,6 +29,8 @@ export interface BatchContext extends LoadingContext {
 
 export interface BatchOwner extends SlotHolder {
   readonly isClosed: boolean
+  /** The inbox's count of `runs` at its last message. */
+  lastRun: number
   /** Set if the messages are suspects. */
   readonly trial: Trial | undefined
 }
@@ -37,6 +39,8 @@ export interface BatchResult {
   /** So many messages from the first on are committed. The others may still be pending. */
   readonly received: number
   readonly failure?: BatchFailure
+  /** Set if the first message that is left has postponed itself. */
+  readonly postponedUntil?: number
 }
 
 export interface BatchFailure {
@@ -70,7 +74,7 @@ export class Batch implements Delivery {
 
   constructor(context: BatchContext, owner: BatchOwner, messages: readonly LoadedMessage[], before: Attempts) {
     this.attempt = before.caused + 1
-    this.round = before.caused - before.deaths
+    this.round = before.caused - before.deaths + (before.postponed?.count ?? 0)
     this.commitsAlone = before.failures > 0
     this.#context = context
     this.#owner = owner
@@ -122,6 +126,7 @@ export class Batch implements Delivery {
     const update = UpdateTurn.updateOf(turn)
     this.#calls += 1
     this.#last = update
+    this.#owner.lastRun = ++this.#context.inbox.runs
     update.messageId = message.id
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
     slots.noteBytes(this.#owner, update.stateBytes + (stored?.length ?? 0))
@@ -155,6 +160,9 @@ export class Batch implements Delivery {
 
   #result(): BatchResult {
     const calls = this.#calls
+    const postponedUntil = this.#last?.postponesUntil
+    if (postponedUntil !== undefined && (this.#firstRejected?.index ?? calls) >= calls)
+      return { received: calls - 1, postponedUntil }
     if (this.#firstRejected === undefined || this.#firstRejected.index > calls) return { received: calls }
     const { index: received, error } = this.#firstRejected
     const isOfFirst = received === calls - 1 && this.#last?.isApplied === false

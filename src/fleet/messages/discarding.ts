@@ -11,6 +11,7 @@ import {
 import type { EntityName } from '../../format/fleet/names.js'
 import type { GuardedMessage, Sendable } from '../../index.js'
 import type { TimerRemoval } from '../durable/member-storage.js'
+import type { EntityTurn } from '../durable/options.js'
 import { mailboxRecords } from '../durable/state-records.js'
 import { UpdateTurn } from '../durable/turn.js'
 import type { Handle } from '../entities/handle.js'
@@ -23,9 +24,23 @@ export interface Recipients {
   commit(entity: EntityName, records: Sendable): Promise<unknown>
   /** Removes a named timer in the same way. Returns whether it was set. */
   removeTimer(entity: EntityName, removal: TimerRemoval): Promise<boolean>
+  /** Runs an update in the same way. It gets the initial state, so it also runs if the stored one cannot be decoded. */
+  repair(entity: EntityName, change: (turn: EntityTurn) => unknown): Promise<unknown>
 }
 
 type DiscardContext = LoadingContext & Recipients
+
+const maxDiscardsAtOnce = 1_000
+
+/** The discards that share the next transaction. That of a named timer needs its entity for itself. */
+export function nextDiscards(all: Iterable<MessageKey>): readonly MessageKey[] {
+  const next: MessageKey[] = []
+  for (const message of all) {
+    if (message.isNamed) return next.length === 0 ? [message] : next
+    if (next.push(message) === maxDiscardsAtOnce) break
+  }
+  return next
+}
 
 /**
  * Call it while no update receives the message. Returns the outcome if there was a request. Without one, the result says

@@ -1,16 +1,26 @@
 /** Receives the due messages of one entity in order, and tries a failed one again before any later one. It only borrows them. */
+
+import { thrownMessage } from '../../base/errors.js'
 import { sleep, type Timer } from '../../base/runtime.js'
-import { type Attempts, isStuck, nextAttemptAt, noAttempts, unplannedFailures } from '../../format/fleet/attempts.js'
-import type { MessageKey } from '../../format/fleet/message.js'
+import {
+  type Attempts,
+  isStuck,
+  nextAttemptAt,
+  noAttempts,
+  pauseEndOf,
+  unplannedFailures,
+} from '../../format/fleet/attempts.js'
+import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { isBrokerTimeInDoubt } from '../durable/broker-time.js'
 import type { DueMessages, PendingMessage } from '../durable/due-messages.js'
 import type { Handle } from '../entities/handle.js'
 import { type AnnouncingContext, attemptAnnounced } from './announced-attempt.js'
-import { afterFailure, isSuspect, mayShareAttempt } from './attempt-rules.js'
+import { afterFailure, afterPostponement, isSuspect, mayShareAttempt } from './attempt-rules.js'
 import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './batch.js'
-import { discardMessage, type Recipients } from './discarding.js'
+import { type CommandContext, carryOutCommands } from './commands.js'
+import { discardMessage, nextDiscards } from './discarding.js'
 import type { MessageFailure, MessageHealth } from './message-health.js'
 import { type LoadedMessage, loadMessages, methodOfMessage } from './message-loading.js'
 import { isPausing, withPolicy } from './retry-policy.js'
@@ -18,7 +28,7 @@ import type { Search, Trial } from './search.js'
 import type { SlotQueue } from './slots.js'
 
 /** The context that the mailboxes of one partition share during one term. */
-export interface MailboxContext extends BatchContext, Recipients, AnnouncingContext {
+export interface MailboxContext extends BatchContext, CommandContext, AnnouncingContext {
   readonly search: Search
   readonly health: MessageHealth
   emptied(mailbox: Mailbox): void
@@ -38,7 +48,7 @@ export interface InboxStatus {
 interface Wait {
   readonly queue: SlotQueue
   readonly pauseMs?: number
-  /** Set in place of `pauseMs` for a pause by the retry policy: its end, on the brokers' clock. */
+  /** Set in place of `pauseMs` for a pause by the retry policy or by `turn.postpone`: its end, on the brokers' clock. */
   readonly until?: number
 }
 
@@ -50,6 +60,7 @@ const pauses = { firstMs: 100, longestMs: 30_000 }
 /** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
 const longestTimerMs = 600_000
 const clockLooksPerLease = 20
+const commandRetry: Wait = { queue: 'turn', pauseMs: 500 }
 const nextMicrotask = Promise.resolve()
 
 export class Mailbox implements BatchOwner {
@@ -57,12 +68,13 @@ export class Mailbox implements BatchOwner {
   bytes = 0
   isWriting = false
   isClosed = false
+  lastRun = 0
   readonly #context: MailboxContext
   readonly #due: DueMessages
   /** Set during an attempt: when it began, by the brokers' clock. */
   #borrowedAt: number | undefined
   #batchSize = firstBatchSize
-  /** Set from a failure until the next success. */
+  /** Set from a failure or a postponement until the next success. */
   #failure: MessageFailure | undefined
   /** Set while the next message is a suspect, which waits for its attempt or has it. */
   #suspect: { readonly id: string; readonly trial: Trial } | undefined
@@ -70,6 +82,7 @@ export class Mailbox implements BatchOwner {
   /** When the pause ends, by the brokers' clock. */
   #retryAt: number | undefined
   #isRunning = false
+  #hasCommands = false
 
   constructor(context: MailboxContext, entity: EntityName) {
     this.entity = entity
@@ -79,6 +92,10 @@ export class Mailbox implements BatchOwner {
 
   get trial(): Trial | undefined {
     return this.#suspect?.trial
+  }
+
+  get waiting(): MessageKey | undefined {
+    return this.#failure
   }
 
   get status(): InboxStatus {
@@ -92,13 +109,23 @@ export class Mailbox implements BatchOwner {
     return this.#failure === undefined ? (this.#borrowedAt ?? now) - this.#due.earliestDueAt : 0
   }
 
-  /** Carries out the request to discard the message as soon as no update receives it. */
-  discard(message: MessageKey): void {
-    this.#due.discards = [...this.#due.discards, message]
-    this.resume()
+  /** Notes a request to discard the message, or its record of attempts. */
+  discard(message: MessageKey): this {
+    this.#due.discards = (this.#due.discards ?? new Map()).set(message.id, message)
+    return this
   }
 
-  /** Call it when the pause by the retry policy is over. Thousands may end at once, so they leave the queue `retry` free. */
+  noteCommand(): this {
+    this.#hasCommands = true
+    return this
+  }
+
+  /** Queues for a slot, whatever the mailbox waits for. */
+  admit(): void {
+    if (!this.#isRunning) this.#context.slots.admit(this)
+  }
+
+  /** Call it when a planned pause is over. Thousands may end at once, so they leave the queue `retry` free. */
   retry(): void {
     this.#beginWait({ queue: 'stuck' })
   }
@@ -123,22 +150,24 @@ export class Mailbox implements BatchOwner {
     slots.take(this)
     // The messages that fall due in this tick then share a batch.
     await nextMicrotask
-    let wait: Wait | undefined
-    while (!this.isClosed && wait === undefined && due.size + due.discards.length > 0) {
-      if (due.discards[0] !== undefined) wait = await this.#deleteDiscarded(due.discards[0])
+    let wait = this.#hasCommands && !this.isClosed ? await this.#obey() : undefined
+    while (!this.isClosed && wait === undefined && (due.size > 0 || due.discards !== undefined)) {
+      if (due.discards !== undefined) wait = await this.#deleteDiscarded(due.discards)
       else {
         wait = await this.#receiveNext()
         // A request that has come meanwhile must not wait for a pause, which may take hours.
-        if (due.discards.length > 0) wait = undefined
+        if (due.discards !== undefined) wait = undefined
         else if (due.size > 0) wait ??= nextTurn
       }
     }
     this.#isRunning = false
     if (this.isClosed) return
     if (wait === undefined || (wait.pauseMs ?? wait.until) !== undefined) this.#endTrial()
-    if (wait === undefined) return emptied(this)
+    if (wait === undefined && !this.#hasCommands) return emptied(this)
     slots.release(this)
-    if (wait.until === undefined) this.#beginWait(wait)
+    if (wait === undefined || (this.#hasCommands && wait !== commandRetry && this.trial?.state !== 'alone'))
+      this.admit()
+    else if (wait.until === undefined) this.#beginWait(wait)
     else paused(this, wait.until)
   }
 
@@ -151,21 +180,41 @@ export class Mailbox implements BatchOwner {
     else if (state !== 'waiting') slots.enqueue(this, state === 'shared' ? 'suspect' : queue)
   }
 
-  async #deleteDiscarded(message: MessageKey): Promise<Wait | undefined> {
-    const { attempts, health, retry, membership } = this.#context
+  async #obey(): Promise<Wait | undefined> {
+    const { diagnostics, membership } = this.#context
+    this.#hasCommands = false
     try {
+      return void (await carryOutCommands(this.#context, this))
+    } catch (err) {
+      const message = `A request to retry or repair '${this.entity}' is tried again: ${thrownMessage(err)}`
+      if (!this.isClosed) diagnostics.warn({ fleet: membership.fleet, entity: this.entity, err }, message)
+      this.#hasCommands = true
+      return commandRetry
+    }
+  }
+
+  async #deleteDiscarded(discards: Map<string, MessageKey>): Promise<Wait | undefined> {
+    const { attempts, health, retry, membership } = this.#context
+    const done: [MessageKey, DiscardOutcome][] = []
+    const failed: [MessageKey, unknown][] = []
+    const discard = async (message: MessageKey): Promise<void> => {
       const outcome = await discardMessage(this.#context, message, this)
-      this.#due.discards = this.#due.discards.slice(1)
-      if (outcome === 'pending') return undefined
-      if (outcome !== 'gone') health.reportDiscard(message, outcome)
+      if (discards.get(message.id) === message) discards.delete(message.id)
+      if (outcome === 'pending') return
+      if (outcome !== 'gone') done.push([message, outcome])
       attempts.forget(message.id)
       if (message.id === this.#failure?.id) this.#setFailure(undefined)
-      return undefined
-    } catch (error) {
-      const before = this.#failure?.id === message.id ? this.#failure.attempts : noAttempts
-      const after = withPolicy(retry, before, afterFailure(before, error, false), membership.brokerNow())
-      return this.#pauseAfter(message, after, error)
     }
+    await Promise.all(
+      nextDiscards(discards.values()).map((one) => discard(one).catch((error) => failed.push([one, error]))),
+    )
+    health.reportDiscards(this.entity, done)
+    if (discards.size === 0) this.#due.discards = undefined
+    if (failed[0] === undefined) return undefined
+    const [message, error] = failed[0]
+    const before = this.#failure?.id === message.id ? this.#failure.attempts : noAttempts
+    const after = withPolicy(retry, before, afterFailure(before, error, false), membership.brokerNow())
+    return this.#pauseAfter(message, after, error)
   }
 
   /** Makes one attempt. It awaits nothing but the commit if the messages and the state are in memory. */
@@ -198,11 +247,12 @@ export class Mailbox implements BatchOwner {
       if (wait !== undefined) return wait
       const batch = this.#sharingAttempt(next, before)
       const attempt = (): Promise<BatchResult> => this.#attempt(new Batch(this.#context, this, batch, before), erasures)
-      const { received, failure } = await attemptAnnounced(this.#context, batch, this.trial, attempt)
+      const { received, failure, postponedUntil } = await attemptAnnounced(this.#context, batch, this.trial, attempt)
       left = loaded.slice(received)
-      if (received > 0 && this.#failure !== undefined) slots.retrySucceeded()
+      if ((received > 0 || postponedUntil !== undefined) && this.#failure !== undefined) slots.retrySucceeded()
       if (received > 0) this.#setFailure(undefined)
       if (failure !== undefined) return await this.#afterFailure(left[0], failure, batch.length)
+      if (postponedUntil !== undefined) return await this.#postpone(left[0], postponedUntil)
       this.#endTrial()
       this.#batchSize = Math.max(1, 2 * received)
       return undefined
@@ -222,10 +272,11 @@ export class Mailbox implements BatchOwner {
   #waitBefore(message: MessageKey, attempts: Attempts): Wait | undefined {
     const { id } = message
     const { membership, search, health } = this.#context
-    if (attempts.failures > 0 && this.#failure?.id !== id) this.#setFailure(failureOf(message, attempts))
+    if ((attempts.failures > 0 || attempts.postponed !== undefined) && this.#failure?.id !== id)
+      this.#setFailure(failureOf(message, attempts))
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - membership.brokerNow()
     if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
-    const until = attempts.policy?.nextAt
+    const until = pauseEndOf(attempts)
     if (until !== undefined && until > membership.brokerNow()) return { queue: 'retry', until }
     if (this.#suspect?.id !== id || !isSuspect(attempts)) this.#endTrial()
     if (isSuspect(attempts) && this.#suspect === undefined) {
@@ -292,8 +343,23 @@ export class Mailbox implements BatchOwner {
     if (isLoaded && isInPause) log.note(message, { ...before, failures: attempts.failures })
     else if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
     else if (isLoaded) log.note(message, attempts)
-    // Without its record, a pause would not survive a move, and would not end when its timer is cancelled.
-    return wait.until !== undefined && log.isUnstored(message) ? { queue: 'stuck', pauseMs: pauses.firstMs } : wait
+    return this.#ifStored(message, wait)
+  }
+
+  async #postpone(message: PendingMessage | undefined, until: number): Promise<Wait | undefined> {
+    if (message === undefined || this.isClosed) return undefined
+    const { attempts: log } = this.#context
+    const attempts = afterPostponement(log.of(message), until)
+    this.#setFailure(failureOf(message, attempts))
+    await log.store(message, attempts)
+    return this.#ifStored(message, { queue: 'retry', until })
+  }
+
+  /** Without its record, a pause would not survive a move, and would not end when its timer is cancelled. */
+  #ifStored(message: MessageKey, wait: Wait): Wait {
+    return wait.until !== undefined && this.#context.attempts.isUnstored(message)
+      ? { queue: 'stuck', pauseMs: pauses.firstMs }
+      : wait
   }
 
   /** Keeps a step of the wall clock out of a pause. It waits for at most a lease. */
@@ -322,5 +388,6 @@ export class Mailbox implements BatchOwner {
 }
 
 function failureOf(message: MessageKey, attempts: Attempts): MessageFailure {
-  return { entity: message.entity, id: message.id, method: methodOfMessage(message), attempts }
+  const { entity, id, afterMs, isNamed } = message
+  return { entity, id, afterMs, isNamed, method: methodOfMessage(message), attempts }
 }

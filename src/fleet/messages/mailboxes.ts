@@ -1,5 +1,5 @@
 /** Receives the messages of one partition during one term. Only an entity with due messages has a mailbox. */
-import type { MessageKey } from '../../format/fleet/message.js'
+import type { DueEntity } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Inbox } from '../durable/inbox.js'
 import { AttemptLog, type AttemptLogOptions } from './attempt-log.js'
@@ -46,6 +46,16 @@ export class Mailboxes {
     return this.#byEntity.values()
   }
 
+  /** The paused entities with long queues, and further ones until there are `least`. */
+  pausedEntities(least: number): readonly DueEntity[] {
+    const found = this.inbox.longQueues.filter(({ entity }) => this.#pauses.get(entity as EntityName) !== undefined)
+    for (const { entity } of this.#pauses.all()) {
+      if (found.length >= least) break
+      if (!found.some((one) => one.entity === entity)) found.push({ entity, due: this.inbox.dueOf(entity).count() })
+    }
+    return found
+  }
+
   lagMsAt(now: number): number {
     let lagMs = now - this.inbox.earliestWaitingAt
     for (const mailbox of this.#byEntity.values()) lagMs = Math.max(lagMs, mailbox.lagMsAt(now))
@@ -61,7 +71,7 @@ export class Mailboxes {
     const { slots } = this.#context
     let steps = 0
     for (const entity of this.inbox.admitDue(now)) {
-      if (entity !== undefined && !this.#has(entity)) slots.admit(this.#of(entity))
+      if (entity !== undefined && !this.#has(entity)) this.#of(entity).admit()
       if (++steps === mostSteps || !slots.takesNew) break
     }
     return steps
@@ -76,14 +86,14 @@ export class Mailboxes {
     return this.#pauses.nextEndAt > now
   }
 
-  /** Passes on the requests to discard a message, and the records of attempts that have outlasted theirs. */
-  discardAsAsked(): void {
-    const discard = (message: MessageKey): void => this.#of(message.entity).discard(message)
-    for (const message of this.inbox.takeDiscards()) discard(message)
-    while (this.#context.slots.hasRoom) {
-      const gone = this.inbox.takeGone()
-      if (gone === undefined) return
-      discard(gone)
+  /** Passes on the requests to discard a message, the commands, and the records of attempts that have outlasted their messages. */
+  passRequests(): void {
+    for (const message of this.inbox.takeDiscards()) this.#of(message.entity).discard(message).resume()
+    while (this.#context.slots.takesNew) {
+      const [commanded, gone] = [this.inbox.commands.takeFresh(), this.inbox.takeGone()]
+      if (commanded !== undefined) this.#of(commanded).noteCommand().admit()
+      if (gone !== undefined) this.#of(gone.entity).discard(gone).admit()
+      else if (commanded === undefined) return
     }
   }
 
@@ -95,6 +105,7 @@ export class Mailboxes {
   /** No further `receive` begins. A running one ends with its handle. */
   close(): void {
     this.#context.attempts.stop()
+    this.inbox.commands.refresh()
     for (const { entity } of this.#pauses.all()) this.#of(entity)
     // All close first, because a slot that is freed may go to one of them.
     for (const mailbox of this.#byEntity.values()) mailbox.close()

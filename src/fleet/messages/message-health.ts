@@ -1,10 +1,18 @@
 /** Tells operators about the messages of a member: its health, its figures and its warnings. */
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
+import { shellWord } from '../../base/shell-word.js'
 import type { MessageStats } from '../../client/internals.js'
 import { type Attempts, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
-import { type MessageReport, messageText, mostDueOf, stoppedText } from '../../format/fleet/message-report.js'
+import {
+  type DueEntity,
+  dueEntitiesText,
+  type MessageReport,
+  messageText,
+  mostDueOf,
+  stoppedText,
+} from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Inbox } from '../durable/inbox.js'
@@ -17,19 +25,20 @@ export interface MessageHealthOptions extends Pick<PartitionTerm, 'membership' |
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
   readonly receive: DurableSettings['receive']
   readonly retry: DurableSettings['retry']
+  /** The number of due messages at which feeds pause. */
+  maxDue(): number
 }
 
 interface IndexedPartition {
   readonly partition: number
   readonly inbox: Inbox
   readonly pausedCount: number
+  pausedEntities(least: number): readonly DueEntity[]
   lagMsAt(now: number): number
 }
 
 /** A failure keeps only the text of its error, because thousands of entities may fail. */
-export interface MessageFailure {
-  readonly entity: EntityName
-  readonly id: string
+export interface MessageFailure extends MessageKey {
   readonly method: string | undefined
   readonly attempts: Attempts
 }
@@ -64,6 +73,14 @@ export class MessageHealth {
       : `Nobody receives the pending messages of this member's partitions (${pending}); set durable.receive`
   }
 
+  get notice(): string | undefined {
+    const { membership, maxDue } = this.#options
+    const crowding = this.#crowding
+    if (crowding[0] === undefined) return undefined
+    const operands = `${shellWord(membership.fleet)} ${shellWord(crowding[0].entity)}`
+    return `Paused entities hold ${this.#sum('pausedMessages')} due messages, and all feeds stop at ${maxDue()}: ${dueEntitiesText(crowding)}. Resume them, or use \`mandate fleet retry ${operands}\` or \`mandate fleet discard ${operands} --all\``
+  }
+
   get stats(): MessageStats {
     const now = this.#options.membership.brokerNow()
     return {
@@ -72,6 +89,7 @@ export class MessageHealth {
       stopped: this.#sum('stoppedCount'),
       paused: this.#indexed().reduce((sum, { pausedCount }) => sum + pausedCount, 0),
       suspects: this.suspects,
+      crowding: this.#crowding,
       stuck: this.#stuck.size,
       stuckEntities: this.#firstStuck.map(({ entity }) => entity),
     }
@@ -102,6 +120,7 @@ export class MessageHealth {
       due,
       mostDue,
       paused,
+      ...(paused > 0 && { pausedEntities: this.#pausedEntities }),
     }
   }
 
@@ -109,7 +128,8 @@ export class MessageHealth {
   noteFailure(mailbox: object, failure: MessageFailure | undefined, error?: unknown): void {
     if (failure !== undefined && isStuck(failure.attempts)) this.#stuck.set(mailbox, failure)
     else this.#stuck.delete(mailbox)
-    if (failure === undefined) return void this.#failing.delete(mailbox)
+    if (failure === undefined || failure.attempts.postponed?.until !== undefined)
+      return void this.#failing.delete(mailbox)
     const { diagnostics, membership, retry } = this.#options
     const fields = { fleet: membership.fleet, entity: failure.entity, err: error }
     const { deaths, policy } = failure.attempts
@@ -144,7 +164,19 @@ export class MessageHealth {
     diagnostics.warn({ fleet: membership.fleet }, message)
   }
 
-  reportDiscard({ entity, id }: MessageKey, outcome: DiscardOutcome): void {
+  reportDiscards(entity: EntityName, all: readonly (readonly [MessageKey, DiscardOutcome])[]): void {
+    const { diagnostics, membership } = this.#options
+    const discarded = all.filter(([, outcome]) => outcome === 'discarded').length
+    if (discarded > maxNamed)
+      diagnostics.warn(
+        { fleet: membership.fleet, entity },
+        `${discarded} messages to '${entity}' are discarded, as an operator has asked`,
+      )
+    for (const [message, outcome] of all)
+      if (discarded <= maxNamed || outcome !== 'discarded') this.#reportDiscard(message, outcome)
+  }
+
+  #reportDiscard({ entity, id }: MessageKey, outcome: DiscardOutcome): void {
     const { diagnostics, membership } = this.#options
     const what = {
       discarded: 'is discarded, as an operator has asked',
@@ -155,8 +187,19 @@ export class MessageHealth {
     diagnostics.warn({ fleet: membership.fleet, entity }, `The message ${id} to '${entity}' ${what}`)
   }
 
-  #sum(figure: 'count' | 'stoppedCount'): number {
+  #sum(figure: 'count' | 'stoppedCount' | 'pausedMessages'): number {
     return this.#indexed().reduce((sum, { inbox }) => sum + inbox[figure], 0)
+  }
+
+  get #pausedEntities(): readonly DueEntity[] {
+    return mostDueOf(
+      this.#indexed().flatMap((partition) => partition.pausedEntities(maxNamed)),
+      maxNamed,
+    )
+  }
+
+  get #crowding(): readonly DueEntity[] {
+    return 2 * this.#sum('pausedMessages') < this.#options.maxDue() ? [] : this.#pausedEntities
   }
 
   get #firstStuck(): readonly MessageFailure[] {

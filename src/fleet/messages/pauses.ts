@@ -1,4 +1,4 @@
-/** The mailboxes of one partition that pause by the retry policy. They need no timer, and no work until a pause ends. */
+/** The mailboxes of one partition that pause by the retry policy or by `turn.postpone`. They need no timer, and no work until a pause ends. */
 import type { EntityName } from '../../format/fleet/names.js'
 import { MessageHeap } from '../durable/message-queue.js'
 import type { Mailbox } from './mailbox.js'
@@ -34,6 +34,7 @@ export class Pauses {
     const offset = this.#count++
     this.#numbers.set(mailbox.entity, offset)
     this.#mailboxes.set(offset, mailbox)
+    if (endsAt === Number.POSITIVE_INFINITY) return
     this.#ends.add({ isTimer: true, dueAt: endsAt, offset, hash: 0 })
     if (this.#ends.size > 2 * this.size + maxSpareEnds) this.#ends.keepOnly((end) => this.#mailboxes.has(end.offset))
   }

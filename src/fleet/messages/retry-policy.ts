@@ -1,5 +1,6 @@
 /** How a failure advances the user's retry policy. Pure. */
 import type { Attempts } from '../../format/fleet/attempts.js'
+import { pauseEndOf } from '../../format/fleet/attempts.js'
 import type { DurableSettings } from '../durable/options.js'
 
 type Policy = DurableSettings['retry']
@@ -21,6 +22,6 @@ export function withPolicy(retry: Policy, before: Attempts, after: Attempts, now
   return { ...after, policy: { step, error: after.error ?? '', nextAt: Math.ceil(now + pauseMs) } }
 }
 
-export function isPausing({ policy }: Attempts, now: number): boolean {
-  return policy?.nextAt !== undefined && policy.nextAt > now
+export function isPausing(attempts: Attempts, now: number): boolean {
+  return (pauseEndOf(attempts) ?? now) > now
 }

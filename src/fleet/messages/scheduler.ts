@@ -2,6 +2,7 @@
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { nextTurnOf, type Timer } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/loop-budget.js'
+import type { DurableSettings } from '../durable/options.js'
 import type { AttemptLogOptions } from './attempt-log.js'
 import type { Recipients } from './discarding.js'
 import { Mailboxes, type MailboxesOptions } from './mailboxes.js'
@@ -13,6 +14,7 @@ import { Slots } from './slots.js'
 export interface SchedulerOptions extends Recipients, MessageHealthOptions {
   readonly search: Search
   readonly budget: LoopBudget
+  readonly settings: DurableSettings
 }
 
 /** Messages that lie together in a partition share their Fetch and their transaction marker. */
@@ -50,9 +52,9 @@ export class Scheduler {
     return this.#indexed
   }
 
-  get notice(): string | undefined {
+  get notice(): readonly string[] {
     const lapsed = this.#indexed.filter(({ marks }) => marks?.hasLapsed).map(({ partition }) => partition)
-    return lapsed.length === 0 ? undefined : lapseText(this.#options.store.topic, lapsed)
+    return [this.health.notice ?? [], lapsed.length === 0 ? [] : lapseText(this.#options.store.topic, lapsed)].flat()
   }
 
   /** Call it when the entities of the partition can be opened. */
@@ -112,7 +114,7 @@ export class Scheduler {
     this.#timer?.cancel()
     this.health.reportStopped()
     const indexed = this.#indexed
-    for (const mailboxes of indexed) mailboxes.discardAsAsked()
+    for (const mailboxes of indexed) mailboxes.passRequests()
     if (receive === undefined) return
     const now = membership.brokerNow()
     let steps = 0

@@ -61,7 +61,7 @@ export class Slots implements Workload {
     retry: new Set(),
     stuck: new Set(),
   }
-  /** Those in the queue that wait for their first slot. The others have no bound, or they could keep new ones out. */
+  /** Those in the queue that `admit` has added. The others have no bound, or they could keep new ones out. */
   readonly #new = new Set<SlotHolder>()
   #slowBytes = 0
   /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
@@ -125,7 +125,7 @@ export class Slots implements Workload {
     this.grant()
   }
 
-  /** Call it for a holder that has had no slot yet. */
+  /** Call it for a holder that has got new work from the inbox. */
   admit(holder: SlotHolder): void {
     const { turn } = this.#queues
     if (turn.size === 0 && this.hasRoom) return void holder.resume()
@@ -140,8 +140,11 @@ export class Slots implements Workload {
 
   leaveQueue(holder: SlotHolder): void {
     const { turn, suspect, retry, stuck } = this.#queues
-    if (turn.delete(holder)) this.#new.delete(holder)
-    else if (!suspect.delete(holder) && !retry.delete(holder)) stuck.delete(holder)
+    this.#new.delete(holder)
+    turn.delete(holder)
+    suspect.delete(holder)
+    retry.delete(holder)
+    stuck.delete(holder)
   }
 
   noteBytes(holder: SlotHolder, bytes: number): void {
@@ -197,11 +200,7 @@ export class Slots implements Workload {
       turn.add(takeFirst(this.#isTurnOfStuck ? stuck : retry))
     }
     if (retry.size + stuck.size > 0) this.#grantLater()
-    while (suspect.size + turn.size > 0 && this.hasRoom) {
-      const next = takeFirst(suspect.size > 0 ? suspect : turn)
-      this.#new.delete(next)
-      next.resume()
-    }
+    while (suspect.size + turn.size > 0 && this.hasRoom) takeFirst(suspect.size > 0 ? suspect : turn).resume()
     if (this.takesNew) this.#options.freed()
   }
 

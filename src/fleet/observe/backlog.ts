@@ -17,6 +17,7 @@ export function backlogOf(members: readonly MemberStatus[], partitionCount: numb
     (sum, { partitions: owned = 0, messages }) => sum + Math.min(owned, messages?.partitions ?? 0),
     0,
   )
+  const pausedEntities = reports.flatMap((report) => report.pausedEntities ?? [])
   return {
     pending: reports.reduce((sum, { pending }) => sum + pending, 0),
     overdueMs: reports.reduce((most, { overdueMs }) => Math.max(most, overdueMs), 0),
@@ -27,6 +28,7 @@ export function backlogOf(members: readonly MemberStatus[], partitionCount: numb
     due: reports.reduce((sum, { due = 0 }) => sum + due, 0),
     mostDue: mostDueOf(reports.flatMap(({ mostDue = [] }) => mostDue)),
     paused: reports.reduce((sum, { paused = 0 }) => sum + paused, 0),
+    ...(pausedEntities.length > 0 && { pausedEntities }),
     partitions,
     isComplete: partitions === partitionCount,
   }

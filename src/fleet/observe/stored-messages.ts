@@ -54,8 +54,10 @@ export interface MessageStatus<Body = unknown> {
   readonly attempts?: number
   /** The first 300 characters of the last error's message. It may hold your users' data. Absent if no attempt has failed. */
   readonly error?: string
-  /** If the message pauses by the retry policy, or has ended a process: when it is tried again, in ms since 1970. */
+  /** If the message pauses, or has ended a process: when it is tried again, in ms since 1970. */
   readonly retryAt?: number
+  /** Set if its last run has called `turn.postpone`. Without `retryAt`, it waits until it is woken. */
+  readonly isPostponed?: true
 }
 
 /** The result of `Fleet.messages`. */
@@ -184,10 +186,11 @@ export function statusOfMessage(message: StoredMessage): MessageStatus {
     ...{ body: trusted(decoded(value, decodeMessageValue).value), sentAt, dueAt, sender, isDiscardRequested },
     ...(attempts !== undefined && { attempts, error: error ?? '' }),
     ...(retryAt !== undefined && { retryAt }),
+    ...(message.isPostponed && { isPostponed: true }),
   }
 }
 
-function isStopped({ key, record: { mark, message } }: MessageEntry): boolean {
+export function isStopped({ key, record: { mark, message } }: MessageEntry): boolean {
   return (
     !key.isNamed && covers(mark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
   )
@@ -203,7 +206,12 @@ function addAttempts(earliest: KeptMessage[], { key, record }: MessageEntry): vo
 function withAttempts(message: KeptMessage, attempts: Attempts = noAttempts): KeptMessage {
   const { failures, error = '' } = attempts
   const retryAt = nextAttemptAt(attempts)
-  return failures > 0 ? { ...message, attempts: failures, error, ...(retryAt !== undefined && { retryAt }) } : message
+  return {
+    ...message,
+    ...(failures > 0 && { attempts: failures, error }),
+    ...(retryAt !== undefined && { retryAt }),
+    ...(attempts.postponed?.until !== undefined && { isPostponed: true }),
+  }
 }
 
 /** Keeps `earliest` sorted and short. Messages with equal times stay in the order of the log. */

@@ -1,4 +1,6 @@
 /** The entities of a fleet with `placement: 'partition'`. Each belongs to the owner of its partition, and has no row. */
+
+import { noOptions } from '../../base/option-checks.js'
 import { waitAtMost } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
@@ -8,6 +10,7 @@ import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Durables } from '../durable/durables.js'
 import type { TimerRemoval } from '../durable/member-storage.js'
+import type { EntityTurn } from '../durable/options.js'
 import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
 import type { Handle } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
@@ -25,6 +28,7 @@ export interface PartitionedOptions<State> extends EntitiesOptions<State> {
   readonly firstReads: Services['firstReads']
   /** The fleet has neither `start` nor `finish`. */
   readonly isBare: boolean
+  maxDue(): number
 }
 
 const endingMs = 2_000
@@ -44,10 +48,13 @@ export class PartitionedEntities<State> extends Entities<State> {
     const scheduler = new Scheduler({
       ...{ membership, runtime, store, diagnostics, receive: settings.receive, retry: settings.retry },
       budget: durables.budget,
+      settings,
+      maxDue: options.maxDue,
       search: searchOf(durables.processRuntime),
       open: (entity) => this.openAs(entity, 'mailbox') as Handle<State> | Promise<Handle<State>>,
       commit: (entity, records) => this.#inTerm(entity, (served) => durables.commit(served, records)),
       removeTimer: (entity, removal) => this.#removeTimer(durables, entity, removal),
+      repair: (entity, change) => this.#repair(entity, change),
     })
     const alert = (message: string): void => diagnostics.alert({ fleet: membership.fleet }, message)
     const terms = this.served
@@ -81,7 +88,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     return ended ?? this.partitions.problem ?? this.#scheduler.problem ?? super.problem
   }
 
-  get notice(): string | undefined {
+  get notice(): readonly string[] {
     return this.#scheduler.notice
   }
 
@@ -197,6 +204,18 @@ export class PartitionedEntities<State> extends Entities<State> {
       }
       return served.whileUnloaded(() => durables.removeTimer(served, { ...removal, recordsOf }))
     })
+  }
+
+  #repair(entity: EntityName, change: (turn: EntityTurn) => unknown): Promise<unknown> {
+    const moving = (): Error => this.notOwner(entity, 'moving')
+    return this.#inTerm(entity, (served) =>
+      served.update((_, turn) => change(turn), noOptions, {
+        ignoresState: true,
+        get endError() {
+          return served.isEnding ? moving() : undefined
+        },
+      }),
+    )
   }
 
   /** Calls `write` in a term of the entity, which it does not start. */

@@ -30,6 +30,8 @@ export interface Attempts {
   readonly error?: string | undefined
   /** Release 0.5.0 drops this field, and the policy then starts anew. */
   readonly policy?: PolicyProgress | undefined
+  /** Release 0.6.0 skips this field, and so runs the message. */
+  readonly postponed?: Postponed | undefined
 }
 
 /** How far a message has come in its fleet's retry policy. */
@@ -42,6 +44,13 @@ export interface PolicyProgress {
   readonly nextAt?: number | undefined
 }
 
+/** The calls of `turn.postpone` for a message. */
+export interface Postponed {
+  readonly count: number
+  /** When the last pause ends, on the brokers' clock. Infinite until it is woken, which is null in JSON. Absent after a later failure. */
+  readonly until?: number | undefined
+}
+
 export const noAttempts: Attempts = { failures: 0, caused: 0, deaths: 0, unfinished: 0 }
 
 const maxErrorCharacters = 300
@@ -50,6 +59,7 @@ const failuresUntilStuck = 3
 
 /** Whether health, `doctor` and the console report the message. */
 export function isStuck(attempts: Attempts): boolean {
+  if (attempts.postponed?.until !== undefined) return false
   return (
     attempts.deaths > 0 || (attempts.policy?.nextAt === undefined && unplannedFailures(attempts) >= failuresUntilStuck)
   )
@@ -60,9 +70,15 @@ export function unplannedFailures({ failures, policy }: Attempts): number {
   return failures - (policy?.step ?? 0)
 }
 
-/** The time before which no attempt begins, on the brokers' clock. */
-export function nextAttemptAt({ retryAt, policy }: Attempts): number | undefined {
-  return policy?.nextAt === undefined ? retryAt : Math.max(policy.nextAt, retryAt ?? 0)
+/** The end of the last pause that the policy or the message has chosen. It may be infinite. */
+export function pauseEndOf({ policy, postponed }: Attempts): number | undefined {
+  return postponed?.until ?? policy?.nextAt
+}
+
+/** The time before which no attempt begins, on the brokers' clock. Undefined if there is no such time. */
+export function nextAttemptAt(attempts: Attempts): number | undefined {
+  const end = pauseEndOf(attempts)
+  return end === undefined || end === Number.POSITIVE_INFINITY ? attempts.retryAt : Math.max(end, attempts.retryAt ?? 0)
 }
 
 /** Cuts a text to the length that a record holds, between two characters. */
@@ -92,6 +108,7 @@ export function encodeAttempts(attempts: Attempts): string {
     retryAt,
     error,
     policy,
+    postponed: attempts.postponed,
   })
 }
 
@@ -117,6 +134,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
     retryAt: fields.retryAt === undefined ? undefined : count('retryAt'),
     error: error && errorTextOf(error),
     ...(fields.policy !== undefined && { policy: policyIn({ fields: Object(fields.policy), refusal }) }),
+    ...(fields.postponed !== undefined && { postponed: postponedIn({ fields: Object(fields.postponed), refusal }) }),
   }
 }
 
@@ -127,6 +145,15 @@ function policyIn(document: Document): PolicyProgress {
     step: integerIn(document, 'step', 1, Number.MAX_SAFE_INTEGER),
     error: errorTextOf(error),
     nextAt: nextAt === undefined ? undefined : integerIn(document, 'nextAt', 0, Number.MAX_SAFE_INTEGER),
+  }
+}
+
+function postponedIn(document: Document): Postponed {
+  const [count, { until }] = [integerIn(document, 'count', 1, Number.MAX_SAFE_INTEGER), document.fields]
+  if (until === undefined) return { count }
+  return {
+    count,
+    until: until === null ? Number.POSITIVE_INFINITY : integerIn(document, 'until', 0, Number.MAX_SAFE_INTEGER),
   }
 }
 

@@ -5,6 +5,7 @@ import { markKeyBytes } from './mark.js'
 /** An entity's name is the key of its state. Any other key begins with a slash and one of these letters. */
 const letters = {
   attempts: 'a',
+  command: 'c',
   discard: 'd',
   receipt: 'f',
   ids: 'i',

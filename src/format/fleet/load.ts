@@ -21,10 +21,12 @@ import {
 import { maxNameBytes, nameBytes, readName } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import {
+  encodeDueEntities,
   encodeDueReport,
   encodeMessageReport,
   encodeStuckMethods,
   type MessageReport,
+  readDueEntities,
   readDueReport,
   readMessageReport,
   readStuckMethods,
@@ -76,7 +78,7 @@ export function utilisationOf(row: Pick<LoadRow, 'axes'> | undefined): number {
 const steps = 1000
 const entitySteps = 1_000_000
 /** The golden vectors use the tag 2 as one that no reader knows. */
-const tags = ['stranded', 'hottest', undefined, 'messages', 'due', 'methods'] as const
+const tags = ['stranded', 'hottest', undefined, 'messages', 'due', 'methods', 'paused'] as const
 
 /** The bytes of a load row. Throws `CONFIG` for a field that does not fit. */
 export function encodeLoadRow(row: LoadRow): Uint8Array {
@@ -87,6 +89,7 @@ export function encodeLoadRow(row: LoadRow): Uint8Array {
     row.messages && encodeMessageReport(row.messages),
     row.messages && encodeDueReport(row.messages),
     row.messages && encodeStuckMethods(row.messages),
+    row.messages?.pausedEntities && encodeDueEntities(row.messages.pausedEntities),
   ])
   const writer = byteWriter(34 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -122,9 +125,15 @@ export function decodeLoadRow(bytes: Uint8Array): LoadRow {
   const messages = contentOf(fields, 'messages', readMessageReport)
   const due = contentOf(fields, 'due', readDueReport)
   const methods = contentOf(fields, 'methods', readStuckMethods) ?? []
+  const pausedEntities = contentOf(fields, 'paused', readDueEntities)
   if (messages === undefined) return { ...row, stranded, hottest }
   const stuckMessages = messages.stuckMessages.map((one, at) => (methods[at] ? { ...one, method: methods[at] } : one))
-  return { ...row, stranded, hottest, messages: { ...messages, ...due, stuckMessages } }
+  return {
+    ...row,
+    stranded,
+    hottest,
+    messages: { ...messages, ...due, stuckMessages, ...(pausedEntities && { pausedEntities }) },
+  }
 }
 
 function writeRate(writer: ByteWriter, field: string, rate: number): void {

@@ -72,6 +72,8 @@ export interface MemberRow {
   readonly readableShape?: number | undefined
   /** Set if the member takes calls of methods at its address. */
   readonly calls?: CallAccess | undefined
+  /** Set if the member carries out commands. `retry` leaves out `set`, which a member with a codec cannot do. */
+  readonly commands?: 'retry' | 'all' | undefined
 }
 
 export interface CallAccess {
@@ -110,6 +112,8 @@ const tags = [
   'needs_secret',
   'readable_shape',
   'takes_batches',
+  'takes_retry',
+  'takes_set',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -137,6 +141,8 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
     flagField(row.calls?.needsSecret === true),
     readableShape > shape ? int32Field(checkedInteger('readableShape', readableShape, 1, maxInt32)) : undefined,
     flagField(row.calls?.takesBatches === true),
+    flagField(row.commands !== undefined),
+    flagField(row.commands === 'all'),
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -184,6 +190,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     ...(readProgress !== undefined && { readProgress }),
     ...(shape > 0 && { shape }),
     ...(readableShape > shape && { readableShape }),
+    ...(flagOf(fields, 'takes_retry') && { commands: flagOf(fields, 'takes_set') ? 'all' : 'retry' }),
     ...(token !== undefined && {
       calls: {
         host: textOf(fields, 'call_host'),

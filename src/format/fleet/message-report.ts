@@ -1,5 +1,5 @@
 /** The report of pending and stuck messages in a member's load row. `golden-vectors/fleet.md` describes it. */
-import { type ByteReader, byteWriter, readInt64, utf8, writeInt64, writeString } from '../bytes.js'
+import { type ByteReader, byteWriter, readInt64, utf8, writeBytes, writeInt64, writeString } from '../bytes.js'
 import { readName, readText } from '../names.js'
 import { errorTextOf } from './attempts.js'
 import { atLeast } from './tagged-fields.js'
@@ -49,8 +49,10 @@ export interface MessageReport {
   readonly due?: number
   /** The five entities with the most due messages, among those that have at least 100. Set if `due` is. */
   readonly mostDue?: readonly DueEntity[]
-  /** The number of entities that wait by the retry policy. Set if `due` is. */
+  /** The number of entities that wait by the retry policy or by `turn.postpone`. Set if `due` is. */
   readonly paused?: number
+  /** Ten of those on each member, the fullest first. Absent if there is none. */
+  readonly pausedEntities?: readonly DueEntity[]
 }
 
 type DueReport = Pick<MessageReport, 'due' | 'mostDue' | 'paused'>
@@ -98,10 +100,17 @@ export function readMessageReport(reader: ByteReader, field: string): MessageRep
 /** These figures have a field of their own, because the stuck messages reach to the end of theirs. */
 export function encodeDueReport({ due, paused = 0, mostDue = [] }: DueReport): Uint8Array | undefined {
   if (due === undefined) return undefined
-  const entries = mostDue.map((one) => ({ count: one.due, name: utf8(one.entity) }))
-  const writer = byteWriter(entries.reduce((size, { name }) => size + 10 + name.byteLength, 16))
+  const entities = encodeDueEntities(mostDue)
+  const writer = byteWriter(16 + entities.length)
   writeInt64(writer, 'due', BigInt(due))
   writeInt64(writer, 'paused', BigInt(paused))
+  writeBytes(writer, entities)
+  return writer.bytes
+}
+
+export function encodeDueEntities(entities: readonly DueEntity[]): Uint8Array {
+  const entries = entities.map((one) => ({ count: one.due, name: utf8(one.entity) }))
+  const writer = byteWriter(entries.reduce((size, { name }) => size + 10 + name.byteLength, 0))
   for (const { count, name } of entries) {
     writeInt64(writer, 'due', BigInt(count))
     writeString(writer, name)
@@ -113,9 +122,15 @@ export function encodeDueReport({ due, paused = 0, mostDue = [] }: DueReport): U
 export function readDueReport(reader: ByteReader, field: string): DueReport {
   const count = (): number => Number(atLeast(0n, readInt64)(reader, field))
   const [due, paused] = [count(), count()]
-  const mostDue: DueEntity[] = []
-  while (reader.offset < reader.end) mostDue.push({ due: count(), entity: readName(reader, field) })
-  return { due, mostDue, paused }
+  return { due, mostDue: readDueEntities(reader, field), paused }
+}
+
+/** Uses up the reader. @throws `FORMAT` */
+export function readDueEntities(reader: ByteReader, field: string): readonly DueEntity[] {
+  const entities: DueEntity[] = []
+  while (reader.offset < reader.end)
+    entities.push({ due: Number(atLeast(0n, readInt64)(reader, field)), entity: readName(reader, field) })
+  return entities
 }
 
 /** The methods of the stuck messages, in their order. A message without one has an empty text. */
@@ -147,10 +162,8 @@ export function messageText({
   return `${id}${method === undefined ? '' : ` (${method})`} to '${entity}'`
 }
 
-export function mostDueOf(entities: readonly DueEntity[]): readonly DueEntity[] {
-  return entities
-    .toSorted((one, next) => next.due - one.due || (one.entity < next.entity ? -1 : 1))
-    .slice(0, maxMostDue)
+export function mostDueOf(entities: readonly DueEntity[], most: number = maxMostDue): readonly DueEntity[] {
+  return entities.toSorted((one, next) => next.due - one.due || (one.entity < next.entity ? -1 : 1)).slice(0, most)
 }
 
 /** A sentence without its full stop, for people. */
@@ -161,4 +174,8 @@ export function stuckText({ attempts, error, ...message }: StuckMessage): string
 /** A sentence without its full stop, for people. */
 export function stoppedText(count: number): string {
   return `Stopped messages: ${count}. They were received or discarded before, and a stale replica has brought them back`
+}
+
+export function dueEntitiesText(entities: readonly DueEntity[]): string {
+  return entities.map(({ entity, due }) => `'${entity}' (${due})`).join(', ')
 }

@@ -122,8 +122,16 @@ export function parseIdsKey(
 }
 
 /** What is stored of a fingerprint. It has a fixed size, and does not show the request. */
-export function fingerprintDigest(fingerprint: string | Uint8Array): string {
-  return createHash('sha256').update(fingerprint).digest().toString('base64url', 0, 16)
+export function fingerprintDigest(fingerprint: string | Uint8Array, form: 'base64url' | 'hex' = 'base64url'): string {
+  return createHash('sha256').update(fingerprint).digest().toString(form, 0, 16)
+}
+
+/** The same bytes mean another state in another shape. Hex suits a command line, where a hyphen begins a flag. */
+export function stateDigest(
+  { encoded, shape }: { readonly encoded: string | Uint8Array; readonly shape: number },
+  form: 'base64url' | 'hex',
+): string {
+  return fingerprintDigest(shape === 0 ? encoded : `${shape} ${fingerprintDigest(encoded)}`, form)
 }
 
 /** The value of `partitionsKey`. */

@@ -15,7 +15,12 @@ import { makeTopics } from '../../support/topics.js'
 export type Endpoint = (response: ServerResponse, seen: readonly number[]) => unknown
 
 type Status = { delivered: number; givenUp: number; due: number; attempts: number; error?: string }
-type Methods = { register(state: unknown, url: string): string; status(state: unknown): Status }
+type Methods = {
+  register(state: unknown, url: string): string
+  status(state: unknown): Status
+  pause(state: unknown): void
+  resume(state: unknown): void
+}
 
 export const fast: Endpoint = (response) => response.end()
 export const slow: Endpoint = (response) => setTimeout(() => response.end(), 1_000)
@@ -93,6 +98,10 @@ export class WebhooksTrial {
 
   seenBy(name: string): readonly number[] {
     return this.customers.get(name)?.seen ?? []
+  }
+
+  call(name: string, method: 'pause' | 'resume'): Promise<void> {
+    return this.#entities.get(name)[method]()
   }
 
   status(name: string): Promise<Status> {

@@ -24,9 +24,9 @@ function downFor(ms: number): Endpoint {
   })
 }
 
-test('the dispatcher has at most 40 lines', () => {
+test('the dispatcher has at most 60 lines', () => {
   expect(readFileSync(projectPath('examples/webhooks.mjs'), 'utf8').trimEnd().split('\n').length).toBeLessThanOrEqual(
-    40,
+    60,
   )
 })
 
@@ -45,10 +45,9 @@ describeWithKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2 },
     const gone = await trial.register('dead', dead, 1_000)
     const hanging = await trial.register('hanging', () => undefined, 4)
     const shortOutage = await trial.register('short-outage', downFor(7_000))
-    const longOutage = await trial.register(
-      'long-outage',
-      downWhile((seen) => !seen.includes(2)),
-    )
+    const longOutage = await trial.register('long-outage', dead)
+    const paused = await trial.register('paused', fast)
+    await trial.call('paused-0', 'pause')
     const finite = [...trial.customers]
 
     const healthyUntil = async (pods: readonly Program[], isMet: () => boolean): Promise<void> => {
@@ -71,7 +70,7 @@ describeWithKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2 },
     await trial.send(await trial.register('backlog', slow), 10_000)
     await trial.send([...gone, ...hanging], 1)
     await healthyUntil([a, b], () => gone.every((name) => trial.seenBy(name).length > 0))
-    await trial.send([...shortOutage, ...longOutage], 4)
+    await trial.send([...shortOutage, ...longOutage, ...paused], 4)
     await burst(a, b)
     await a.end()
     const restarted = await trial.startPod('a')
@@ -82,8 +81,13 @@ describeWithKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2 },
     const d = await trial.startPod('d')
     await burst(restarted, c, d)
     await stop(restarted)
+    expect(trial.seenBy('paused-0')).toEqual([])
+    await trial.call('paused-0', 'resume')
 
-    const givenUp = [...[...gone, ...hanging].map((name) => `${name} 0`), 'long-outage-0 0', 'long-outage-0 1']
+    const givenUp = [
+      ...[...gone, ...hanging].map((name) => `${name} 0`),
+      ...range(4).map((event) => `long-outage-0 ${event}`),
+    ]
     await healthyUntil([c, d], () => [...gone, ...hanging].every((name) => trial.seenBy(name).length > pausesMs.length))
     for (const [name, { sent }] of finite.filter(([one]) => !gone.includes(one, 10))) {
       const lost = givenUp.filter((event) => event.startsWith(`${name} `)).length
@@ -99,10 +103,14 @@ describeWithKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2 },
 
     const failures = (await letters()).map(({ key, value }) => ({ key, ...JSON.parse(String(value)) }))
     expect(failures.map(({ key, input }) => `${key} ${input.body}`).sort()).toEqual(givenUp.sort())
-    expect(new Set(failures.map(({ attempts }) => attempts))).toEqual(new Set([pausesMs.length + 1]))
+    expect(new Set(failures.map(({ attempts, error }) => attempts ?? error))).toEqual(
+      new Set([pausesMs.length + 1, 'Suspended']),
+    )
     for (const [name, { seen, sent }] of trial.customers) {
       const withoutRepeats = seen.filter((event, index) => event !== seen[index - 1])
-      expect(withoutRepeats, name).toEqual(range(name === 'backlog-0' ? Math.max(0, ...seen) + 1 : sent))
+      expect(withoutRepeats, name).toEqual(
+        range(name === 'backlog-0' ? Math.max(0, ...seen) + 1 : longOutage.includes(name) ? 1 : sent),
+      )
     }
   })
 })

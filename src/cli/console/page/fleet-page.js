@@ -90,14 +90,15 @@ export class FleetPage {
     const status = await ask('entity')
     const members = status.partition === undefined ? [] : (await ask('members', { fleet: query.fleet })).members
     const stuck = messagesIn(members).stuckMessages.find(({ entity }) => entity === status.entity)
+    const waiting = { stuck, paused: messagesIn(members).pausedEntities.find(({ entity }) => entity === status.entity) }
     const key = `${query.fleet}/${query.entity}/${status.term}`
     if (this.#history?.key !== key) {
-      draw(entityContent(query, status, status.owner === undefined ? [] : [status], stuck))
+      draw(entityContent(query, status, status.owner === undefined ? [] : [status], waiting))
       this.#history = { key, owners: (await ask('history')).owners }
     }
     const { owners } = this.#history
     if (stuck !== undefined && this.#behind?.id !== stuck.id) {
-      draw(entityContent(query, status, owners, stuck))
+      draw(entityContent(query, status, owners, waiting))
       const queue = await ask('messages').then(
         (listed) => ({ ...listed, readAt: Date.now() }),
         (error) => ({ problem: error.message }),
@@ -105,7 +106,7 @@ export class FleetPage {
       signal.throwIfAborted()
       this.#behind = { id: stuck.id, queue }
     }
-    return entityContent(query, status, owners, stuck, this.#behind?.queue)
+    return entityContent(query, status, owners, waiting, this.#behind?.queue)
   }
 }
 

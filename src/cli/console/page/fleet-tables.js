@@ -51,7 +51,7 @@ export function membersContent({ fleet, order }, { members, isUnserved }) {
   const unshown = troubles.splice(maxTroubles).length
   if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or being decommissioned.`))
   return {
-    troubles: [...troubles, ...stuckBanners(fleet, members), ...stoppedBanners(members)],
+    troubles: [...troubles, ...stuckBanners(fleet, members), ...stoppedBanners(members), ...pausedList(fleet, members)],
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
     columns: ['Member', 'State', 'Last heard', 'Load', 'Bytes/s', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
     rows: [...members]
@@ -99,16 +99,24 @@ export function entitiesContent(query, { total, entities, next, partitions }, na
 
 /**
  * @param {Query} query @param {Entity} status @param {readonly Term[]} owners
- * @param {import('./model.js').StuckMessage} [stuck] @param {Queue} [queue] Undefined until it has been read.
+ * @param {{ stuck: import('./model.js').StuckMessage | undefined, paused: import('./model.js').PausedEntity | undefined }} waiting
+ * @param {Queue} [queue] Undefined until it has been read.
  * @returns {Content}
  */
-export function entityContent({ fleet }, { entity, partition, owner, state, reason = '' }, owners, stuck, queue) {
+export function entityContent(
+  { fleet },
+  { entity, partition, owner, state, reason = '' },
+  owners,
+  { stuck, paused },
+  queue,
+) {
   const it = partition === undefined || entity.startsWith('/') ? 'it' : `its partition ${partition}`
   const isInDoubt = state !== 'held' && state !== 'vacant'
   return {
     troubles: [
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
       ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck), queuePart(fleet, stuck, queue)]),
+      ...((stuck ?? paused) === undefined ? [] : [commandsPart(fleet, entity, paused)]),
     ],
     summary:
       state === 'vacant'
@@ -173,6 +181,33 @@ function queuePart(fleet, { entity, id }, queue) {
     make('span', "To list the entity's messages with their bodies:", 'advice'),
     make('code', commandLine('mandate fleet messages', [fleet, entity])),
   )
+  return element
+}
+
+/** @param {string} fleet @param {readonly Member[]} members */
+function pausedList(fleet, members) {
+  const named = messagesIn(members).pausedEntities.slice(0, maxStuckMessages)
+  const parts = named.flatMap(({ entity, due }, at) => [
+    at === 0 ? '' : ', ',
+    link(entity, { fleet, entity }),
+    ` (${due.toLocaleString()} due)`,
+  ])
+  return parts.length === 0 ? [] : [banner('warning', 'Paused: ', ...parts)]
+}
+
+/** @param {string} fleet @param {string} entity @param {import('./model.js').PausedEntity} [paused] */
+function commandsPart(fleet, entity, paused) {
+  const element = make('div', paused ? `It is paused. Due messages: ${paused.due.toLocaleString()}.` : '', 'banner')
+  for (const [advice, command] of Object.entries({
+    'To run its first message now:': 'retry',
+    'To delete all its due messages for good:': 'discard --all',
+    'To read its state and digest:': 'state',
+    'To replace that state:': 'state --set FILE --digest DIGEST',
+  }))
+    element.append(
+      make('span', advice, 'advice'),
+      make('code', commandLine(`mandate fleet ${command}`, [fleet, entity])),
+    )
   return element
 }
 

@@ -34,6 +34,7 @@ export function messagesIn(members) {
     stuck: reports.reduce((sum, { stuck }) => sum + stuck, 0),
     paused: reports.reduce((sum, { paused = 0 }) => sum + paused, 0),
     stopped: reports.reduce((sum, { stopped }) => sum + stopped, 0),
+    pausedEntities: reports.flatMap(({ pausedEntities = [] }) => pausedEntities).sort((a, b) => b.due - a.due),
     stuckMessages: reports.flatMap(({ stuckMessages }) => stuckMessages),
   }
 }
@@ -70,7 +71,7 @@ export function sumsOf(members) {
       ? []
       : [`Entities and shards: ${(owned - partitions).toLocaleString()}.`]),
     ...(pending === 0 ? [] : [`Pending messages: ${pending.toLocaleString()}${overdue}.`]),
-    ...(paused === 0 ? [] : [`Entities that wait by the retry policy: ${paused.toLocaleString()}.`]),
+    ...(paused === 0 ? [] : [`Paused entities: ${paused.toLocaleString()}.`]),
     ...(stuck === 0 ? [] : [`Stuck entities: ${stuck.toLocaleString()}.`]),
   ].join(' ')
 }

@@ -9,7 +9,8 @@
 /**
  * @typedef {{ readonly code: string, readonly severity: 'error' | 'warning' | 'info' }} Finding
  * @typedef {{ readonly entity: string, readonly id: string, readonly method?: string, readonly attempts: number, readonly error: string }} StuckMessage
- * @typedef {{ readonly pending: number, readonly overdueMs: number, readonly stuck: number, readonly stopped: number, readonly paused?: number, readonly stuckMessages: readonly StuckMessage[] }} Messages
+ * @typedef {{ readonly entity: string, readonly due: number }} PausedEntity
+ * @typedef {{ readonly pending: number, readonly overdueMs: number, readonly stuck: number, readonly stopped: number, readonly paused?: number, readonly pausedEntities?: readonly PausedEntity[], readonly stuckMessages: readonly StuckMessage[] }} Messages
  * @typedef {{
  *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
  *   readonly version?: string, readonly shape?: number, readonly location?: string, readonly heardAt?: number,

@@ -37,7 +37,14 @@ import {
 } from './messages/stale-replica.js'
 import { keepsOneOwner } from './missed-aborts.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
-import { addsOlderRelease, deploysDown, endsAllParcels, rollsBack, storesAllEntities } from './retries/calm.js'
+import {
+  addsOlderRelease,
+  deploysDown,
+  endsAllParcels,
+  resumesAll,
+  rollsBack,
+  storesAllEntities,
+} from './retries/calm.js'
 import { withstandsSiege } from './siege.js'
 import type { FleetWorld } from './world.js'
 
@@ -131,6 +138,7 @@ const stepsOfRetries: Steps = {
   'drains are cancelled, and weights are equal': undoesRequests,
   'only a member with `down` stays': deploysDown,
   'it gets all partitions': sharesEvenly,
+  'the paused entities are resumed': resumesAll,
   'every pause ends, and no message or timer is left': endsAllParcels,
   'it stores each entity, and new ones': storesAllEntities,
   'a member joins beside one of the next release': addsOlderRelease,

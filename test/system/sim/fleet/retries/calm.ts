@@ -31,9 +31,15 @@ export async function deploysDown(world: FleetWorld): Promise<boolean> {
   return true
 }
 
+export async function resumesAll(world: FleetWorld): Promise<boolean> {
+  if (world.living.some(({ unsettled }) => unsettled.size > 0)) return false
+  const resumes = world.entities.map((entity) => membersOf(world)[0]?.customers?.get(entity).turnGate('resume'))
+  return (await Promise.allSettled(resumes)).every(({ status }) => status === 'fulfilled')
+}
+
 export function endsAllParcels(world: FleetWorld): boolean {
   if (world.living.some(({ unsettled }) => unsettled.size > 0)) return false
-  return storedKeys(world, '/m/').length + storedKeys(world, '/a/').length + storedTimers(world).length === 0
+  return ['/m/', '/a/', '/c/'].flatMap((kind) => storedKeys(world, kind)).length + storedTimers(world).length === 0
 }
 
 /** A call that changes nothing stores the initial state with its id, and so does `forget`. */

@@ -1,4 +1,7 @@
 /** Holds the runs of the world `retries` against the committed records, and against the stored states. */
+
+import { discardOutcomeHeader } from '../../../../../src/format/fleet/message.js'
+import { headerValue } from '../../../../../src/format/headers.js'
 import { textOf } from '../ledger.js'
 import { shapeOf, stateRecords } from '../lifecycle/log.js'
 import type { FleetWorld } from '../world.js'
@@ -21,6 +24,7 @@ export function violationsOfRetries(world: FleetWorld): readonly string[] {
     ...violationsOfPolicy(world, sent, ofOwners),
     ...lostChanges(committed, world),
     ...wronglyShaped(world),
+    ...lostRepairs(world),
   ]
 }
 
@@ -31,7 +35,9 @@ function isOfFormerOwner({ entity, number, term }: Run, runs: readonly Run[]): b
 function notOnce(parcel: Parcel, committed: readonly Run[]): readonly string[] {
   const ends = runsFor(parcel, committed)
   if (ends.length !== 1) return [`parcel ${parcel.number} took effect or was given up ${ends.length} times`]
-  return ends.filter(({ hasThrown }) => hasThrown).map((run) => `${nameOf(run)} threw, and took effect`)
+  return ends
+    .filter(({ hasThrown, postponedMs }) => hasThrown ?? postponedMs)
+    .map((run) => `${nameOf(run)} threw or postponed, and took effect`)
 }
 
 /** Timers have no order among messages. */
@@ -78,5 +84,20 @@ function wronglyShaped(world: FleetWorld): readonly string[] {
     const wanted = Number(run.life.release === 'final' || run.note !== null)
     if (shapeOf(record) === wanted && Number(runs === undefined) === wanted) return []
     return [`${nameOf(run)} stored ${textOf(record.value)} as shape ${shapeOf(record)}, wanted shape ${wanted}`]
+  })
+}
+
+/** `lostChanges` finds an update that a repair has overwritten. */
+function lostRepairs(world: FleetWorld): readonly string[] {
+  const records = stateRecords(world)
+  return world.entities.flatMap((entity) => {
+    const outcomes = records
+      .filter(({ key, value }) => value === null && textOf(key).startsWith('/c/') && textOf(key).endsWith(`/${entity}`))
+      .map(({ headers }) => textOf(headerValue(headers, discardOutcomeHeader) ?? null))
+    for (const outcome of outcomes) world.counts.note(`command: ${outcome}`)
+    const newest = records.findLast(({ key }) => textOf(key) === entity)
+    const { repairs = 0 }: State = newest?.value ? JSON.parse(textOf(newest.value)) : {}
+    const replaced = outcomes.filter((outcome) => outcome === 'replaced').length
+    return repairs === replaced ? [] : [`${entity} was replaced ${replaced} times, and its state shows ${repairs}`]
   })
 }

@@ -12,7 +12,7 @@ import type { Handle } from '../../../../../src/fleet/entities/handle.js'
 import { methodTimeoutMs } from '../calls/definition.js'
 import { effectsTopic, fleetName } from '../names.js'
 import type { FleetWorld } from '../world.js'
-import { nameOf, type Parcel, type Run, runsFor } from './history.js'
+import { type Gate, nameOf, type Parcel, type Run, runsFor } from './history.js'
 import type { DispatcherLife } from './life.js'
 
 /** The old shape has only `runs`, and the new one has the other two. */
@@ -20,6 +20,8 @@ export interface State {
   runs?: number[]
   log?: number[]
   note?: number | null
+  /** Only an operator raises it. */
+  repairs?: number | undefined
 }
 
 export type Customer = EntityDefinition<
@@ -28,12 +30,13 @@ export type Customer = EntityDefinition<
     post(state: State, parcels: readonly Parcel[], turn: MethodTurn): void | Promise<void>
     deliver(state: State, parcel: Parcel, turn: MethodTurn): void | Promise<void>
     visit(state: State): void
+    turnGate(state: State, gate: Gate, turn: MethodTurn): void | Promise<void>
   },
   Record<never, never>
 >
 
-const up = ({ runs = [] }: State): State => ({ log: runs, note: null })
-const down = ({ log = [] }: State): State => ({ runs: log })
+const up = ({ runs = [], repairs }: State): State => ({ log: runs, note: null, repairs })
+const down = ({ log = [], repairs }: State): State => ({ runs: log, repairs })
 
 /** A turn does not show its term, and the log cannot tell twins apart. */
 const termOf = (turn: MethodTurn): bigint => (UpdateTurn.updateOf(turn).caller as Handle<unknown>).term
@@ -54,7 +57,7 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
   function perform(
     state: State,
     turn: MethodTurn,
-    { callMs, ...what }: Pick<Run, 'kind' | 'parcels'> & { readonly callMs: number | undefined },
+    { callMs, ...what }: Pick<Run, 'kind' | 'parcels' | 'gate'> & { readonly callMs: number | undefined },
     end?: (run: Run) => void,
   ): void | Promise<void> {
     const [number, log, sawNote] = [history.runs.length, logIn(state), state.note ?? null]
@@ -91,12 +94,33 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
     return perform(state, turn, { kind: 'post', parcels, callMs: happens(0.5) ? 100 : undefined })
   }
 
+  const isPaused = (state: State): boolean =>
+    logIn(state)
+      .map((number) => history.runs[number]?.gate)
+      .findLast(Boolean) === 'pause'
+
+  /** Only a real change wakes the entity, so that no later call hides a lost wake-up. */
+  function turnGate(state: State, gate: Gate, turn: MethodTurn): void | Promise<void> {
+    if (isPaused(state) === (gate === 'pause')) return
+    if (gate === 'resume') turn.retryNow()
+    return perform(state, turn, { kind: 'post', parcels: [], gate, callMs: undefined })
+  }
+
+  function postpone(run: Run, turn: MethodTurn, afterMs: number | undefined): void {
+    run.postponedMs = afterMs ?? Number.POSITIVE_INFINITY
+    counts.note('attempt: postponed')
+    world.tell(`${nameOf(run)} postpones by ${afterMs}`)
+    turn.postpone({ afterMs })
+  }
+
   function deliver(state: State, parcel: Parcel, turn: MethodTurn): void | Promise<void> {
     const { endpoint } = parcel
     const callMs = endpoint === 'hanging' && happens(0.7) ? 1.2 * methodTimeoutMs : parcel.callMs
     // After the faults, only the policies that have begun run to their end.
     const staysDead = givesUp === true && runsFor(parcel, history.runs).some(({ hasThrown }) => hasThrown)
     return perform(state, turn, { kind: 'attempt', parcels: [parcel], callMs }, (run) => {
+      if (isPaused(state)) return postpone(run, turn, happens(0.5) ? undefined : 3_600_000)
+      if (endpoint === 'throttled' && happens(0.6)) return postpone(run, turn, 400)
       if (endpoint === 'dead' ? staysDead || !world.isWhole : endpoint === 'flaky' && happens(0.5)) fail(run)
       if (endpoint !== 'in an outage' || !happens(0.7)) return
       counts.note('attempt: passed an outage on')
@@ -114,7 +138,7 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
     })
   }
 
-  const methods = { post, deliver, visit: (state: State): void => void logIn(state) }
+  const methods = { post, deliver, turnGate, visit: (state: State): void => void logIn(state) }
   const shared = {
     name: fleetName,
     initial: (): State => (release === 'old' ? { runs: [] } : up({})),

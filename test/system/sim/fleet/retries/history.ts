@@ -7,12 +7,14 @@ import type { DispatcherLife } from './life.js'
 /** `old` lacks the migration and the method `greet`. `reversible` has the migration with `down`, and `final` without. */
 export type Release = 'old' | 'reversible' | 'final'
 
+export type Gate = 'pause' | 'resume'
+
 /** The input of a message or a named timer. */
 export interface Parcel {
   readonly number: number
   readonly entity: string
   readonly by: 'deliver' | 'greet' | 'timer'
-  readonly endpoint: 'sound' | 'flaky' | 'dead' | 'hanging' | 'in an outage'
+  readonly endpoint: 'sound' | 'flaky' | 'dead' | 'hanging' | 'in an outage' | 'throttled'
   /** Without it, the method is synchronous. */
   readonly callMs?: number
 }
@@ -36,6 +38,10 @@ export interface Run {
   endedAt?: number
   /** It has thrown an error of its own. */
   hasThrown?: boolean
+  /** The `afterMs` with which it has postponed its parcel. */
+  postponedMs?: number
+  /** A `post` may pause its entity, or resume it with `retryNow`. */
+  readonly gate?: Gate | undefined
 }
 
 export const nameOf = ({ number, kind, parcels, entity }: Run): string =>

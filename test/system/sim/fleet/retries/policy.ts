@@ -32,6 +32,7 @@ export function violationsOfPolicy(
     return [
       ...(hasDeaths ? [] : givenUpEarly(runsFor(parcel, world.history.runs), world)),
       ...runs.flatMap((run, index) => pauseCutShort(run, steps.get(nameOf(run)), runs[index + 1], world)),
+      ...runs.flatMap((run, index) => postponementCutShort(run, runs[index + 1], world)),
     ]
   })
 }
@@ -43,7 +44,8 @@ function failedAt({ at, endedAt = Number.POSITIVE_INFINITY, hasThrown }: Run): n
 }
 
 /** The earliest end of the pause after failure number `step`. Wrong clocks may shorten a pause by their error. */
-function pauseEndOf(run: Run, step: number, { setting, brokerClocks }: FleetWorld): number {
+function pauseEndOf(run: Run, step: number, { setting, brokerClocks, history }: FleetWorld): number {
+  if (mayBeWoken(run, history.runs)) return failedAt(run)
   const { pausesMs = [], givesUp } = setting
   const pauseMs = pausesMs[givesUp === true ? step - 1 : Math.min(step, pausesMs.length) - 1] ?? 0
   return failedAt(run) + Math.max(0, pauseMs - brokerClocks.spreadMs - run.life.frozenMs - roundingMs)
@@ -78,4 +80,28 @@ function pauseCutShort(
   }
   const earlyMs = pauseEndOf(run, step, world) - next.at
   return earlyMs > 0 ? [`${nameOf(next)} began ${earlyMs.toFixed(0)} ms before the end of stored pause ${step}`] : []
+}
+
+/** A new owner cannot tell whether a wake-up that it finds came before the run. */
+function mayBeWoken(run: Run, all: readonly Run[]): boolean {
+  const later = run.parcels.flatMap((parcel) => runsFor(parcel, all)).filter(({ number }) => number > run.number)
+  const hasMoved = later.some(({ term }) => term !== run.term)
+  return all.some(
+    ({ gate, entity, number }) => gate === 'resume' && entity === run.entity && (hasMoved || number > run.number),
+  )
+}
+
+/** Only a pause that was stored must hold. Its record follows the run, and ends at about the same time. */
+function postponementCutShort(run: Run, next: Run | undefined, world: FleetWorld): readonly string[] {
+  const endsAt = (run.endedAt ?? 0) + (run.postponedMs ?? Number.POSITIVE_INFINITY)
+  const slackMs = world.brokerClocks.spreadMs + run.life.frozenMs + roundingMs
+  if (next === undefined || next.at >= endsAt - slackMs || mayBeWoken(run, world.history.runs)) return []
+  const isStored = stateRecords(world).some(
+    ({ key, value }) =>
+      value !== null &&
+      textOf(key).startsWith('/a/') &&
+      entityOf(textOf(key)) === run.entity &&
+      Math.abs(JSON.parse(textOf(value)).postponed?.until - endsAt) < 20,
+  )
+  return isStored && slackMs < 20 ? [`${nameOf(next)} began before the end of its postponement`] : []
 }

@@ -1,0 +1,31 @@
+/** Reads the file of `fleet state --set`, and refuses one that cannot be the state that its author means. */
+import { readFile } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
+import { thrownMessage } from '../base/errors.js'
+import { usageError } from './exit-codes.js'
+import { decodeText } from './text-file.js'
+
+const textOrNumber = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g
+
+export async function readStateFile(file: string): Promise<object> {
+  const refusal = (why: string): Error => usageError(`--set ${JSON.stringify(file)} ${why}`)
+  const bytes = await (file === '-' ? buffer(process.stdin) : readFile(file)).catch((error: unknown) => {
+    throw refusal(`cannot be read: ${thrownMessage(error)}`)
+  })
+  const text = decodeText(bytes).trim()
+  let state: unknown
+  try {
+    state = JSON.parse(text)
+  } catch (error) {
+    throw refusal(`is no JSON: ${thrownMessage(error)}`)
+  }
+  const advice = 'save only the state, as `mandate fleet state FLEET ENTITY | jq -r .state` prints it'
+  if (typeof state !== 'object' || state === null) throw refusal(`holds no object or list; ${advice}`)
+  if (['schemaVersion', 'fleet', 'entity', 'state'].every((field) => field in state))
+    throw refusal(`holds the whole output of fleet state; ${advice}`)
+  const rounded = text
+    .match(textOrNumber)
+    ?.find((token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
+  if (rounded !== undefined) throw refusal(`has the number ${rounded}, which JavaScript would round; write it as text`)
+  return state
+}

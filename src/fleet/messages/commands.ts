@@ -1,0 +1,142 @@
+/** Carries out the commands for one entity, and deletes each with its outcome. No message of the entity runs meanwhile. */
+
+import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { utf8 } from '../../format/bytes.js'
+import type { Command } from '../../format/fleet/command.js'
+import {
+  type CommandKey,
+  type CommandOutcome,
+  commandLifeMs,
+  commandTombstone,
+  decodeCommand,
+  encodeCommandKey,
+  type Replacement,
+} from '../../format/fleet/command.js'
+import { keyKind } from '../../format/fleet/key-kind.js'
+import type { MessageKey } from '../../format/fleet/message.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import { stateDigest } from '../../format/fleet/state.js'
+import type { GuardedMessage } from '../../index.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import { decoded } from '../../topics/table/rows.js'
+import { encodeState, named } from '../durable/encoding.js'
+import type { DurableSettings, EntityTurn } from '../durable/options.js'
+import { currentState } from '../durable/shapes.js'
+import { mailboxRecords } from '../durable/state-records.js'
+import { controlOf } from '../durable/turn.js'
+import { afterWake, isOfRecords } from './attempt-rules.js'
+import type { BatchOwner } from './batch.js'
+import type { Recipients } from './discarding.js'
+import type { LoadingContext } from './message-loading.js'
+import type { PartitionTerm } from './partition-write.js'
+import { isPausing } from './retry-policy.js'
+
+export interface CommandContext extends LoadingContext, Recipients, Pick<PartitionTerm, 'membership' | 'term'> {
+  readonly settings: DurableSettings
+  readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
+}
+
+export interface CommandedMailbox extends Pick<BatchOwner, 'isClosed' | 'lastRun'> {
+  readonly entity: EntityName
+  /** The message that has last failed or was postponed. It may have no record of attempts. */
+  readonly waiting: MessageKey | undefined
+}
+
+interface Found {
+  readonly key: CommandKey
+  /** Undefined if it cannot be decoded. */
+  readonly command: Command | undefined
+  hasLapsed(): boolean
+}
+
+/** @throws the error of a read or a write. The commands that are left then stay in force. */
+export async function carryOutCommands(context: CommandContext, mailbox: CommandedMailbox): Promise<void> {
+  const { store, partition, inbox, commit, term } = context
+  const all = await Promise.all(inbox.commands.of(mailbox.entity).map((key) => find(context, key)))
+  const tombstones: GuardedMessage[] = []
+  let woken: CommandOutcome | undefined
+  for (const found of all.filter((one) => one !== undefined)) {
+    if (mailbox.isClosed) return
+    const { key, command } = found
+    let outcome: CommandOutcome
+    if (command === undefined) outcome = 'refused'
+    else if (command.kind !== 'wake' && found.hasLapsed()) outcome = 'lapsed'
+    else if (command.kind === 'set') outcome = await replaceState(context, found, command)
+    // The pause is that of a run after the method.
+    else if (command.kind === 'wake' && mailbox.lastRun > (command.term === String(term.term) ? command.runs : 0))
+      outcome = 'not-paused'
+    else outcome = woken ??= await endPause(context, mailbox)
+    if (outcome !== 'replaced') tombstones.push(commandTombstone(key, outcome))
+  }
+  if (tombstones.length > 0 && !mailbox.isClosed)
+    await commit(mailbox.entity, mailboxRecords(store.topic, partition, tombstones))
+}
+
+async function find({ store, partition, membership }: CommandContext, key: CommandKey): Promise<Found | undefined> {
+  const record = await store.newest(partition, utf8(encodeCommandKey(key)), store.loadDeadline())
+  if (!record?.value) return undefined
+  const hasLapsed = (): boolean => membership.brokerNow() > record.timestamp + commandLifeMs
+  return { key, command: decoded(record.value, decodeCommand).value, hasLapsed }
+}
+
+/** Stores the end of the pause before the command is deleted, so that no crash loses both. */
+async function endPause(
+  { store, partition, inbox, attempts: log, membership }: CommandContext,
+  mailbox: CommandedMailbox,
+): Promise<CommandOutcome> {
+  // At a new owner, the paused message may not have reached its mailbox yet.
+  await store.readPast(partition, (key) => keyKind(key) === 'attempts')
+  const { entity, waiting } = mailbox
+  const messages = inbox
+    .attemptedOf(entity)
+    .filter(({ id }) => id !== waiting?.id)
+    .concat(waiting ?? [])
+  if (!mailbox.isClosed) await log.load(messages)
+  let outcome: CommandOutcome = waiting === undefined ? 'not-paused' : 'retried'
+  for (const message of messages) {
+    if (mailbox.isClosed) break
+    const [before, now] = [log.of(message), membership.brokerNow()]
+    if (isPausing(before, now)) {
+      await log.store(message, afterWake(before, now))
+      outcome = 'retried'
+    }
+    if (!mailbox.isClosed) await log.storeAgain(message)
+    if ((before.retryAt ?? 0) > now) return 'held'
+  }
+  return outcome
+}
+
+/** Compares and replaces in one turn of the entity. The command's tombstone commits with the new state. */
+async function replaceState(
+  context: CommandContext,
+  { key, hasLapsed }: Found,
+  { digest, state }: Replacement,
+): Promise<CommandOutcome> {
+  const { store, partition, settings, membership, diagnostics, repair } = context
+  const names = { fleet: membership.fleet, entity: key.entity }
+  const replace = (turn: EntityTurn): CommandOutcome => {
+    const control = controlOf(turn)
+    const before = control.storedState
+    if (hasLapsed()) return 'lapsed'
+    if (before === undefined || stateDigest(before, 'hex') !== digest) return 'changed'
+    if (settings.codec !== undefined) throw coordinationError('SCHEMA', 'its fleet has a codec', names)
+    const after = { encoded: encodeState(settings, names, state), shape: before.shape, isLoaded: true }
+    // The entity must be able to load it.
+    void currentState(settings, names, after)
+    control.resetTo(after)
+    turn.send(mailboxRecords(store.topic, partition, [commandTombstone(key, 'replaced')]))
+    return 'replaced'
+  }
+  const subject = `The state of ${named(names)} with the digest ${digest.slice(0, 32)}`
+  try {
+    const outcome = (await repair(key.entity, replace)) as CommandOutcome
+    if (outcome === 'replaced') diagnostics.alert(names, `${subject} is replaced, as an operator has asked`)
+    return outcome
+  } catch (error) {
+    if (isCoordinationError(error, 'COMMIT_UNKNOWN'))
+      diagnostics.alert(names, `${subject} may be replaced, as an operator has asked`)
+    if (!isCoordinationError(error, 'SCHEMA') && !isOfRecords(error, store.topic)) throw error
+    diagnostics.alert({ ...names, err: error }, `${subject} was not replaced: ${thrownMessage(error)}`)
+    return 'refused'
+  }
+}

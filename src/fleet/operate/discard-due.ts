@@ -1,0 +1,83 @@
+/** Asks to discard all due messages of an entity. Each gets a request of its own, which every release carries out. */
+
+import { badValueError } from '../../base/config-errors.js'
+import { wallNow } from '../../base/runtime.js'
+import { type ClientInternals, passOver } from '../../client/internals.js'
+import { utf8 } from '../../format/bytes.js'
+import { discardOutcomeHeader, discardValue, encodeDiscardKey } from '../../format/fleet/message.js'
+import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import type { AskOptions, CoordinationClient } from '../../index.js'
+import { appendPlain } from '../../kafka/requests/plain-append.js'
+import { partitionOf } from '../log/partitions.js'
+import { isStopped, messageEntries } from '../observe/stored-messages.js'
+import { openPasses } from '../observe/stored-state.js'
+import { type SentCommand, sendCommand } from './command.js'
+
+export interface DueDiscards extends SentCommand {
+  readonly keys: readonly string[]
+}
+
+const requestsPerWrite = 500
+
+/** @throws as `messageEntries` and `appendPlain` */
+export async function requestDueDiscards(
+  client: ClientInternals,
+  fleet: FleetName,
+  entity: EntityName,
+  options: AskOptions,
+): Promise<DueDiscards> {
+  const { services, ask, closing } = client
+  const pass = await openPasses(client, fleet, { ...options, signal: options.signal ?? closing })
+  const place = { topic: pass.topic, partition: partitionOf(entity, pass.partitions) }
+  if (!pass.isByPartition) throw badValueError('fleet', fleet, 'a fleet that takes messages')
+  // This record tells the broker's time, and divides earlier messages from later ones.
+  const cut = await sendCommand(client, { ...place, entity }, null, options)
+  let now: bigint | undefined
+  for await (const [first] of passOver(services, place.partition, { ...pass, from: cut.offset }))
+    now ??= first?.timestamp
+  const due: { readonly key: string; readonly dueAt: number }[] = []
+  for await (const entries of messageEntries(client, fleet, entity, options)) {
+    for (const {
+      key,
+      timer,
+      record: { message },
+    } of entries.filter((entry) => entry.kind === 'message' && !isStopped(entry))) {
+      const dueAt = timer?.dueAt ?? Number(message.timestamp) + key.afterMs
+      const isEarlier = timer !== undefined || BigInt(message.offset) < cut.offset
+      if (isEarlier && dueAt <= (now ?? 0)) due.push({ key: encodeDiscardKey(key), dueAt })
+    }
+  }
+  // The first message goes last, because it keeps the others from being received meanwhile.
+  const keys = due
+    .sort((one, next) => one.dueAt - next.dueAt)
+    .map(({ key }) => key)
+    .reverse()
+  const rest = { value: utf8(discardValue), headers: [], timestamp: wallNow(services.runtime) }
+  for (let at = 0; at < keys.length; at += requestsPerWrite) {
+    const records = keys.slice(at, at + requestsPerWrite).map((key) => ({ ...rest, key: utf8(key) }))
+    await ask(options, `The requests for '${entity}'`, (deadline) =>
+      appendPlain(services.cluster, 'requests to discard messages', [{ ...place, records }], deadline),
+    )
+  }
+  return { ...cut, keys }
+}
+
+/** Yields the outcome of each request. @throws the signal's reason; as `CoordinationClient.read` */
+export async function* dueOutcomes(
+  client: CoordinationClient,
+  { topic, partition, offset, keys }: DueDiscards,
+  signal: AbortSignal,
+): AsyncGenerator<string> {
+  const open = new Set(keys)
+  if (open.size === 0) return
+  for await (const { messages } of client.read(topic, {
+    from: [{ partition, offset }],
+    partitions: [partition],
+    signal,
+  })) {
+    for (const { key, value, headers } of messages) {
+      if (value === null && open.delete(String(key))) yield String(headers[discardOutcomeHeader])
+    }
+    if (open.size === 0) return
+  }
+}
