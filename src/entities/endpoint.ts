@@ -14,6 +14,7 @@ import {
 import { type CallBatch, decodeCallBatch } from '../format/fleet/call-batch.js'
 import { hasSubscribers, traced } from '../telemetry/tracing.js'
 import { expired, raisedByLibrary } from './call-rules.js'
+import { DuplicateBatches } from './duplicate-batches.js'
 import { httpNetwork } from './http-network.js'
 import type { Connection } from './network.js'
 import { type Network, type Responder, refused, type WireResponse } from './network.js'
@@ -25,6 +26,7 @@ interface ServedFleet {
   readonly owner: Owner
   readonly token: string
   readonly keys: readonly string[]
+  readonly duplicates: DuplicateBatches
   /** Called for each request with a good signature. */
   reached(): void
 }
@@ -32,6 +34,10 @@ interface ServedFleet {
 type Withdraw = () => void
 
 const withdrawn: CallOutcome = { outcome: 'unknown', why: 'its caller has stopped waiting' }
+const repeated: CallOutcome = {
+  outcome: 'unknown',
+  why: 'its request has come twice, or was meant for an earlier process',
+}
 const loopback = 'http://127.0.0.1:0'
 const endpoints = new WeakMap<ClientInternals, Endpoint>()
 
@@ -78,14 +84,17 @@ export class Endpoint {
   }
 
   /** @throws `CONFIG` */
-  add(served: ServedFleet): void {
+  add(served: Omit<ServedFleet, 'duplicates'>): void {
     const { fleet, owner } = served
     if (this.#owners.get(fleet)?.isActive === true) {
       const message = `This client serves '${fleet}' already; keep the result of the first serve(), or use connect()`
       throw coordinationError('CONFIG', message, { option: 'name' })
     }
     this.#owners.set(fleet, owner)
-    this.#byPath.set(callPath(fleet, this.#client.services.settings.memberId), served)
+    this.#byPath.set(callPath(fleet, this.#client.services.settings.memberId), {
+      ...served,
+      duplicates: new DuplicateBatches(served.token, owner),
+    })
   }
 
   ownerOf(fleet: string): Owner | undefined {
@@ -113,7 +122,9 @@ export class Endpoint {
       request.batch === undefined
         ? singleResponse(served.owner, key, signature)
         : new ResponseStream(this.#client.services.runtime, served.owner, connection, key, signature)
-    if (request.calls.length > 0) await this.#runAll(served, request, writer, connection)
+    if (served.duplicates.includes(request.batch ?? ''))
+      for (const index of request.calls.keys()) writer.add(index, repeated)
+    else if (request.calls.length > 0) await this.#runAll(served, request, writer, connection)
     return writer.end()
   }
 
@@ -135,6 +146,7 @@ export class Endpoint {
         const done: Done = (ended) => {
           withdrawals[index] = undefined
           writer.add(index, ended)
+          if (batch !== undefined && left > 1 && ended.outcome !== 'returned') served.duplicates.add(batch)
           if (--left > 0) return
           this.#open.delete(name)
           resolve()

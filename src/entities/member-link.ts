@@ -9,7 +9,7 @@ import { inNoCallersContext } from '../base/reentrancy.js'
 import { nextTurnOf, sleep, waitAtMost } from '../base/runtime.js'
 import type { Services } from '../client/internals.js'
 import { callText, encodeCallRequest } from '../format/fleet/call.js'
-import { encodeCallBatch, maxBatchCalls, type Withdrawal } from '../format/fleet/call-batch.js'
+import { batchPrefixOf, encodeCallBatch, maxBatchCalls, type Withdrawal } from '../format/fleet/call-batch.js'
 import { heartbeatMsOf } from './call-rules.js'
 import { type CallHop, Exchange, type ExchangeTarget, type RemoteAttempt } from './exchange.js'
 import type { Network } from './network.js'
@@ -50,7 +50,8 @@ export class MemberLink implements ExchangeTarget {
     this.network = target.network
     this.key = target.key
     this.#services = services
-    this.#idPrefix = Buffer.from(services.runtime.randomBytes(9)).toString('base64url')
+    this.#idPrefix =
+      batchPrefixOf(hop.calls?.token ?? '') + Buffer.from(services.runtime.randomBytes(9)).toString('base64url')
     this.#hop = hop
     this.#callMs = callMs
     this.#responses = hop.calls?.takesBatches ? 'unknown' : 'buffered'

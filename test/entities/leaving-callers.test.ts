@@ -1,9 +1,13 @@
 /** Work that nobody waits for does not begin, and "no effect" is said exactly when it is certain. */
 
 import { describe, expect, test } from 'vitest'
+import { internalsOf } from '../../src/client/shared-parts.js'
+import type { WireRequest } from '../../src/entities/network.js'
+import { endpointOf } from '../../src/format/fleet/address.js'
 import { gracefulShutdown } from '../../src/shutdown/graceful-shutdown.js'
-import { clock, durationOf, pause } from '../support/memory.js'
+import { clock, durationOf, pause, type WatchedClient } from '../support/memory.js'
 import {
+  Account,
   type Accounts,
   acquainted,
   ending,
@@ -103,4 +107,27 @@ test('the shutdown of the last member does not wait for calls that nobody can se
   await clock.advance(1_000)
   expect(await durationOf(gracefulShutdown({ client: member.client, signals: [] })())).toBeLessThan(3_000)
   expect(await loop).toBe('CLOSED')
+})
+
+test('a batch that comes again does not run the call whose failure was streamed, also in the next process', async () => {
+  const [a, options] = [processOf('a'), { address: 'http://a.invalid:7070', secret: 'x'.repeat(16) }]
+  await served(a, options)
+  const accounts = Account.connect({ client: processOf('caller').client, secret: options.secret })
+  await clock.settle(accounts.get('bob').balance())
+  const seen = requests()
+  const calls = [accounts.get('bob').withdraw(5), accounts.get('ann').run(script(() => pause(50)))]
+  expect(await clock.settle(Promise.all(calls.map(ending)))).toEqual(['POOR', undefined])
+  await clock.settle(accounts.get('bob').deposit(5))
+  const repeatTo = async ({ client }: WatchedClient): Promise<void> => {
+    await clock.settle(
+      endpointOf(internalsOf(client)).respond(seen[0] as WireRequest, { cancel: undefined, write() {} }),
+    )
+    expect(await clock.settle(accounts.get('bob').balance())).toBe(5)
+  }
+  await repeatTo(a)
+  await clock.settle(a.client.close())
+  const next = processOf('a')
+  await served(next, options)
+  await clock.advance(2_000)
+  await repeatTo(next)
 })

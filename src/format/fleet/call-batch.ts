@@ -16,6 +16,7 @@ import {
 } from './call.js'
 import type { Document } from './document.js'
 import { documentIn, isWithin } from './document.js'
+import { fingerprintDigest } from './state.js'
 
 const batchVersion = 1
 /** For the calls of a request, and for its withdrawals. */
@@ -38,6 +39,11 @@ export interface CallBatch {
 
 export interface ResponsePart extends OwnerClock {
   readonly outcomes: readonly (readonly [index: number, ended: CallOutcome])[]
+}
+
+/** The start of the id of each batch for the process with this call token. */
+export function batchPrefixOf(token: string): string {
+  return `${fingerprintDigest(token).slice(0, 8)}.`
 }
 
 /** `calls` are results of `callText`. */
