@@ -16,8 +16,9 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{durable-fleets,stored-messages,stored-state}.ts fleet/operate/{discard,forget}.ts testing/index.ts version.ts`
-const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,stream,tls,tty,zlib}'
+const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names,command,state}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{backlog,durable-fleets,stored-messages,stored-state}.ts fleet/operate/{command,discard,discard-due,forget}.ts fleet/durable/{differences,encoding}.ts fleet/placement/newest-shape.ts testing/index.ts version.ts`
+const nodeOfCli =
+  'node:{buffer,child_process,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,zlib}'
 
 const layers = {
   'base/': 'node:{async_hooks,fs,net,os,perf_hooks}',
@@ -68,12 +69,12 @@ const layers = {
   'fleet/entities/': `${sendsNoRequest} fleet/{log,placement,durable}/ fleet/member/{membership,traced-steps}.ts`,
   'fleet/shards/': `${sendsNoRequest} fleet/{log,placement,member,entities}/`,
   'fleet/shards/shards.ts': `${sendsNoRequest} fleet/{log,member,entities,shards}/ node:util`,
-  'fleet/feeds/': `${sendsRequests} fleet/{log,placement,member,shards}/`,
-  'fleet/messages/': `${sendsNoRequest} fleet/durable/ fleet/entities/{handle,idle-list}.ts fleet/member/membership.ts`,
+  'fleet/feeds/': `${sendsRequests} fleet/{log,placement,member,shards}/ fleet/durable/loop-budget.ts fleet/messages/attempt-rules.ts`,
+  'fleet/messages/': `${sendsNoRequest} topics/table/rows.ts fleet/durable/ fleet/entities/{handle,idle-list}.ts fleet/member/membership.ts`,
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,placement,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages,stored-state}.ts`,
-  'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets,newest-offsets}.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
+  'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets,newest-offsets}.ts fleet/feeds/start-rules.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
   'entities/': `${sendsNoRequest} fleet/ fleet/{durable,routing}/ fleet/entities/handle.ts fleet/messages/message-record.ts node:{async_hooks,events,http,net,os}`,

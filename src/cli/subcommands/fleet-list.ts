@@ -1,7 +1,7 @@
 /** `mandate fleet list`: names the fleets that have a member or a state topic. */
 import { isCoordinationError } from '../../base/errors.js'
 import { internalsOf } from '../../client/internals.js'
-import { Fleet } from '../../fleet/fleet.js'
+import { Fleet } from '../../fleet/index.js'
 import { backlogOf } from '../../fleet/observe/backlog.js'
 import { durableFleets } from '../../fleet/observe/durable-fleets.js'
 import type { AskOptions, CoordinationClient } from '../../index.js'

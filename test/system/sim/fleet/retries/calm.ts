@@ -33,7 +33,9 @@ export async function deploysDown(world: FleetWorld): Promise<boolean> {
 
 export async function resumesAll(world: FleetWorld): Promise<boolean> {
   if (world.living.some(({ unsettled }) => unsettled.size > 0)) return false
-  const resumes = world.entities.map((entity) => membersOf(world)[0]?.customers?.get(entity).turnGate('resume'))
+  const resumes = world.entities.map(
+    async (entity) => await membersOf(world)[0]?.customers?.get(entity).turnGate('resume'),
+  )
   return (await Promise.allSettled(resumes)).every(({ status }) => status === 'fulfilled')
 }
 
