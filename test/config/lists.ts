@@ -42,7 +42,7 @@ export const gate: readonly string[] = [
 ]
 
 /** These run a second time, on a Kafka that can lose a marker. */
-export const onNewestKafka: readonly string[] = ['test/system/terms/brokers.live.test.ts']
+export const onNewestKafka: readonly string[] = ['test/system/terms/leaderless.live.test.ts']
 
 /** These run a second time, on the oldest Kafka. */
 export const onOldestKafka: readonly string[] = [

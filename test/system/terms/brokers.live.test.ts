@@ -1,12 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { afterAll, describe, expect, test } from 'vitest'
-import type { ClientOptions } from '../../../src/index.js'
+import { describe, expect, test } from 'vitest'
 import { type CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
-import { aborted } from '../../support/aborted.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
-import { kinds, losesMarkers } from '../../support/kinds.js'
-import { useLiveClients } from '../../support/live.js'
-import { describeRoles } from '../../support/lookup.js'
+import { kinds } from '../../support/kinds.js'
 import {
   coordinatorPartition,
   electPreferred,
@@ -16,26 +12,21 @@ import {
   transactionState,
 } from '../../support/placement.js'
 import type { RawRecord } from '../../support/raw-log.js'
-import { readCommittedLog } from '../../support/raw-log.js'
 import type { KafkaCluster, KafkaNode } from '../../tools/brokers/cluster.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
+import type { OfBroker } from './failing-brokers.js'
+import {
+  busiestNode,
+  clientsOf,
+  coordinationTopic,
+  ledBy,
+  overrides,
+  partitions,
+  roleWhere,
+} from './failing-brokers.js'
 import type { Told } from './steady-writer.js'
 import { endsOf, findings, findingsOf, firstWritesMs, SteadyWriter } from './steady-writer.js'
 
-/**
- * Brokers that are taken for dead sooner than by default, so that a crash takes seconds here. A coordinator waits for a broker that
- * neither answers nor closes as long as `request.timeout.ms` (30 s by default) before it sends a transaction's markers to the next.
- */
-const overrides = {
-  'request.timeout.ms': '4000',
-  'broker.session.timeout.ms': '3000',
-  'broker.heartbeat.interval.ms': '500',
-  'controller.quorum.election.timeout.ms': '500',
-  'controller.quorum.fetch.timeout.ms': '1500',
-}
-/** Longer than any of these outages, also on a machine that takes a minute to start a broker. */
-const lease = { leaseMs: 120_000, renewIntervalMs: 500, staggerMs: 1_000 }
-const partitions = 6
 /** Ten times what an outage by these settings should take. */
 const longestOutageMs = 60_000
 
@@ -46,11 +37,6 @@ type Harm = (typeof harms)[number]
 async function restore(node: KafkaNode, harm: Harm): Promise<void> {
   if (harm === 'pause') await node.resume()
   else await node.start()
-}
-
-/** Three replicas, the given broker first. */
-function ledBy(id: number): number[] {
-  return [id, (id % 3) + 1, ((id + 1) % 3) + 1]
 }
 
 describe('the judgement', () => {
@@ -106,47 +92,6 @@ describe('the judgement', () => {
     expect(findings({ ...history, terms: [term(2n), term(2n)] }, log)).toEqual(['term 2 follows 2'])
   })
 })
-
-/** Clients that end with the suite. */
-function clientsOf(cluster: () => KafkaCluster) {
-  const newClient = useLiveClients(cluster, afterAll)
-  return (topic: string, memberId: string, options: Partial<ClientOptions> = {}): CoordinationClient =>
-    newClient({ memberId, topic, ...lease, ...options })
-}
-
-async function coordinationTopic({ bootstrap, nodes }: KafkaCluster): Promise<string> {
-  const topic = freshName('coordination')
-  const replicas = Array.from({ length: partitions }, (_, partition) =>
-    nodes.length === 1 ? [1] : ledBy((partition % 3) + 1),
-  )
-  await placedTopic(bootstrap, topic, replicas, { 'cleanup.policy': 'compact' })
-  return topic
-}
-
-type OfBroker = (id: number) => boolean
-
-/** A role whose lease partition is led, and which is coordinated, by a broker for which that holds. */
-async function roleWhere(cluster: KafkaCluster, topic: string, isLed: OfBroker, isRun: OfBroker): Promise<string> {
-  const leaders = await leadersOf(cluster.bootstrap, topic)
-  const coordinators = await leadersOf(cluster.bootstrap, transactionState)
-  for (let attempt = 0; attempt < 10_000; attempt++) {
-    const role = freshName('role')
-    const leader = leaders[rolePartition(parseRole(role), partitions)] ?? -1
-    const coordinator = coordinators[coordinatorPartition(role)] ?? -1
-    if (isLed(leader) && isRun(coordinator)) return role
-  }
-  throw new Error(`no such role with leaders ${leaders} and coordinators ${coordinators}`)
-}
-
-/** The broker that coordinates the most roles, so that one of each kind exists. */
-async function busiestNode({ bootstrap, nodes }: KafkaCluster): Promise<KafkaNode> {
-  await electPreferred(bootstrap[0] ?? '', transactionState, [0, 1, 2, 3])
-  const coordinators = await leadersOf(bootstrap, transactionState)
-  const count = ({ id }: KafkaNode): number => coordinators.filter((leader) => leader === id).length
-  const [busiest] = nodes.toSorted((a, b) => count(b) - count(a))
-  if (busiest === undefined) throw new Error('no broker')
-  return busiest
-}
 
 interface Part {
   readonly what: string
@@ -345,159 +290,6 @@ describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
       expect(ends.filter((code) => code !== 'TERM_ENDED')).toEqual([])
       await leader.close()
     })
-
-    testWhere(
-      losesMarkers,
-      'that holds the only replica of a guarded partition costs the marker: what was acknowledged there waits for the next transaction of the role',
-      async () => {
-        const cluster = own()
-        const { bootstrap } = cluster
-        const topic = await coordinationTopic(cluster)
-        const node = await busiestNode(cluster)
-        const isNot = (leader: number): boolean => leader !== node.id
-        const client = clientOf(topic, 'leader', { leaseMs: 60_000, renewIntervalMs: 500 })
-        const cases = await Promise.all(
-          (['commits', 'aborts'] as const).map(async (next) => {
-            const guarded = freshName('commands')
-            await placedTopic(bootstrap, guarded, [[node.id]])
-            const leadership = await client.acquire(await roleWhere(cluster, topic, isNot, isNot))
-            return { next, guarded, leadership }
-          }),
-        )
-        // One broker, killed between the Produce and the EndTxn of both.
-        let produced = 0
-        let kill: () => void = () => undefined
-        const killed = new Promise<void>((resolve, reject) => {
-          kill = () => {
-            node.kill().then(resolve, reject)
-          }
-        })
-        await Promise.all(
-          cases.map(({ leadership, guarded }) =>
-            leadership.transact(async (transaction) => {
-              await transaction.send({ topic: guarded, messages: [{ value: 'acknowledged', partition: 0 }] })
-              produced += 1
-              if (produced === cases.length) kill()
-              await killed
-            }),
-          ),
-        )
-        for (const { leadership } of cases) await leadership.renew()
-        await node.start()
-        const outcomesIn = async (guarded: string): Promise<readonly string[]> =>
-          (await readCommittedLog(bootstrap, guarded)).map(({ value, outcome }) => `${value} ${outcome}`)
-        for (const { next, guarded, leadership } of cases) {
-          expect(await outcomesIn(guarded)).toEqual(['acknowledged open'])
-          const failure = new Error('thought better of it')
-          const done = leadership.transact(async (transaction) => {
-            await transaction.send({ topic: guarded, messages: [{ value: 'more', partition: 0 }] })
-            if (next === 'aborts') throw failure
-          })
-          await (next === 'aborts' ? expect(done).rejects.toBe(failure) : done)
-          const outcome = next === 'aborts' ? 'aborted' : 'committed'
-          expect(await outcomesIn(guarded)).toEqual([`acknowledged ${outcome}`, `more ${outcome}`])
-          expect(leadership.signal.aborted).toBe(false)
-        }
-        await client.close()
-      },
-    )
-
-    testWhere(
-      !losesMarkers,
-      'that holds the only replica of a guarded partition wedges the role until it is back',
-      async () => {
-        const cluster = own()
-        const { bootstrap } = cluster
-        const topic = await coordinationTopic(cluster)
-        const node = await busiestNode(cluster)
-        const isNot = (leader: number): boolean => leader !== node.id
-        const commands = freshName('commands')
-        await placedTopic(bootstrap, commands, [[node.id]])
-        // Patience for a busy machine: both commits are answered only once the cluster does without the broker.
-        const leader = clientOf(topic, 'leader', {
-          leaseMs: 20_000,
-          renewIntervalMs: 1_000,
-          requestTimeoutMs: 20_000,
-        })
-        const prober = clientOf(topic, 'prober')
-        const short = await leader.acquire(await roleWhere(cluster, topic, isNot, isNot))
-        const long = await leader.acquire(await roleWhere(cluster, topic, isNot, isNot), { leaseMs: 120_000 })
-        const [shortTopic, longTopic] = [commands, freshName('commands')]
-        await placedTopic(bootstrap, longTopic, [[node.id]])
-
-        /** Kills the broker between Produce and EndTxn of a transaction of each. */
-        let killed: Promise<void> | undefined
-        const ready: (() => void)[] = []
-        const together = new Promise<void>((resolve) => ready.push(resolve))
-        let sentCount = 0
-        const send = (leadership: typeof short, guarded: string) =>
-          leadership.transact(async (transaction) => {
-            const [position] = await transaction.send({
-              topic: guarded,
-              messages: [{ value: 'acknowledged', partition: 0 }],
-            })
-            sentCount += 1
-            if (sentCount === 2) {
-              killed = node.kill()
-              await killed
-              for (const go of ready) go()
-            }
-            await together
-            return position
-          })
-        const positions = await Promise.all([send(short, shortTopic), send(long, longTopic)])
-        const committedAt = performance.now()
-        const wedged = { code: 'WEDGED', partitions: [`${shortTopic}-0`] }
-
-        await expect(prober.tryAcquire(short.role)).resolves.toBeUndefined()
-        await aborted(short.signal)
-        const endedMs = performance.now() - committedAt
-        expect(short.signal.reason).toMatchObject({
-          code: 'LEASE_EXPIRED',
-          cause: { code: 'WEDGED', role: short.role },
-        })
-        expect(short.signal.reason.cause.partitions).toContain(`${shortTopic}-0`)
-        expect(short.remainingMs()).toBe(0)
-        expect(long.signal.aborted).toBe(false)
-        expect(
-          (
-            await describeRoles(
-              bootstrap.filter((address) => address !== `127.0.0.1:${node.port}`),
-              short.role,
-            )
-          ).state,
-        ).toBe('PrepareCommit')
-        const askedAt = performance.now()
-        await expect(leader.tryAcquire(short.role)).rejects.toMatchObject(wedged)
-        const rejectedMs = performance.now() - askedAt
-
-        const successor = prober.acquire(short.role)
-        const renewal = long.renew()
-        await node.start()
-        const startedAt = performance.now()
-        await renewal
-        const renewedMs = performance.now() - startedAt
-        const next = await successor
-        const ledMs = performance.now() - startedAt
-        expect(next.term).toBeGreaterThan(short.term)
-        expect(long.signal.aborted).toBe(false)
-        tell(
-          `offline guarded partition: LEASE_EXPIRED by WEDGED ${endedMs.toFixed(0)} ms after the commit, tryAcquire rejected in ${rejectedMs.toFixed(0)} ms; ` +
-            `back: the long lease renewed after ${renewedMs.toFixed(0)} ms under the same token, the short one's successor led after ${ledMs.toFixed(0)} ms`,
-        )
-        for (const [index, guarded] of [shortTopic, longTopic].entries()) {
-          const records = await readCommittedLog(bootstrap, guarded)
-          expect(records.map(({ value, offset, outcome }) => [String(value), offset, outcome])).toEqual([
-            ['acknowledged', positions[index]?.offset, 'committed'],
-          ])
-        }
-        await long.transact((transaction) =>
-          transaction.send({ topic: longTopic, messages: [{ value: 'more', partition: 0 }] }),
-        )
-        await leader.close()
-        await prober.close()
-      },
-    )
   })
 })
 
