@@ -107,6 +107,8 @@ export function httpErrorOf(error: unknown): HttpError {
   if (!isCoordinationError(error) || !Object.hasOwn(statuses, error.code)) return { status: 500, headers: {} }
   const status = statusOf(error.code, error)
   if (status !== 503) return { status, headers: {} }
+  // A retry would repeat the calls that the failed method has made.
+  if ('innerCallsStand' in error) return { status: 500, headers: {} }
   const waitMs = error.code === 'NOT_OWNER' ? error.retryAfterMs : 0
   return { status, headers: { 'retry-after': String(waitMs > 1_000 ? Math.ceil(waitMs / 1_000) : 1) } }
 }

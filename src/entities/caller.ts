@@ -121,7 +121,10 @@ export class Caller {
       const run = MethodRun.current
       const inner = run?.innerCall(this.#fleet, entity, method, input)
       const place = this.#client.refusesCalls ? undefined : this.#places.take({ entity, input })
-      if (place === undefined) return resolve(this.#refuse(entity))
+      if (place === undefined) {
+        run?.release(inner?.origin)
+        return resolve(this.#refuse(entity))
+      }
       const beganAt = this.#client.services.runtime.monotonicNow()
       const call: WaitingCall = {
         fleet: this.#fleet,
@@ -294,6 +297,8 @@ export class Caller {
     attempt.isSent = false
     attempt.cancel = undefined
     call.hasCalled ||= ended.hasCalled === true
+    // An origin tells the next owner that its run may be a repeat.
+    if (call.hasCalled) call.origin ??= call.call
     if (ended.outcome === 'returned' || ended.outcome === 'failed') {
       if (ended.outcome === 'failed' && this.#goesOnWithoutMethod(call, ended)) return
       if (ended.outcome === 'returned' || Object(ended.error.details).overloaded !== true)
@@ -401,8 +406,10 @@ export class Caller {
     if (!this.#waiting.delete(call)) return undefined
     this.#places.release(call, call.place)
     cancelAttempts(call.attempt)
-    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.hasCalled && !mayHaveEffect(call))
+    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.hasCalled && !mayHaveEffect(call)) {
       call.outer.run.effects -= 1
+      call.outer.run.release(call.origin)
+    }
     if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
     if (this.#waiting.size > 0) return call
     this.#client.busyCallers.delete(this)

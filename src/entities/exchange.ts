@@ -53,10 +53,11 @@ export class Exchange {
   /** By index, those that still wait. */
   readonly #attempts: (RemoteAttempt | undefined)[]
   readonly #flight: Flight = { isSent: false, cancel: undefined }
-  /** A withdrawal waits for the first part, because it could otherwise overtake its call. */
+  /** A withdrawal waits until the first part has come or is overdue, because it could otherwise overtake its call. */
   readonly #withdrawals: Withdrawal[] = []
   #left: number
   #isClosed = false
+  #isRepeated = false
 
   /** `batch` is undefined for a member of 0.6.0. */
   constructor(target: ExchangeTarget, hop: CallHop, batch: string | undefined, attempts: readonly RemoteAttempt[]) {
@@ -93,6 +94,8 @@ export class Exchange {
 
   /** Lets each call that still waits make a further attempt. */
   repeat(): void {
+    this.#isRepeated = true
+    this.#sendWithdrawals()
     for (const attempt of this.#attempts) attempt?.silent()
   }
 
@@ -171,7 +174,7 @@ export class Exchange {
   }
 
   #sendWithdrawals(): void {
-    if (this.clock !== undefined)
+    if (this.clock !== undefined || this.#isRepeated)
       for (const withdrawal of this.#withdrawals.splice(0)) this.#target.withdraw(withdrawal)
   }
 

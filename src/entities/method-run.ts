@@ -38,6 +38,8 @@ export class MethodRun implements MethodHooks {
   readonly #request: CallRequest | undefined
   /** How often each inner call was made. */
   #counts: Map<string, number> | undefined
+  /** The origins of inner calls that have failed. A retry takes one over, so its id does not depend on the number of failures. */
+  #unused: string[] | undefined
 
   /** A message has no `request`. */
   constructor(host: RunHost, turn: EntityTurn, request?: CallRequest) {
@@ -59,6 +61,11 @@ export class MethodRun implements MethodHooks {
     return (
       request?.origin ?? request?.call ?? `${this.#host.behaviour.fleet}/${this.turn.name}/${this.control.messageRun}`
     )
+  }
+
+  /** Whether an earlier run may have made the same inner calls. No owner can rule that out for a message. */
+  get mayBeRepeat(): boolean {
+    return this.#request === undefined || this.#request.isInDoubt || this.#request.origin !== undefined
   }
 
   /** Returns a promise only if the method does. */
@@ -93,9 +100,20 @@ export class MethodRun implements MethodHooks {
     const digest = fingerprintDigest(JSON.stringify([origin, fleet, entity, method]) + (input ?? ''))
     this.#counts ??= new Map()
     const count = this.#counts.get(digest) ?? 0
-    this.#counts.set(digest, count + 1)
+    const unusedAt = this.#unused?.findIndex((one) => one.startsWith(digest)) ?? -1
+    const unused = unusedAt < 0 ? undefined : this.#unused?.splice(unusedAt, 1)[0]
+    if (unused === undefined) this.#counts.set(digest, count + 1)
     this.#host.calling.set(this.turn.name, this)
-    return { origin: `${digest}.${count}`, within: [...(this.#request?.within ?? []), origin].slice(-maxRingLength) }
+    return {
+      origin: unused ?? `${digest}.${count}`,
+      within: [...(this.#request?.within ?? []), origin].slice(-maxRingLength),
+    }
+  }
+
+  /** Call it when an inner call has ended without an effect. */
+  release(origin: string | undefined): void {
+    this.#unused ??= []
+    if (origin !== undefined) this.#unused.push(origin)
   }
 
   givenUpError(): Error {

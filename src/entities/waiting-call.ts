@@ -63,7 +63,8 @@ export function mayHaveEffect({ isInDoubt, attempt, deadline, isRead }: WaitingC
 export function errorAtEnd(call: WaitingCall, why: string, cause?: unknown): unknown {
   const { fleet, entity, method, id } = call
   const subject = `The call ${method ?? 'forget'} of ${named(call)}`
-  if (!mayHaveEffect(call)) {
+  const mayStand = cause === undefined && !call.isRead && call.outer?.run.mayBeRepeat === true
+  if (!mayHaveEffect(call) && !mayStand) {
     const error = cause ?? retriableError(`${subject} had no effect, because ${why}`)
     return call.hasCalled ? errorOfOwner(raisedByLibrary(error), true) : error
   }

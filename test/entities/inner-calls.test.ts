@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { testEntities } from '../../src/testing/test-entities.js'
-import { clock, durationOf, failure, pause, until } from '../support/memory.js'
+import { clock, durationOf, failure, pause, record, until } from '../support/memory.js'
 import { Account, connected, defineAccount, ending, processOf, script, served, useAccounts } from './accounts.js'
 
 useAccounts()
@@ -48,6 +48,33 @@ describe.each([1, 2])('in %d processes', (count) => {
       expect([results, await clock.settle(bob.balance())]).toEqual([[50, 100, 50, 100], 100])
     },
   )
+
+  test('a refused write repeats no inner call', async () => {
+    const { carol, bob } = await both()
+    const pay = script(async (_, turn) => {
+      await bobOf(turn).deposit(1)
+      if (turn.attempt < 3) turn.send(record('x'.repeat(1_500_000)))
+    })
+    await clock.settle(carol.run(script((_, turn) => turn.send(Account.message('carol').run(pay)))))
+    await clock.advance(5_000)
+    expect(await clock.settle(Promise.all([bob.balance(), carol.inbox()]))).toMatchObject([1, { due: 0 }])
+  })
+
+  test("a method's own retry takes the id of the failed call, and a repeated run hears of no false failure", async () => {
+    const { carol, bob } = await both()
+    const endings: unknown[] = []
+    const shaky = script((state) => (endings.length === 0 ? Promise.reject({ code: 'EARLY' }) : ++state.balance))
+    const pay = script(async (_, turn) => {
+      if (turn.attempt === 3) void ending(bob.run(script(() => pause(29_900))))
+      await pause(100)
+      do endings.push(await ending(bobOf(turn).run(shaky)))
+      while (endings.at(-1) === 'EARLY')
+      if (turn.attempt < 3) turn.send(record('x'.repeat(1_500_000)))
+    })
+    await clock.settle(carol.run(script((_, turn) => turn.send(Account.message('carol').run(pay)))))
+    await clock.advance(40_000)
+    expect(endings).toEqual(['EARLY', 1, 1, 'COMMIT_UNKNOWN'])
+  })
 
   test('a run after a throw makes new calls, unless they have an id', async () => {
     const { carol, bob } = await both()

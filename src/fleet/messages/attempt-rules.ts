@@ -72,7 +72,7 @@ export function announced(attempts: Attempts, company: Company, process: string)
  * But it is not certain to be the cause, so its `receive` must not be led to give it up.
  */
 export function afterDeath(
-  { failures, caused: before, deaths, unfinished, isBesideSlow, postponed }: Attempts,
+  { failures, caused: before, deaths, unfinished, isBesideSlow, postponed, cutOff = 0 }: Attempts,
   now: number,
 ): Attempts {
   const caused = isBesideSlow === true ? before : before + 1
@@ -84,18 +84,21 @@ export function afterDeath(
     unfinished,
     retryAt,
     error: deathText,
+    cutOff: cutOff + caused - before,
     ...onlyCounted(postponed),
   }
 }
 
 /** A failure that the message has not caused does not clear a suspect, because `receive` may not have run. */
-export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean): Attempts {
+export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean, isOfWrite = false): Attempts {
+  const cutOff = isCaused && isOfWrite ? (attempts.cutOff ?? 0) + 1 : attempts.cutOff
   const { failures, caused, deaths, unfinished } = attempts
   const counts = isCaused ? { caused: caused + 1, unfinished: 0 } : { caused, unfinished }
   return {
     failures: failures + 1,
     deaths,
     ...counts,
+    cutOff,
     error: errorTextOf(thrownMessage(error)),
     ...onlyCounted(attempts.postponed),
   }
@@ -106,7 +109,7 @@ function onlyCounted(postponed: Attempts['postponed']): Pick<Attempts, 'postpone
 }
 
 export function afterPostponement(
-  { failures, caused, deaths, error, policy, postponed }: Attempts,
+  { failures, caused, deaths, error, policy, postponed, cutOff }: Attempts,
   until: number,
 ): Attempts {
   return {
@@ -114,6 +117,7 @@ export function afterPostponement(
     caused,
     deaths,
     unfinished: 0,
+    cutOff,
     error,
     policy,
     postponed: { count: (postponed?.count ?? 0) + 1, until },

@@ -74,7 +74,7 @@ export class Batch implements Delivery {
 
   constructor(context: BatchContext, owner: BatchOwner, messages: readonly LoadedMessage[], before: Attempts) {
     this.attempt = before.caused + 1
-    this.round = before.caused - before.deaths + (before.postponed?.count ?? 0)
+    this.round = before.caused - (before.cutOff ?? 0) + (before.postponed?.count ?? 0)
     this.commitsAlone = before.failures > 0
     this.#context = context
     this.#owner = owner

@@ -336,7 +336,12 @@ export class Mailbox implements BatchOwner {
     // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
     const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
     const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
-    const attempts = withPolicy(retry, before, afterFailure(before, error, isCaused), membership.latestBrokerNow())
+    const attempts = withPolicy(
+      retry,
+      before,
+      afterFailure(before, error, isCaused, !failure.isOfFirst),
+      membership.latestBrokerNow(),
+    )
     const wait = this.#pauseAfter(message, attempts, error)
     // A discard makes the mailbox load its messages during a pause. If that fails, the pause still holds.
     const isInPause = !isCaused && isPausing(before, membership.brokerNow())

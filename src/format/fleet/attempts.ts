@@ -14,6 +14,8 @@ export interface Attempts {
   readonly failures: number
   /** The failures that the message has caused. `turn.attempt` is one more. */
   readonly caused: number
+  /** Those of `caused` that the method has not ended itself: a death, or a refused write. Its inner calls then keep their ids. */
+  readonly cutOff?: number | undefined
   /** The failures in which the process ended while the message ran alone. */
   readonly deaths: number
   /** The attempts in a row that were announced, and whose end was not recorded. */
@@ -109,6 +111,7 @@ export function encodeAttempts(attempts: Attempts): string {
     error,
     policy,
     postponed: attempts.postponed,
+    cutOff: attempts.cutOff,
   })
 }
 
@@ -126,6 +129,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
   return {
     failures: count('failures'),
     caused: count('caused'),
+    ...(fields.cutOff !== undefined && { cutOff: count('cutOff') }),
     deaths: count('deaths'),
     unfinished: count('unfinished'),
     ...(fields.isSoleSuspect === true && { isSoleSuspect: true }),
