@@ -13,11 +13,12 @@ export async function readStateFile(file: string): Promise<object> {
     throw refusal(`cannot be read: ${thrownMessage(error)}`)
   })
   const text = decodeText(bytes).trim()
+  if (text === '') throw refusal('is empty')
   let state: unknown
   try {
     state = JSON.parse(text)
   } catch (error) {
-    throw refusal(`is no JSON: ${thrownMessage(error)}`)
+    throw refusal(`is no JSON: ${thrownMessage(error)}; JSON allows no comment and no trailing comma`)
   }
   const advice = 'save only the state, as `mandate fleet state FLEET ENTITY | jq -r .state` prints it'
   if (typeof state !== 'object' || state === null) throw refusal(`holds no object or list; ${advice}`)

@@ -226,6 +226,7 @@ describe('a state', () => {
     cluster.append(stateTopic, bobPlace.partition, { records: [recordOf('{oops', 'bob')] })
     expect(await command(replacing('{oops', { balance: 200 }))).toBe('refused')
     expect(await command(replacing('{oops', { euros: 2 }))).toBe('replaced')
+    expect(await command(replacing('{"euros":2}', { euros: 2, balance: 5 }))).toBe('refused')
     expect(await clock.settle(accounts.get('bob').balance())).toBe(200)
   })
 

@@ -7,6 +7,7 @@ import { Registry } from 'prom-client'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type OptionCheck, optionChecker } from '../../src/base/option-checks.js'
 import { aSignal } from '../../src/base/option-rules.js'
+import type { MethodTurn } from '../../src/entities/index.js'
 import { connect, defineEntity } from '../../src/entities/index.js'
 import { Fleet, type Shard } from '../../src/fleet/index.js'
 import { type AskOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../src/index.js'
@@ -21,6 +22,7 @@ import {
   ManualClock,
   MemoryCluster,
   startDevBroker,
+  testEntities,
 } from '../../src/testing/index.js'
 
 const clock = new ManualClock()
@@ -173,6 +175,9 @@ const calls: readonly Call[] = [
   call('Entities.forget', 'a call', 'signal', (o) => things.forget('a', o)),
   call('Entities.feed', 'fleet.feed', 'signal', (o) => things.feed('orders', () => [], o)),
   call('type Stub', 'a call', 'signal', (o) => things.get('a').touch(undefined, o)),
+  call('MethodTurn.postpone', 'turn.postpone', 'afterMs', (o) =>
+    entity.update((_, turn) => (turn as MethodTurn).postpone(o)),
+  ),
   ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
   ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
   ofFunction('gracefulShutdown', 'timeoutMs', (o) => gracefulShutdown(o), { needs: { client, signals: [] } }),
@@ -201,6 +206,7 @@ const calls: readonly Call[] = [
     ...lenient,
     wrong: undefined,
   }),
+  ofFunction('testEntities', 'stored', (o) => testEntities([], o)),
   ofFunction('fakeEntity', 'term', (o) => fakeEntity(o), { needs: { name: 'a' } }),
   ofFunction('fakeLeadership', 'remainingMs', (o) => fakeLeadership(o), { needs: { role: 'r' } }),
   ofFunction('startDevBroker', 'brokers', (o) => startDevBroker(o).then((broker) => broker.close()), nameless),

@@ -30,22 +30,25 @@ export interface SetFlags extends RetryFlags {
 type Ending = CommandOutcome | 'unknown' | 'dry-run' | 'unchanged'
 
 const endings: Readonly<Record<Ending, readonly [exitCode: number, text: string]>> = {
-  retried: [exitCodes.ok, 'The pause has ended, and the first message runs again.'],
-  'not-paused': [exitCodes.ok, 'No message of the entity was paused.'],
+  retried: [exitCodes.ok, 'The first message runs again. It may fail or postpone itself again.'],
+  'not-paused': [
+    exitCodes.ok,
+    'No message was paused. If you expected one, check the name with `mandate fleet messages`.',
+  ],
   held: [
     exitCodes.failed,
     'The first message stays held, because it has ended a process. Wait for its next attempt, or discard it.',
   ],
-  replaced: [exitCodes.ok, 'The state is replaced.'],
+  replaced: [exitCodes.ok, 'The state is replaced. A paused message waits on until `mandate fleet retry`.'],
   unchanged: [exitCodes.ok, 'The file holds the stored state, so nothing was written.'],
   'dry-run': [exitCodes.ok, 'This is a dry run, so nothing was written.'],
   changed: [
     exitCodes.failed,
-    'Nothing was replaced, because the state no longer has that digest. Read it again, and repeat your edit. If it changes too often for that, pause its messages or callers first.',
+    'Nothing was replaced, because the state no longer has that digest. Read it again, and repeat your edit. If it changes too often for that, change it with a method of your own.',
   ],
   refused: [
     exitCodes.failed,
-    'Nothing was changed, because the owner could not migrate or store that state. Its log has the reason.',
+    'Nothing was changed, because that state does not have the stored shape, or cannot be stored. The log of the owner has the reason.',
   ],
   lapsed: [exitCodes.failed, 'Nothing was changed, because no owner got to the request within a minute.'],
   erased: [exitCodes.failed, 'Nothing was changed, because the entity was erased.'],
@@ -121,7 +124,9 @@ function checkedShape(message: ReadMessage, { owner }: CommandTarget): number {
     throw new CommandError(exitCodes.unfit, `Nothing was written, because ${why}`)
   }
   if (shape < newest)
-    printMessage(`The file must have shape ${shape}, as the stored state has. The owner migrates it to shape ${newest}`)
+    printMessage(
+      `The file is taken to have shape ${shape}, as the stored state has. Your migrations will bring it to shape ${newest}`,
+    )
   return shape
 }
 

@@ -25,10 +25,10 @@ export async function listFleets(flags: FleetShowFlags): Promise<number> {
     const names = new Set([...(durable ?? []), ...roles.filter(isHeldByNamesake).map(prefixOf)])
     const all = await Promise.all([...names].sort().map((name) => summaryOf(client, name, ask).catch(noneIfMissing)))
     const fleets = all.flat().filter(({ fleet, members }) => members.length > 0 || durable?.includes(fleet))
-    const rows = fleets.map(({ fleet, members, paused, stuck, stuckEntities }) =>
-      cells(fleet, members.join(' ') || undefined, paused, stuck, stuckEntities.join(' ') || undefined),
+    const rows = fleets.map(({ fleet, members, paused = 0, pausedEntities, stuck, stuckEntities }) =>
+      cells(fleet, members.join(' ') || undefined, counted(paused, pausedEntities), counted(stuck, stuckEntities)),
     )
-    const table = tableText({ columns: ['FLEET', 'MEMBERS', 'PAUSED', 'STUCK', 'STUCK ENTITIES'], rows })
+    const table = tableText({ columns: ['FLEET', 'MEMBERS', 'PAUSED', 'STUCK'], rows })
     output.print({ document: { fleets }, lines: fleets, text: rows.length === 0 ? 'There is no fleet.' : table })
     return exitCodes.ok
   })
@@ -36,9 +36,20 @@ export async function listFleets(flags: FleetShowFlags): Promise<number> {
 
 async function summaryOf(client: CoordinationClient, fleet: string, ask: AskOptions) {
   const all = await new Fleet({ client, name: fleet }).members(ask)
-  const { paused, stuck, stuckMessages } = backlogOf(all, undefined)
+  const { paused, pausedEntities = [], stuck, stuckMessages } = backlogOf(all, undefined)
   const members = all.filter(({ state }) => state === 'live' || state === 'draining').map(({ memberId }) => memberId)
-  return { fleet, members, paused, stuck, stuckEntities: stuckMessages.map(({ entity }) => entity) }
+  return {
+    fleet,
+    members,
+    paused,
+    pausedEntities: pausedEntities.map(({ entity }) => entity),
+    stuck,
+    stuckEntities: stuckMessages.map(({ entity }) => entity),
+  }
+}
+
+function counted(count: number, names: readonly string[]): string {
+  return names.length === 0 ? String(count) : `${count}: ${names.join(' ')}${count > names.length ? ' ...' : ''}`
 }
 
 /** A new cluster lacks the topic of roles, and a role may begin with a name that no fleet can have. */

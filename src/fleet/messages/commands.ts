@@ -19,7 +19,7 @@ import { stateDigest } from '../../format/fleet/state.js'
 import type { GuardedMessage } from '../../index.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { decoded } from '../../topics/table/rows.js'
-import { encodeState, named } from '../durable/encoding.js'
+import { decodeState, type EntityNames, encodeState, named, type ShapedState } from '../durable/encoding.js'
 import type { DurableSettings, EntityTurn } from '../durable/options.js'
 import { currentState } from '../durable/shapes.js'
 import { mailboxRecords } from '../durable/state-records.js'
@@ -121,8 +121,7 @@ async function replaceState(
     if (before === undefined || stateDigest(before, 'hex') !== digest) return 'changed'
     if (settings.codec !== undefined) throw coordinationError('SCHEMA', 'its fleet has a codec', names)
     const after = { encoded: encodeState(settings, names, state), shape: before.shape, isLoaded: true }
-    // The entity must be able to load it.
-    void currentState(settings, names, after)
+    checkReplacement(settings, names, before, after)
     control.resetTo(after)
     turn.send(mailboxRecords(store.topic, partition, [commandTombstone(key, 'replaced')]))
     return 'replaced'
@@ -139,4 +138,30 @@ async function replaceState(
     diagnostics.alert({ ...names, err: error }, `${subject} was not replaced: ${thrownMessage(error)}`)
     return 'refused'
   }
+}
+
+/** @throws `SCHEMA` if the entity could not load `after`, or if it has a field that only the migrations add */
+function checkReplacement(
+  settings: DurableSettings,
+  names: EntityNames,
+  before: ShapedState,
+  after: ShapedState,
+): void {
+  const fieldsOf = ({ encoded }: ShapedState): string[] => Object.keys(decodeState(settings, names, encoded))
+  void currentState(settings, names, after)
+  let added: ReadonlySet<string>
+  try {
+    const stored = new Set(fieldsOf(before))
+    added = new Set(Object.keys(currentState(settings, names, before)).filter((field) => !stored.has(field)))
+  } catch {
+    // A broken state says nothing about its shape.
+    return
+  }
+  const early = fieldsOf(after).find((field) => added.has(field))
+  if (early !== undefined)
+    throw coordinationError(
+      'SCHEMA',
+      `its field ${JSON.stringify(early)} belongs to a later shape than ${before.shape}`,
+      names,
+    )
 }

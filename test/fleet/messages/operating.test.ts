@@ -133,6 +133,7 @@ describe('discard', () => {
       overdueMs: 0,
       stuck: 0,
       stuckEntities: [],
+      crowding: [],
       stopped: 0,
       suspects: 0,
       paused: 0,
