@@ -346,7 +346,8 @@ export class Participation<State> {
     const log = this.#source.current
     const problem =
       (waitedMs > workTimeoutMs(leaseMs)
-        ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
+        ? (workloads.find((workload) => workload instanceof Feeds)?.problem ??
+          `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`)
         : undefined) ??
       member?.ended?.message ??
       lapse ??

@@ -6,7 +6,7 @@ import { internalsOf } from '../../src/client/shared-parts.js'
 import { collectMetrics } from '../../src/metrics/collect.js'
 import { scrape } from '../metrics/scrape.js'
 import { createTopics, numbers, recordOf, write } from '../support/input-topic.js'
-import { clock, cluster, pause, record, values } from '../support/memory.js'
+import { clock, cluster, pause, record, until, values } from '../support/memory.js'
 import { processOf, served, useAccounts } from './accounts.js'
 
 useAccounts()
@@ -19,16 +19,17 @@ async function lookingUp(outage?: unknown) {
   const [watched, registry] = [processOf('a'), new Registry()]
   collectMetrics({ client: watched.client, registry })
   const { feed, fleet } = await served(watched)
-  const service = { ...watched, registry, fleet, outage, lookups: 0 }
+  const service = { ...watched, registry, fleet, outage }
   void feed(
     'in',
     async ({ value }) => {
       if (String(value) === 'skipped') return undefined
-      service.lookups += 1
+      if (String(value) === 'plain') return record('plain')
+
       await pause(5)
       if (service.outage !== undefined) throw service.outage
       if (String(value) === 'bad') throw new Error('Bad amount')
-      return record(String(value))
+      return String(value) === 'filtered' ? undefined : record(String(value))
     },
     options,
   )
@@ -63,6 +64,16 @@ describe.each([
       ])
     },
   )
+})
+
+test('a lookup is a witness also without a message, and a record that needs none hides no outage', async () => {
+  const service = await lookingUp()
+  write(0, ['bad', 'bad', 'filtered'])
+  await until(() => values('out').length === 2, 1_000)
+  service.outage = new Error('Status 503')
+  write(0, ['plain', 'plain', 'plain', '0', 'plain'])
+  await clock.advance(60_000)
+  expect(values('out')).toEqual(['bad', 'bad'])
 })
 
 test('bad records among good ones cost little, and are counted and logged', async () => {

@@ -109,6 +109,17 @@ describe.each(['accounts', 'copy'])('under the name %s', { timeout: 60_000 }, (f
   })
 })
 
+test.each([
+  [false, 30],
+  [true, expect.objectContaining(refused)],
+])('a backup of a restored fleet that has not run is as good as the first (a loop: %s)', async (isLoop, wanted) => {
+  await imported(await disaster({}, isLoop), { fleet: 'accounts' })
+  const { text } = await exported({}, 'accounts')
+  cluster.deleteTopic(stateTopic)
+  await imported(text, { fleet: 'accounts' })
+  expect(await run('accounts')).toEqual(wanted)
+})
+
 test('a copy refuses a group that its source has gone on with', async () => {
   const options = { groupId: 'own' }
   await clock.settle((await served()).fleet.leave())

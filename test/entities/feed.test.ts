@@ -249,7 +249,10 @@ describe('the bound for due messages', { timeout: 60_000 }, () => {
     await clock.advance(30_000)
     expect(fleet.health()).toMatchObject({
       isHealthy: true,
-      notices: [expect.stringMatching(/'in' has paused.*'bob' \(200\)/)],
+      notices: [
+        expect.stringContaining('Paused entities hold 200'),
+        expect.stringMatching(/'in' has paused.*'bob' \(200\)/),
+      ],
     })
     expect(await clock.settle(fleet.backlog())).toMatchObject({
       due: 200,

@@ -1,6 +1,6 @@
 /** Reads a backup from its text: once to check all of it, and once more for its records. */
 import { isCoordinationError } from '../../base/errors.js'
-import type { SavedFeed } from '../../format/fleet/feed-records.js'
+import type { ImportOrigin } from '../../format/fleet/import-record.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import type { End, Entry, Head, RecordEntry, SavedTerms } from './entries.js'
 import { LineReader, lineError, maxLineCharacters } from './lines.js'
@@ -13,7 +13,7 @@ export interface CheckedBackup {
   readonly identity: string
   readonly isSnapshot: boolean
   readonly terms: SavedTerms
-  readonly feeds: readonly SavedFeed[]
+  readonly origin: ImportOrigin
   readonly lines: number
   /** The first line with a message or a timer. */
   readonly messageLine: number | undefined
@@ -54,7 +54,7 @@ export async function checkBackup(
     identity,
     isSnapshot: end.isSnapshot,
     terms: end,
-    feeds: end.feeds ?? [],
+    origin: { fleet: head.fleet, startedAt: head.startedAt, feeds: end.feeds ?? [], wasImported: end.wasImported },
     lines: reader.number,
     messageLine,
     againAt,

@@ -43,6 +43,7 @@ export interface End extends SavedTerms {
   readonly kind: 'end'
   readonly isSnapshot: boolean
   readonly feeds?: readonly SavedFeed[] | undefined
+  readonly wasImported?: boolean | undefined
 }
 
 export interface WithIds {
@@ -151,6 +152,7 @@ const checksByKind: Readonly<Record<Entry['kind'], Checks>> = {
     termsBelow: optional(isNumber),
     fleetTopicId: optional(isText),
     feeds: optional(listOf(isSavedFeed)),
+    wasImported: optional((value) => typeof value === 'boolean'),
   },
 }
 const checks = new Map<unknown, readonly (readonly [string, Check])[]>(

@@ -95,7 +95,7 @@ export async function exportFleet(client: ClientInternals, name: string, options
     follower.close()
   }
   // The check for changes comes later, so it also proves that these offsets fit the entities.
-  const { feeds, problems: feedProblems } = await saveFeeds(client, feedRecords, timeoutMs)
+  const { feeds, problems: feedProblems, isImported } = await saveFeeds(client, topic, feedRecords, timeoutMs)
   let isSnapshot = true
   for (const [partition, end] of (await ends()).entries()) isSnapshot &&= !(await isChanged(partition, end))
   await checkSameTopic(services, fleet, pass)
@@ -103,7 +103,15 @@ export async function exportFleet(client: ClientInternals, name: string, options
   const saved = await new FleetTerms(client, fleet, timeoutMs).save()
   const [terms, termsProblem] = typeof saved === 'string' ? [{}, saved] : [saved, undefined]
   await options.write(
-    writer.line(entryText({ kind: 'end', isSnapshot, ...terms, ...(isSnapshot && feeds.length > 0 && { feeds }) })),
+    writer.line(
+      entryText({
+        kind: 'end',
+        isSnapshot,
+        ...terms,
+        ...(isSnapshot && feeds.length > 0 && { feeds }),
+        ...(isImported && { wasImported: true }),
+      }),
+    ),
   )
   return { isSnapshot, skipped, termsProblem, feedProblems }
 }

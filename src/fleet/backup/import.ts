@@ -106,7 +106,7 @@ export async function importFleet(
         return undefined
       })
       if (counts === undefined) continue
-      await target.release(held, { fleet: head.fleet, startedAt: head.startedAt, feeds: backup.feeds })
+      await target.release(held, backup.origin)
       return { fleet, topic: target.topic, placement, partitions: held.partitions, ...counts, isSnapshot, terms }
     } finally {
       await leadership.resign()

@@ -7,7 +7,7 @@ import { isCoordinationError, isPermanent, isRetriableTransport, thrownMessage }
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
-import { Stalls } from '../../client/internals.js'
+import { Stalls, warnOnce } from '../../client/internals.js'
 import { partitionCountOf } from '../../kafka/requests/partition-count.js'
 import { LoopBudget, shortSliceMs } from '../durable/loop-budget.js'
 import { leftError } from '../member/member.js'
@@ -66,7 +66,13 @@ export class Feeds {
       if (deadLetters !== undefined) await this.#count(deadLetters, signal, 'Write')
       const first = await this.#count(topic, signal)
       const context = this.#contextOf(plan)
-      const position = { ...context, groupId: read.groupId, count: first, stalls: this.#stalls }
+      const position = {
+        ...context,
+        groupId: read.groupId,
+        count: first,
+        stalls: this.#stalls,
+        warn: warnOnce(this.#services, { fleet: context.fleet }),
+      }
       const adopt = await this.#persist(() => preparePosition(position, signal), signal)
       const ofAdded: FeedContext = { ...context, read: { ...read, from: 'earliest' } }
       const work = (shard: Shard): Promise<void> => this.#work(shard.number < first ? context : ofAdded, shard, adopt)

@@ -8,7 +8,7 @@ import { type Fault, faultOf } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
 import { Hold } from './hold.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
-import type { Probe, Witnesses } from './witnesses.js'
+import type { Probe, Success, Witnesses } from './witnesses.js'
 
 export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'> {
   readonly budget: LoopBudget
@@ -83,10 +83,10 @@ export class PartitionFeed {
 
   async #await(record: FedRecord, result: PromiseLike<FedMessages>): Promise<Failure | undefined> {
     try {
+      const turn = this.#context.budget.nextTurn()
       const output = (await withSignal(Promise.resolve(result), this.#shard.signal)) ?? []
-      if (countOf(output) === 0) return undefined
-      this.#writer.add({ record, output })
-      return void this.#context.witnesses.remember(record)
+      if (countOf(output) > 0) this.#writer.add({ record, output })
+      return void this.#context.witnesses.note(record, this.#successOf(output, turn))
     } catch (error) {
       this.#shard.signal.throwIfAborted()
       return { error, fault: faultOf(error, record) }
@@ -126,13 +126,19 @@ export class PartitionFeed {
     const { toMessages, budget } = this.#context
     while (!budget.admits(true)) await budget.nextTurn()
     try {
-      const result = toMessages(record)
+      const [result, turn] = [toMessages(record), budget.nextTurn()]
       const output = isThenable(result) ? await withSignal(Promise.resolve(result), this.#shard.signal) : undefined
-      return countOf(output) > 0 ? 'witness' : 'silent'
-    } catch (error) {
+      return this.#successOf(output, turn)
+    } catch {
       this.#shard.signal.throwIfAborted()
-      return faultOf(error, record) === 'record' ? 'silent' : 'failed'
+      return 'failed'
     }
+  }
+
+  /** `turn` identifies the turn of the event loop in which the function was called. */
+  #successOf(output: FedMessages, turn: Promise<void>): Success {
+    if (turn !== this.#context.budget.nextTurn()) return 'waited'
+    return countOf(output) > 0 ? 'instant' : 'skipped'
   }
 
   async #commit(next: string): Promise<void> {

@@ -19,7 +19,15 @@ import type { FleetName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import type { Shard } from '../shards/shard.js'
-import { decideStart, feedRecordIn, isAdded, type StartFacts, savedOffset, unknownStartError } from './start-rules.js'
+import {
+  decideStart,
+  feedRecordIn,
+  isAdded,
+  type StartFacts,
+  savedOffset,
+  sharesGroup,
+  unknownStartError,
+} from './start-rules.js'
 
 export interface PositionContext {
   readonly services: Services
@@ -29,6 +37,8 @@ export interface PositionContext {
   /** The number of the topic's partitions. */
   readonly count: number
   readonly stalls: Stalls
+  /** Logs each text once. */
+  warn(text: string): void
 }
 
 interface Imported extends PositionContext {
@@ -59,7 +69,7 @@ export async function preparePosition(
   )
   const imported = lastImport && { ...context, lastImport }
   const unadopted = imported && (await offsetsToAdopt(imported, [...Array(count).keys()], signal))
-  await store(context, [{ kind: 'source', topic, groupId, isImported: imported !== undefined }], signal)
+  await store(context, [{ kind: 'source', topic, groupId }], signal)
   return async (shard) => {
     const { number: partition } = shard
     if (imported === undefined || !unadopted?.has(partition)) return
@@ -79,7 +89,7 @@ async function offsetsToAdopt(
   all: readonly number[],
   signal: AbortSignal,
 ): Promise<Map<number, bigint>> {
-  const { services, fleet, topic, groupId } = context
+  const { topic, groupId } = context
   const facts = await factsOf(context, await unstarted(context, all, signal), signal)
   // The group may have moved because another member has started meanwhile.
   const open = new Set(await unstarted(context, [...facts.keys()], signal))
@@ -90,12 +100,15 @@ async function offsetsToAdopt(
     if (decision.kind === 'refuse') throw unknownStartError(known, { topic, partition }, decision.why)
     if (decision.kind === 'adopt') offsets.set(partition, decision.offset)
     else if (typeof known.offset === 'bigint' && known.offset !== known.stored?.offset) {
-      services.diagnostics.alert(
-        { fleet },
-        `The feed begins in ${topic}-${partition} at offset ${known.stored?.offset} and not at the backup's ${known.offset}, because the group '${groupId}' was reset or has been used since the import`,
+      context.warn(
+        `The feed begins in ${topic}-${partition} at offset ${known.stored?.offset} and not at the backup's ${known.offset}, because the group '${groupId}' was reset, or was used after the import`,
       )
     }
   }
+  if (offsets.size > 0 && [...facts.values()].some(sharesGroup))
+    context.warn(
+      `The feed takes the group '${groupId}' over from the fleet '${context.lastImport.origin?.fleet}'. That fleet must not run with it again, or both would skip records`,
+    )
   await storeStarts(
     context,
     [...open].filter((partition) => !offsets.has(partition)),

@@ -43,12 +43,12 @@ interface InputPartition {
 const keep = { kind: 'keep' } as const
 
 export function decideStart(facts: StartFacts): StartDecision {
-  const { fleet, groupId, origin, offset, stored, committedAt } = facts
+  const { origin, offset, stored, committedAt } = facts
   // Our readers commit the count of partitions, so an offset without one is an operator's choice.
   if (stored !== undefined && stored.firstPartitions === undefined) return keep
   if (stored !== undefined && (committedAt ?? 0) > facts.importedAt) {
     // An older release may have fed this fleet since.
-    const isShared = facts.saved?.groupId === groupId && origin?.fleet !== fleet && stored.offset !== offset
+    const isShared = sharesGroup(facts) && stored.offset !== offset
     return isShared
       ? { kind: 'refuse', why: `its group has moved since, perhaps for the fleet '${origin?.fleet}'` }
       : keep
@@ -57,10 +57,14 @@ export function decideStart(facts: StartFacts): StartDecision {
   return (stored === undefined ? facts.isAdded : isAsAtBackup(facts)) ? keep : { kind: 'refuse', why: offset }
 }
 
+export function sharesGroup({ saved, groupId, origin, fleet }: StartFacts): boolean {
+  return saved?.groupId === groupId && origin?.fleet !== fleet
+}
+
 function isAsAtBackup({ fleet, groupId, origin, committedAt = Number.POSITIVE_INFINITY }: StartFacts): boolean {
   if (origin === undefined) return true
-  const isOfEarlierCopy = origin.fleet !== fleet && groupId === defaultGroupOf(fleet)
-  return !isOfEarlierCopy && committedAt <= origin.startedAt
+  const mayBeOfOtherCopy = origin.wasImported === true || (origin.fleet !== fleet && groupId === defaultGroupOf(fleet))
+  return !mayBeOfOtherCopy && committedAt <= origin.startedAt
 }
 
 /** The field `offset` of `StartFacts`. */

@@ -1,7 +1,8 @@
 /**
  * Tells a bad record from an outage, where the error does not: it runs the feed's function for other records.
  *
- * A *witness* is a record for which the function's promise gives a message. One that the function skips proves nothing.
+ * A *witness* is a record for which the function has really waited, as for a lookup, and has succeeded. Until there is one, a
+ * record that gives a message at once stands in.
  */
 
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
@@ -11,8 +12,10 @@ import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import { untilAborted } from '../../kafka/requests/retry.js'
 import { type FedRecord, fedRecordOf } from './options.js'
 
+export type Success = 'waited' | 'instant' | 'skipped'
+
 /** Runs the function, and drops its result. */
-export type Probe = (record: FedRecord) => Promise<'witness' | 'failed' | 'silent'>
+export type Probe = (record: FedRecord) => Promise<Success | 'failed'>
 
 const rememberedCount = 3
 /** While the function has never succeeded, an outage and a run of bad records look the same. */
@@ -28,6 +31,8 @@ export class Witnesses {
   /** The newest ones, of all partitions. */
   readonly #remembered: FedRecord[] = []
   #successes = 0
+  #hasWaited = false
+  #hasGivenUp = false
   /** The first record that has failed while there was no witness. */
   #doubt: { readonly record: FedRecord; readonly since: number; isLone: boolean } | undefined
 
@@ -43,30 +48,35 @@ export class Witnesses {
     return Math.max(0, Math.floor(since + patienceMs[isLone ? 'lone' : 'run'] - this.#services.runtime.monotonicNow()))
   }
 
-  remember(record: FedRecord): void {
+  /** Returns whether the record is a witness. */
+  note(record: FedRecord, success: Success): boolean {
+    if (record === this.#doubt?.record) this.#doubt = undefined
+    if (success === 'skipped' || (success === 'instant' && this.#hasWaited)) return false
+    if (success === 'waited' && !this.#hasWaited) this.#remembered.length = this.#successes = 0
+    this.#hasWaited = success === 'waited'
     this.#remembered[this.#successes++ % rememberedCount] = record
+    return true
   }
 
   /** Whether the function now works for another record than this failing one. @throws the signal's reason */
   async areFound(record: FedRecord, probe: Probe, signal: AbortSignal): Promise<boolean> {
-    for (const witness of this.#remembered) if ((await probe(witness)) === 'witness') return true
-    this.#doubt ??= { record, since: this.#services.runtime.monotonicNow(), isLone: true }
+    for (const witness of this.#remembered) if ((await probe(witness)) !== 'failed') return true
+    this.#doubt ??= { record, since: this.#services.runtime.monotonicNow(), isLone: !this.#hasGivenUp }
     const doubt = this.#doubt
     doubt.isLone &&= doubt.record.partition === record.partition && doubt.record.offset === record.offset
     for (const other of await this.#neighboursOf(record, signal)) {
       const result = await probe(other)
       if (result === 'failed') doubt.isLone = false
-      if (result !== 'witness') continue
-      this.remember(other)
-      return true
+      else if (this.note(other, result)) return true
     }
     return false
   }
 
-  /** Whether a failing record counts as bad without a witness. The wait for a lone one ends with it. */
+  /** Whether a failing record counts as bad without a witness. Only the first can count as lone. */
   givesUp(): boolean {
     const isOver = this.msLeft === 0
     if (isOver && this.#doubt?.isLone) this.#doubt = undefined
+    this.#hasGivenUp ||= isOver
     return isOver
   }
 

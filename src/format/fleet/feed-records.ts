@@ -9,8 +9,6 @@ export interface FeedSource {
   readonly kind: 'source'
   readonly topic: string
   readonly groupId: string
-  /** Whether the fleet was imported. The group's offsets then count only with a `FeedStart`. */
-  readonly isImported: boolean
 }
 
 /** Says that the group's offset for one partition belongs to this imported fleet. */
@@ -41,7 +39,7 @@ export function encodeFeedRecord(record: FeedSource | FeedStart): {
 } {
   const [prefix, fields] =
     record.kind === 'source'
-      ? ['/source', { groupId: record.groupId, isImported: record.isImported }]
+      ? ['/source', { groupId: record.groupId }]
       : [`/start/${record.partition}`, { partitions: record.partitions }]
   return { key: utf8(`${prefix}/${record.topic}`), value: utf8(JSON.stringify({ version: formatVersion, ...fields })) }
 }
@@ -58,9 +56,9 @@ export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedSource
       partition: Number(partition),
       partitions: integerIn(document, 'partitions', 1, maxInt32),
     }
-  const { groupId, isImported } = document.fields
+  const { groupId } = document.fields
   if (typeof groupId !== 'string') throw document.refusal('groupId', 'it is no text')
-  return { kind: 'source', topic, groupId, isImported: isImported === true }
+  return { kind: 'source', topic, groupId }
 }
 
 export function startCovers(start: FeedStart, topic: string, partition: number): boolean {

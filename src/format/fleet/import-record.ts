@@ -20,6 +20,8 @@ export interface ImportOrigin {
   readonly fleet: string
   readonly startedAt: number
   readonly feeds: readonly SavedFeed[]
+  /** Set if that fleet was imported too, so its groups may never have fitted it. */
+  readonly wasImported?: boolean | undefined
 }
 
 /** It lies in partition 0. Members take any key that begins with `/i` for that of an id record. */
