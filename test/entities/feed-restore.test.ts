@@ -1,6 +1,7 @@
 /** A feed of an imported fleet goes on where its backup ends, or refuses to start. */
 
 import { beforeEach, describe, expect, test } from 'vitest'
+import { savedOffset } from '../../src/fleet/feeds/start-rules.js'
 import type { FeedOptions } from '../../src/fleet/index.js'
 import { exported, imported } from '../fleet/backup/backups.js'
 import { ask, createTopics, numbers, write } from '../support/input-topic.js'
@@ -138,4 +139,15 @@ test('an export that may not read the offsets succeeds, and says so', async () =
   expect(feedProblems).toEqual([expect.stringContaining("lacks the offsets of the feed of 'in'")])
   await imported(text)
   expect(await run('copy')).toMatchObject(refused)
+})
+
+test('the offsets of another cluster are of no use, also where topics have no ids', () => {
+  const saved = { topic: 'in', groupId: 'g', clusterId: 'first', offsets: ['5'] }
+  const offsetIn = (clusterId: string, earliest = 0n) =>
+    savedOffset(saved, { clusterId, topicId: undefined, partition: 0, earliest, latest: 9n })
+  expect([offsetIn('first'), offsetIn('second'), offsetIn('first', 6n)]).toEqual([
+    5n,
+    expect.stringContaining('another cluster'),
+    expect.stringContaining('no longer'),
+  ])
 })

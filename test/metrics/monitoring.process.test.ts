@@ -59,8 +59,8 @@ const alerts = [
     '0x10 30+60x9',
     '0x10 90 150 30x7',
   ],
-  ['MandateDeadLetters', 'mandate_feed_dead_letters_total{fleet="wallets",topic="in"}', '_x15 3x5', '0x5 3x15'],
-  ['MandatePausedBacklog', 'mandate_fleet_paused_backlog{fleet="wallets",entity="acme"}', '_x15 9x5', '_x15 9 9 stale'],
+  ['MandateDeadLetters', 'mandate_feed_dead_letters_total{fleet="called",topic="out"}', '_x15 3x5', '0x20'],
+  ['MandatePausedBacklog', 'mandate_fleet_paused_backlog{fleet="called",entity="bob"}', '_x15 9x5', '_x15 9 9 stale'],
 ] as const
 
 useCluster(withOrders)

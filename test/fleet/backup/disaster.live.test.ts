@@ -128,8 +128,9 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
         )
         await serve(source, { ...books, payments: books.payments - 1 })
 
+        // All test clusters have one id, so only the topic's id tells them apart.
         const refusal = await serve(moved, books).catch((error) => error)
-        expect(refusal).toMatchObject({ code: 'CONFIG', message: expect.stringContaining('another cluster') })
+        expect(refusal).toMatchObject({ code: 'CONFIG', message: expect.stringContaining('created again') })
         await consumerGroups(refusal.message.split('`')[1].replace('BROKER', secondBroker).split(' ').slice(1))
         // The second cluster knows only of the terms until the backup.
         expect(await refusals('until the backup', await serve(moved, books))).toBe(0)

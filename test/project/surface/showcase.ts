@@ -60,6 +60,8 @@ export class Showcase {
     // It waits until the client is closed.
     second.acquire('orders').catch(() => undefined)
     await first.acquire('billing')
+    // The console lists the topics when it sees a new fleet, so this one comes first.
+    await first.prepareTopic({ durable: ['seats'], statePartitions: 1, placement: 'partition' })
     const details = { address: 'http://pod:3000', location: 'a', version: '1' }
     const fleetOf = (client: CoordinationClient): Fleet =>
       new Fleet({
@@ -92,7 +94,7 @@ export class Showcase {
       idMs: 4 * leaseMs,
       methods: { add: (state, more: number) => (state.count += more) },
     }).serve({ client: first, location: 'a', version: '1' })
-    await first.prepareTopic({ durable: ['seats'], statePartitions: 1, placement: 'partition' })
+
     // The fleet has no member, so the message stays pending. Its key is written out, because `message` draws the id.
     const message = { key: '/m/0/first/a1', value: '{"version":0,"body":"hold"}' }
     await leadership.send({ topic: '__coordination_fleet-seats', messages: [message] })

@@ -30,7 +30,8 @@ test('a type that the release spelled out may be exported', () => {
   }
   expect(before.get(place)?.type).toBe('object')
   const today = new Map([...released, ...parseReport(promisesOfTypes(program, before).map(toText).join('\n'))])
-  expect(broken(before, today, reasons, program)).toEqual([])
+  const ofTypes = Object.fromEntries(Object.entries(reasons).filter(([name]) => name.startsWith('mandate')))
+  expect(broken(before, today, ofTypes, program)).toEqual([])
 })
 
 /** What a later source may say instead of a line of the release, or beside all of them (no first line). */
