@@ -1,4 +1,6 @@
 /** `mandate init --durable` and `mandate fleet state` on a dev broker. kafkajs's partitioner places the plain records. */
+
+import { createHash } from 'node:crypto'
 import { type Kafka, type Message, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
@@ -60,6 +62,7 @@ test('prints the newest state that a member committed, with its term and its ids
     term: String(acme.term),
     idRecords: 1,
     headerIds: 1,
+    digest: createHash('sha256').update('{"balance":2}').digest('hex').slice(0, 32),
     state: '{"balance":2}',
   })
 })

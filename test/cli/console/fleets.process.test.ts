@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { internalsOf } from '../../../src/client/internals.js'
+import type { MethodTurn } from '../../../src/entities/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { durableFleets } from '../../../src/fleet/observe/durable-fleets.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -111,7 +112,8 @@ describeWithChromium('the console', () => {
       onTestFinished(() => client.close({ timeoutMs: 0 }))
       return client
     }
-    const receive = (): void => {
+    const receive = (_state: object, body: unknown, turn: unknown): void => {
+      if (body === 'wait') return (turn as MethodTurn).postpone()
       throw new Error(`No account ${markup}`)
     }
     const durable = { initial: () => ({}), partitions, receive }
@@ -149,6 +151,14 @@ describeWithChromium('the console', () => {
     const line = String(await page.evaluate(quoting))
     expect(line).not.toMatch(/\p{C}/u)
     expect(execFileSync('bash', ['-c', line], { encoding: 'utf8' })).toBe(`[--][${names.join('][')}]`)
+
+    expect(await page.evaluate(texts('#fleet-troubles code'))).toContain('mandate fleet retry accounts acme')
+    await feeder.send(fleet.message('calm', 'wait'))
+    await page.evaluate("document.querySelector('#fleet-links a').click()")
+    await page.until(`${troubles}[1] === 'Paused: calm (1 due)'`)
+    await page.evaluate("[...document.querySelectorAll('#fleet-troubles a')].at(-1).click()")
+    await page.until(`${texts('#fleet-troubles code')}.includes('mandate fleet discard --all accounts calm')`)
+    await picture('paused-entity')
 
     await page.evaluate("document.querySelector('#fleet-links a').click()")
     await fleet.leave()

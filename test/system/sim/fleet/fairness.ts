@@ -35,7 +35,7 @@ export async function violationsOfFairness({ kind, setting, story, counts }: Fle
 async function serveCrowd(world: FleetWorld): Promise<readonly Run[] | undefined> {
   const { clock, random, kind } = world
   const { client, process } = world.host('m1', 0, false)
-  const [size, callMs] = [540 + Math.floor(random() * 100), 400 + random() * 500]
+  const [size, callMs] = [600 + Math.floor(random() * 60), 400 + random() * 500]
   const crowd = Array.from({ length: size }, (_, at) => `c${at}`)
   const runs: Run[] = []
   const dueTimes = new Map<string, number>()
@@ -50,7 +50,8 @@ async function serveCrowd(world: FleetWorld): Promise<readonly Run[] | undefined
       async receive(_state, _body, { name: entity, attempt }) {
         if (kind === 'retries' && attempt === 1 && !dueTimes.has(entity)) throw new Error('Down')
         runs.push({ entity, at: clock.monotonicNow(), dueAt: dueTimes.get(entity) })
-        await sleep(process, callMs)
+        // Calls that all end together would empty the queue in each round.
+        await sleep(process, dueTimes.has(entity) ? callMs : random() * callMs)
         dueTimes.set(entity, clock.monotonicNow())
       },
     },
