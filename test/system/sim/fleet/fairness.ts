@@ -11,7 +11,7 @@ import { fleetName } from './names.js'
 import { FleetWorld } from './world.js'
 
 const maxRounds = 3
-const messagesEach = 7
+const messagesEach = 6
 const latecomers = 12
 const longestMs = 120_000
 
@@ -35,7 +35,7 @@ export async function violationsOfFairness({ kind, setting, story, counts }: Fle
 async function serveCrowd(world: FleetWorld): Promise<readonly Run[] | undefined> {
   const { clock, random, kind } = world
   const { client, process } = world.host('m1', 0, false)
-  const [size, callMs] = [600 + Math.floor(random() * 60), 400 + random() * 500]
+  const [size, callMs] = [900 + Math.floor(random() * 100), 400 + random() * 500]
   const crowd = Array.from({ length: size }, (_, at) => `c${at}`)
   const runs: Run[] = []
   const dueTimes = new Map<string, number>()
