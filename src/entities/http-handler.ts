@@ -52,6 +52,7 @@ export function callHandler(
       let isStreaming = false
       const connection: Connection = {
         cancel: undefined,
+        unsentBytes: () => response.writableLength,
         write(bytes) {
           if (!response.headersSent) {
             response.writeHead(200, streamHeaders)

@@ -29,6 +29,8 @@ export interface Connection {
   cancel: (() => void) | undefined
   /** Sends the next bytes of a response with the status 200. */
   write(bytes: Uint8Array): void
+  /** How many written bytes wait for the caller to take them. */
+  unsentBytes?(): number
 }
 
 /** Resolves with the rest of the response. Never rejects. */

@@ -14,6 +14,10 @@ export interface OutcomeWriter {
 
 /** A character has up to three bytes, and a largest result must still fit behind them. */
 const maxCharacters = 256 * 1024
+/** Past this, a large outcome is left for the caller's retry, which gets the stored result. */
+const maxUnsentBytes = 32 * 1024 * 1024
+const smallCharacters = 1_024
+const withheld: CallOutcome = { outcome: 'unknown', why: 'its caller takes results too slowly' }
 
 export class ResponseStream implements OutcomeWriter {
   readonly #runtime: Runtime
@@ -39,7 +43,9 @@ export class ResponseStream implements OutcomeWriter {
 
   add(index: number, ended: CallOutcome): void {
     if (this.#characters > maxCharacters) this.#write()
-    const text = outcomeText(index, ended)
+    let text = outcomeText(index, ended)
+    const isLarge = ended.outcome === 'returned' && text.length > smallCharacters
+    if (isLarge && (this.#connection.unsentBytes?.() ?? 0) > maxUnsentBytes) text = outcomeText(index, withheld)
     this.#outcomes.push(text)
     this.#characters += text.length
     this.#writeSoon()

@@ -12,6 +12,7 @@ import {
   acquainted,
   ending,
   loseNextResponse,
+  network,
   processOf,
   requests,
   script,
@@ -130,4 +131,26 @@ test('a batch that comes again does not run the call whose failure was streamed,
   await served(next, options)
   await clock.advance(2_000)
   await repeatTo(next)
+})
+
+test('a large result is held back while its connection is full, and its call takes effect once', async () => {
+  const a = processOf('a')
+  await served(a)
+  const [accounts, { carry }] = [await acquainted(), network]
+  let [unsent, attempts] = [2 ** 26, 0]
+  network.carry = (request) =>
+    carry(request, (one) => {
+      if (++attempts > 1) unsent = 0
+      const parts: Uint8Array[] = []
+      const connection = {
+        cancel: undefined,
+        write: (bytes: Uint8Array) => void parts.push(bytes),
+        unsentBytes: () => unsent,
+      }
+      return endpointOf(internalsOf(a.client))
+        .respond(one, connection)
+        .then((rest) => ({ ...rest, body: Buffer.concat([...parts, rest.body]) }))
+    })
+  const result = await clock.settle(accounts.get('bob').run(script((state) => String(++state.balance).padEnd(2_000))))
+  expect([Number(result), attempts]).toEqual([1, 2])
 })
