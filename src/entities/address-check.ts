@@ -19,7 +19,7 @@ const question: CallRequest = {
   trace: undefined,
 }
 
-/** It only warns, because a good member may be unable to reach its own public address. Never rejects. */
+/** Only warns, because a good member may be unable to reach its own public address. Never rejects. */
 export async function checkAddressUntil(
   reached: AbortSignal,
   { services }: ClientInternals,

@@ -79,7 +79,7 @@ export class Invoker {
     return new Ended({ outcome: 'failed', error })
   }
 
-  /** It cannot refuse the call, because a parameter with a default does not count in a function's `length`. */
+  /** The call is not refused, because a parameter with a default does not count in a function's `length`. */
   #warnOfOptions({ method }: CallRequest): void {
     if (this.#hasWarnedOfOptions) return
     this.#hasWarnedOfOptions = true

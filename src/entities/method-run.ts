@@ -18,7 +18,7 @@ import { fingerprintDigest } from '../format/fleet/state.js'
 import type { Behaviour, Method } from './behaviour.js'
 import { keepEntity, resetEntity } from './forgetting.js'
 
-/** What the runs of one served definition share. */
+/** The context that the runs of one served definition share. */
 export interface RunHost {
   readonly behaviour: Behaviour
   /** By entity, the run that has made an inner call and has not ended. */
@@ -55,7 +55,7 @@ export class MethodRun implements MethodHooks {
     return running instanceof MethodRun ? running : undefined
   }
 
-  /** It stays the same when a crash, a move or a failed write repeats the run. */
+  /** The origin stays the same when a crash, a move or a failed write repeats the run. */
   get origin(): string {
     const request = this.#request
     return (

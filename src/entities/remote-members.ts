@@ -30,7 +30,7 @@ export class RemoteMembers {
     this.#callMs = callMs
   }
 
-  /** It may call `reply` at once. */
+  /** May call `reply` at once. */
   send(attempt: RemoteAttempt): void {
     const { hop } = attempt
     const { member, calls } = hop

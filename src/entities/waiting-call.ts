@@ -11,7 +11,7 @@ import type { Flight } from './network.js'
 import type { Place } from './places.js'
 import type { Waiting } from './waiting-calls.js'
 
-/** It is also the request of its next attempt. */
+/** A call also serves as the request of its next attempt. */
 export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly fleet: string
   readonly entity: EntityName

@@ -1,4 +1,4 @@
-/** The mailboxes of one partition that pause by the retry policy or by `turn.postpone`. They need no timer, and no work until a pause ends. */
+/** The mailboxes of one partition whose pauses are planned. They need no timer, and no work until a pause ends. */
 import type { EntityName } from '../../format/fleet/names.js'
 import { MessageHeap } from '../durable/message-queue.js'
 import type { Mailbox } from './mailbox.js'

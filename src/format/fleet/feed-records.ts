@@ -1,4 +1,4 @@
-/** What a state topic and a backup say about the feeds of their fleet. `golden-vectors/backup.md` describes it. */
+/** The records of feeds in a state topic, and their offsets in a backup. `golden-vectors/backup.md` describes them. */
 import { maxInt32, utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn } from './document.js'

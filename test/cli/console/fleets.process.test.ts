@@ -112,7 +112,7 @@ describeWithChromium('the console', () => {
       onTestFinished(() => client.close({ timeoutMs: 0 }))
       return client
     }
-    const receive = (_state: object, body: unknown, turn: unknown): void => {
+    const receive = (_state: object, body: unknown, turn: unknown): undefined => {
       if (body === 'wait') return (turn as MethodTurn).postpone()
       throw new Error(`No account ${markup}`)
     }
@@ -154,7 +154,7 @@ describeWithChromium('the console', () => {
 
     expect(await page.evaluate(texts('#fleet-troubles code'))).toContain('mandate fleet retry accounts acme')
     await feeder.send(fleet.message('calm', 'wait'))
-    await page.evaluate("document.querySelector('#fleet-links a').click()")
+    await page.evaluate("document.querySelectorAll('#fleet-links a')[1].click()")
     await page.until(`${troubles}[1] === 'Paused: calm (1 due)'`)
     await page.evaluate("[...document.querySelectorAll('#fleet-troubles a')].at(-1).click()")
     await page.until(`${texts('#fleet-troubles code')}.includes('mandate fleet discard --all accounts calm')`)

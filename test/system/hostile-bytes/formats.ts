@@ -10,8 +10,10 @@ import { routeField, routeText, trailOf, unreachableField } from '../../../src/f
 import { decodeAttempts, parseAttemptsKey } from '../../../src/format/fleet/attempts.js'
 import { decodeCallRequest, decodeCallResponse } from '../../../src/format/fleet/call.js'
 import { decodeCallBatch, decodeResponsePart } from '../../../src/format/fleet/call-batch.js'
+import { decodeCommand } from '../../../src/format/fleet/command.js'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { parseReceiptKey } from '../../../src/format/fleet/erasure.js'
+import { decodeFeedRecord } from '../../../src/format/fleet/feed-records.js'
 import { decodeImportRecord } from '../../../src/format/fleet/import-record.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow, encodeLoadRow } from '../../../src/format/fleet/load.js'
@@ -51,7 +53,8 @@ const loadWithMessages = encodeLoadRow({
   messages: {
     ...{ pending: 3, overdueMs: 900, lagMs: 20, stuck: 1, stopped: 2, partitions: 4 },
     ...{ due: 120, paused: 1, mostDue: [{ entity: 'bob', due: 110 }] },
-    stuckMessages: [{ entity: 'ann', id: '7Zk2pQ0aLx9RtB4w', attempts: 3, error: 'Broken' }],
+    pausedEntities: [{ entity: 'bob', due: 3 }],
+    stuckMessages: [{ method: 'deposit', entity: 'ann', id: '7Zk2pQ0aLx9RtB4w', attempts: 3, error: 'Broken' }],
   },
 })
 const messages: Record<'keys' | 'values' | 'attempts' | 'marks', { key: string; text: string }[]> = JSON.parse(
@@ -188,6 +191,19 @@ export const decoders: readonly Decoder[] = [
     decodeImportRecord,
     backups.imports.map(({ text }) => Buffer.from(text)),
   ),
+  format(
+    decodeCommand,
+    ['"retry"', '"wake","term":"7","runs":2', '"set","digest":"ab","state":{"n":1}'].map((rest) =>
+      Buffer.from(`{"version":0,"kind":${rest}}`),
+    ),
+  ),
+  ...['/source/in', '/start/0/in'].map((key) => ({
+    ...format(
+      (bytes: Uint8Array) => decodeFeedRecord(Buffer.from(key), bytes),
+      [Buffer.from('{"version":0,"groupId":"g","partitions":2}')],
+    ),
+    name: `record ${key}`,
+  })),
   {
     name: 'key of any record of an entity',
     samples: ['acme', '/ids/3/acme', '/t/acme', '/m/0/a/acme', '/d/t/a/acme'].map((key) => Buffer.from(key)),
