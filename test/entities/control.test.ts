@@ -230,6 +230,15 @@ describe('a state', () => {
     expect(await clock.settle(accounts.get('bob').balance())).toBe(200)
   })
 
+  test('is not brought back by a request from before its erasure', async () => {
+    const accounts = await served()
+    await sendGated(accounts, 1, () => pause(20_000))
+    void pause(1_000).then(() => accounts.fleet.forget('bob'))
+    expect(await command(replacing('{"balance":0}', { balance: 9 }))).toBe('erased')
+    await clock.advance(1_000)
+    expect(await clock.settle(accounts.get('bob').balance())).toBe(0)
+  })
+
   test('stays if no owner has read the request within a minute', async () => {
     const accounts = await served()
     await clock.settle(

@@ -1,6 +1,6 @@
 /** Carries out the commands for one entity, and deletes each with its outcome. No message of the entity runs meanwhile. */
 
-import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { utf8 } from '../../format/bytes.js'
 import type { Command } from '../../format/fleet/command.js'
 import {
@@ -47,6 +47,8 @@ interface Found {
   /** Undefined if it cannot be decoded. */
   readonly command: Command | undefined
   hasLapsed(): boolean
+  /** The inbox's count of erasures from before the command was read. */
+  readonly erasures: number
 }
 
 /** @throws the error of a read or a write. The commands that are left then stay in force. */
@@ -72,11 +74,14 @@ export async function carryOutCommands(context: CommandContext, mailbox: Command
     await commit(mailbox.entity, mailboxRecords(store.topic, partition, tombstones))
 }
 
-async function find({ store, partition, membership }: CommandContext, key: CommandKey): Promise<Found | undefined> {
+async function find(
+  { store, partition, membership, inbox: { erasures } }: CommandContext,
+  key: CommandKey,
+): Promise<Found | undefined> {
   const record = await store.newest(partition, utf8(encodeCommandKey(key)), store.loadDeadline())
   if (!record?.value) return undefined
   const hasLapsed = (): boolean => membership.brokerNow() > record.timestamp + commandLifeMs
-  return { key, command: decoded(record.value, decodeCommand).value, hasLapsed }
+  return { key, command: decoded(record.value, decodeCommand).value, hasLapsed, erasures }
 }
 
 /** Stores the end of the pause before the command is deleted, so that no crash loses both. */
@@ -109,7 +114,7 @@ async function endPause(
 /** Compares and replaces in one turn of the entity. The command's tombstone commits with the new state. */
 async function replaceState(
   context: CommandContext,
-  { key, hasLapsed }: Found,
+  { key, hasLapsed, erasures }: Found,
   { digest, state }: Replacement,
 ): Promise<CommandOutcome> {
   const { store, partition, settings, membership, diagnostics, repair } = context
@@ -117,6 +122,7 @@ async function replaceState(
   const replace = (turn: EntityTurn): CommandOutcome => {
     const control = controlOf(turn)
     const before = control.storedState
+    if (context.inbox.erasures !== erasures) throw retriableError('an erasure may have deleted it')
     if (hasLapsed()) return 'lapsed'
     if (before === undefined || stateDigest(before, 'hex') !== digest) return 'changed'
     if (settings.codec !== undefined) throw coordinationError('SCHEMA', 'its fleet has a codec', names)
