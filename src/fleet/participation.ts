@@ -388,7 +388,7 @@ export class Participation<State> {
 
   #feedsOf(parts: MemberParts<State>): Feeds {
     const [{ member, entities }, { services }] = [parts, this.#client]
-    const ownReport = () => (entities instanceof PartitionedEntities ? entities.messageReport : undefined)
+    const ownReport = () => messageReportOf(entities)
     const feeds =
       [...parts.workloads].find((workload) => workload instanceof Feeds) ??
       new Feeds(member, services, this.#shardsOf(parts), new Backpressure(member, services, this.maxDue, ownReport))
@@ -466,7 +466,7 @@ export class Participation<State> {
           })
         : new ClaimedEntities(options, placement === 'partition' ? 'load' : placement)
     const movable = entities instanceof ClaimedEntities ? entities : immovable
-    const messageReport = () => (entities instanceof PartitionedEntities ? entities.messageReport : undefined)
+    const messageReport = () => messageReportOf(entities)
     const balancer = new Balancer({ services, member, entities: movable, capacity, cost, messageReport })
     const workloads = new Set<Workload>([entities])
     function* terms(): Generator<TermControl> {
@@ -547,4 +547,8 @@ function problemOfCapacity(log: FleetLog): string | undefined {
   if (!newest.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))) return undefined
   const who = newest.length < alive.length ? 'every member of the newest shape' : 'every member'
   return `Nobody takes new entities: ${who} is full; add members`
+}
+
+function messageReportOf<State>(entities: Entities<State>): PartitionedEntities<State>['messageReport'] | undefined {
+  return entities instanceof PartitionedEntities ? entities.messageReport : undefined
 }

@@ -92,7 +92,7 @@ describe('what was typed', () => {
   })
 
   const python = `python3 -B '${projectPath('golden-vectors/verify/mandate_vectors.py')}' verify`
-  // It takes the vectors of one kind from its input.
+  // This command copies the vectors of one kind from its input, and computes the others.
   const copying = (kind: string) => [
     '--',
     'sh',

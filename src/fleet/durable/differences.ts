@@ -2,7 +2,7 @@
 import { stepTo } from './json-faults.js'
 
 export interface Difference {
-  /** Such as `.orders[3].total`. It is empty for the whole value. */
+  /** The path to the field that differs, such as `.orders[3].total`. Empty for the whole value. */
   readonly path: string
   /** Undefined if the field is missing. */
   readonly before: unknown

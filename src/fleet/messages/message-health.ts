@@ -3,7 +3,7 @@ import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { shellWord } from '../../base/shell-word.js'
 import type { MessageStats } from '../../client/internals.js'
-import { type Attempts, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
+import { type Attempts, isPostponed, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import {
   type DueEntity,
@@ -128,8 +128,7 @@ export class MessageHealth {
   noteFailure(mailbox: object, failure: MessageFailure | undefined, error?: unknown): void {
     if (failure !== undefined && isStuck(failure.attempts)) this.#stuck.set(mailbox, failure)
     else this.#stuck.delete(mailbox)
-    if (failure === undefined || failure.attempts.postponed?.until !== undefined)
-      return void this.#failing.delete(mailbox)
+    if (failure === undefined || isPostponed(failure.attempts)) return void this.#failing.delete(mailbox)
     const { diagnostics, membership, retry } = this.#options
     const fields = { fleet: membership.fleet, entity: failure.entity, err: error }
     const { deaths, policy } = failure.attempts

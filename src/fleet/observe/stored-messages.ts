@@ -1,7 +1,7 @@
 /** Reads the pending messages of durable entities, for a process that need not be a member. It writes nothing. */
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
-import { type Attempts, attemptsIn, nextAttemptAt, noAttempts } from '../../format/fleet/attempts.js'
+import { type Attempts, attemptsIn, isPostponed, nextAttemptAt, noAttempts } from '../../format/fleet/attempts.js'
 import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
 import { covers } from '../../format/fleet/mark.js'
 import {
@@ -190,6 +190,10 @@ export function statusOfMessage(message: StoredMessage): MessageStatus {
   }
 }
 
+export function dueAtOfEntry({ key, record, timer }: MessageEntry): number {
+  return timer?.dueAt ?? Number(record.message.timestamp) + key.afterMs
+}
+
 export function isStopped({ key, record: { mark, message } }: MessageEntry): boolean {
   return (
     !key.isNamed && covers(mark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
@@ -210,19 +214,18 @@ function withAttempts(message: KeptMessage, attempts: Attempts = noAttempts): Ke
     ...message,
     ...(failures > 0 && { attempts: failures, error }),
     ...(retryAt !== undefined && { retryAt }),
-    ...(attempts.postponed?.until !== undefined && { isPostponed: true }),
+    ...(isPostponed(attempts) && { isPostponed: true }),
   }
 }
 
 /** Keeps `earliest` sorted and short. Messages with equal times stay in the order of the log. */
-function keepIfEarly(
-  earliest: KeptMessage[],
-  { key, record: { message, partition }, timer }: MessageEntry,
-  isOnePerEntity: boolean,
-): void {
-  const { entity, afterMs } = key
+function keepIfEarly(earliest: KeptMessage[], entry: MessageEntry, isOnePerEntity: boolean): void {
+  const { key, timer } = entry
+  const { message, partition } = entry.record
+  const { entity } = key
+
   const sentAt = Number(message.timestamp)
-  const dueAt = timer?.dueAt ?? sentAt + afterMs
+  const dueAt = dueAtOfEntry(entry)
   const place = earliest.findLastIndex((other) => other.dueAt <= dueAt) + 1
   if (place === maxListed) return
   const rival = isOnePerEntity ? earliest.findIndex((other) => other.entity === entity) : -1

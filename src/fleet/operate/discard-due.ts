@@ -9,7 +9,7 @@ import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { AskOptions, CoordinationClient } from '../../index.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { partitionOf } from '../log/partitions.js'
-import { isStopped, messageEntries } from '../observe/stored-messages.js'
+import { dueAtOfEntry, isStopped, messageEntries } from '../observe/stored-messages.js'
 import { openPasses } from '../observe/stored-state.js'
 import { type SentCommand, sendCommand } from './command.js'
 
@@ -37,13 +37,11 @@ export async function requestDueDiscards(
     now ??= first?.timestamp
   const due: { readonly key: string; readonly dueAt: number }[] = []
   for await (const entries of messageEntries(client, fleet, entity, options)) {
-    for (const {
-      key,
-      timer,
-      record: { message },
-    } of entries.filter((entry) => entry.kind === 'message' && !isStopped(entry))) {
-      const dueAt = timer?.dueAt ?? Number(message.timestamp) + key.afterMs
-      const isEarlier = timer !== undefined || BigInt(message.offset) < cut.offset
+    for (const entry of entries) {
+      if (entry.kind !== 'message' || isStopped(entry)) continue
+      const { key, timer, record } = entry
+      const dueAt = dueAtOfEntry(entry)
+      const isEarlier = timer !== undefined || BigInt(record.message.offset) < cut.offset
       if (isEarlier && dueAt <= (now ?? 0)) due.push({ key: encodeDiscardKey(key), dueAt })
     }
   }

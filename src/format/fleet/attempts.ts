@@ -59,9 +59,13 @@ const maxErrorCharacters = 300
 /** One or two failures are usually caused by Kafka, and pass. */
 const failuresUntilStuck = 3
 
+export function isPostponed(attempts: Attempts): boolean {
+  return attempts.postponed?.until !== undefined
+}
+
 /** Whether health, `doctor` and the console report the message. */
 export function isStuck(attempts: Attempts): boolean {
-  if (attempts.postponed?.until !== undefined) return false
+  if (isPostponed(attempts)) return false
   return (
     attempts.deaths > 0 || (attempts.policy?.nextAt === undefined && unplannedFailures(attempts) >= failuresUntilStuck)
   )

@@ -15,7 +15,7 @@ export interface Order {
   readonly inner?: Order
   /** The result is too large to stay in memory. */
   readonly isLarge?: boolean
-  /** It goes to a method that some members lack. */
+  /** The call goes to a method that some members lack. */
   readonly isNew?: boolean
   readonly next?: { readonly by: 'message' | 'timer'; readonly afterMs: number; readonly order: Order }
 }
