@@ -38,7 +38,7 @@ export class BrokerClocks {
 
   /**
    * By how much a clock that is behind another can hide this delay of a write. The record's timestamp then looks as if the
-   * write had not waited, and its ids expire early: a limit that docs/reference/ids.md names under "Clocks".
+   * write had not waited, and its ids expire early: a limit that docs/reference/entities.md names under "Ids".
    */
   hiddenOf(delayMs: number): number {
     const clocks = [...this.aheadMs.values()]
