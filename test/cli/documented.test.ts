@@ -1,4 +1,4 @@
-/** docs/reference/command-line.md has every subcommand, flag, default and exit code of the command line. */
+/** The two pages of the command line have every subcommand, flag, default and exit code. */
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
@@ -7,6 +7,7 @@ import { variableNames } from '../../src/cli/settings/setting-sources.js'
 import { tableOf, unquoted } from '../project/docs/pages.js'
 
 const page = 'docs/reference/command-line.md'
+const fleetPage = 'docs/reference/fleet-commands.md'
 // No subcommand is called.
 const { commands } = programOf('0.0.0', [], () => undefined)
 /** `fleet` has no flags of its own, only its subcommands have. */
@@ -34,10 +35,15 @@ const flagRows: readonly FlagRow[] = [
     const subcommands = verbsWithFlags.map(([name]) => name).filter((name) => !withoutKafka.includes(name))
     return { subcommands, flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
-  ...tableOf(page, '### Flags of single subcommands').map(([flag, subcommands, byDefault = '']) => {
-    return { subcommands: namesIn(subcommands), flag: namesIn(flag).toReversed().join(', '), byDefault }
-  }),
+  ...tableOf(page, '### Flags of single subcommands').map((row) => flagRowOf(row)),
+  ...tableOf(page, '## Fleets').map((row) => flagRowOf(row)),
+  ...tableOf(fleetPage, '## Flags').map((row) => flagRowOf(row, 'fleet ')),
 ]
+
+function flagRowOf([flag, names, byDefault = '']: readonly string[], prefix = ''): FlagRow {
+  const subcommands = namesIn(names).map((name) => prefix + name)
+  return { subcommands, flag: namesIn(flag).toReversed().join(', '), byDefault }
+}
 
 function flagsOf(command: Command): readonly string[] {
   return command.options.map(({ short, long }) => [short, long].filter(Boolean).join(', ')).toSorted()
