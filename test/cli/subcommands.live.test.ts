@@ -305,7 +305,7 @@ describeOnClusters('the verbs', (cluster) => {
     const { stdout } = await mandate(['init', ...own, '--min-offset', '9', '-o', 'table'])
     expect(stdout).toContain('for fleets, run this again with --fleet')
     const step =
-      /`mandate (init --min-offset .*?)`/.exec(readFileSync('docs/operations/runbooks.md', 'utf8'))?.[1] ?? ''
+      /`mandate (init --min-offset \d+ --fleet)`/.exec(readFileSync('docs/operations/runbooks.md', 'utf8'))?.[1] ?? ''
     const followed = await mandate([...step.replace(/\d+/, '9').split(' '), ...own])
     expect(documentOf(followed)).toMatchObject({ fleetTopic: `${made}_fleet`, paddingRecords: 1 + 16 * 10 })
   })

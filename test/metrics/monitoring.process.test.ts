@@ -13,7 +13,7 @@ import { defineAccount, script } from '../entities/accounts.js'
 import { join, open } from '../fleet/members.js'
 import { member } from '../fleet/partitions/pods.js'
 import { copy, lead } from '../fleet/shards/leaders.js'
-import { tableOf, unquoted } from '../project/docs/pages.js'
+import { splitTableOf, unquoted } from '../project/docs/pages.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { createTopics, openTransaction } from '../support/input-topic.js'
 import { clock, record, useCluster, withOrders } from '../support/memory.js'
@@ -130,7 +130,7 @@ test('the dashboard and the documentation have every metric, and no other', asyn
   expect(captures(dashboardText, /(mandate_\w+?)(?:_bucket|_sum|_count)?\b/g)).toEqual(
     new Set(metrics.map(({ name }) => name)),
   )
-  const told = tableOf('docs/operations/metrics.md', '## The metrics').map(([name, labels]) => [
+  const told = splitTableOf('docs/operations/metrics.md', '## The metrics').map(([name, labels]) => [
     unquoted(name),
     unquoted(labels),
   ])

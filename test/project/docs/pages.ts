@@ -49,6 +49,11 @@ export function tableOf(page: string, heading: string): readonly (readonly strin
   )
 }
 
+/** The rows of a table that a page has split: those below `heading`, and then those that concern fleets. */
+export function splitTableOf(page: string, heading: string, ofFleets = '## Fleets'): readonly (readonly string[])[] {
+  return [...tableOf(page, heading), ...tableOf(page, ofFleets)]
+}
+
 /** A cell without the marks of code. */
 export function unquoted(cell: string | undefined): string {
   return (cell ?? '').replaceAll('`', '')

@@ -15,7 +15,7 @@ import type { DiagnosticMessages, DiagnosticName } from '../../../src/telemetry/
 import { diagnosticChannelName } from '../../../src/telemetry/diagnostics.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
 import type { VerifyCode } from '../../../src/verify/finding.js'
-import { sectionOf, tableOf, textOf, unquoted } from './pages.js'
+import { sectionOf, splitTableOf, tableOf, textOf, unquoted } from './pages.js'
 
 const manifest: { engines: { node: string }; peerDependencies: { kafkajs: string } } = JSON.parse(
   textOf('package.json'),
@@ -162,14 +162,14 @@ const optionDefaults: { [Option in keyof Required<ClientOptions>]: unknown } = {
 
 describe('the tables of the documentation', () => {
   test('name every error code with its fields', () => {
-    const rows = tableOf('docs/reference/errors.md', '## Error codes')
+    const rows = splitTableOf('docs/reference/errors.md', '## Error codes')
     expect(Object.fromEntries(rows.map(([code, , , fields]) => [unquoted(code), namesIn(fields)]))).toEqual(
       fieldLists(errorFields),
     )
   })
 
   test('say what the caller does about each code', () => {
-    for (const [code, when, action] of tableOf('docs/reference/errors.md', '## Error codes'))
+    for (const [code, when, action] of splitTableOf('docs/reference/errors.md', '## Error codes'))
       expect([code, when !== '', action !== '']).toEqual([code, true, true])
   })
 
@@ -205,7 +205,7 @@ describe('the tables of the documentation', () => {
 
   test('name every diagnostics channel with its fields', () => {
     const told = Object.fromEntries(
-      tableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([channel, , fields]) => [
+      splitTableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([channel, , fields]) => [
         unquoted(channel),
         namesIn(fields),
       ]),
@@ -218,8 +218,8 @@ describe('the tables of the documentation', () => {
   })
 
   test('name every code of a check', () => {
-    const told = tableOf('docs/operations/doctor.md', '## Findings').map(([code]) => unquoted(code))
-    expect(told).toEqual(Object.keys(verifyCodes))
+    const told = splitTableOf('docs/operations/doctor.md', '## Findings').map(([code]) => unquoted(code))
+    expect(told.toSorted()).toEqual(Object.keys(verifyCodes).toSorted())
   })
 
   test('give the versions of every request that is sent', () => {

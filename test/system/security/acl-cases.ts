@@ -57,7 +57,7 @@ function expectedError(who: string, missing: Right, { names }: Audit): object {
 
 export function aclCases(broker: () => SecuredBroker): void {
   test('every documented user is tested', () => {
-    expect([...Object.keys(uses), 'doctor']).toEqual(documentedUsers)
+    expect([...Object.keys(uses), 'doctor'].toSorted()).toEqual(documentedUsers.toSorted())
   })
 
   describe.each(Object.entries(uses))('%s', (who, use) => {

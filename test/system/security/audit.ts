@@ -10,7 +10,7 @@ import { Fleet } from '../../../src/fleet/index.js'
 import type { ClientOptions } from '../../../src/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { traceNames, tracingChannelName } from '../../../src/telemetry/tracing.js'
-import { tableOf, unquoted } from '../../project/docs/pages.js'
+import { splitTableOf, unquoted } from '../../project/docs/pages.js'
 import { eventually } from '../../support/eventually.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { freshName } from '../../tools/brokers/suites.js'
@@ -26,7 +26,9 @@ export const topics = { input: 'orders', output: 'invoices' } as const
 const patientMs = 120_000
 
 const channels = {
-  diagnostics: tableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([name]) => unquoted(name)),
+  diagnostics: splitTableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([name]) =>
+    unquoted(name),
+  ),
   // All events of an operation share one object, which gets the result or the error later.
   tracing: traceNames.map((name) => `tracing:${tracingChannelName(name)}:start`),
 }

@@ -2,7 +2,7 @@
  * Reads the ACLs from the tables of docs/operations/security.md, so that the tests grant exactly what a reader would.
  */
 import { AclOperationTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
-import { tableOf } from '../../project/docs/pages.js'
+import { splitTableOf } from '../../project/docs/pages.js'
 import type { Grant } from './secured-broker.js'
 
 /** In the words of the table. */
@@ -18,8 +18,8 @@ export interface Right {
 export type Names = Readonly<Record<'role' | 'fleet' | 'group' | 'input' | 'output', string> & { topic?: string }>
 
 const page = 'docs/operations/security.md'
-const basis = new Map(tableOf(page, '## ACLs').map(([who = '', , base = '']) => [who, base]))
-const rows = tableOf(page, '### Required permissions')
+const basis = new Map(splitTableOf(page, '## ACLs').map(([who = '', , base = '']) => [who, base]))
+const rows = splitTableOf(page, '### Required permissions', '### Permissions of fleets')
 
 export const documentedUsers: readonly string[] = [...new Set([...basis.keys(), ...rows.map(([who = '']) => who)])]
 
