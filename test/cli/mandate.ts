@@ -24,9 +24,8 @@ export interface MandateOptions {
   readonly input?: string | Uint8Array
 }
 
-const main = 'src/cli/main.js'
-/** The compiled program, never its bundle. */
-export const program: string = projectPath('build', main)
+/** The program as the package ships it. */
+export const program: string = projectPath('dist/cli/main.js')
 /** The compiled command of `run`, see there. */
 export const worker: string = projectPath('build', 'test', 'cli', 'programs', 'worker.js')
 
@@ -59,7 +58,7 @@ const running = new Set<ChildProcess>()
 
 /** Starts it. */
 export function startMandate(words: readonly string[], { environment, input }: MandateOptions = {}): Running {
-  const child = spawn(process.execPath, ['--unhandled-rejections=strict', compiledProgram(main), ...words], {
+  const child = spawn(process.execPath, ['--unhandled-rejections=strict', program, ...words], {
     stdio: ['pipe', 'pipe', 'pipe'],
     env: bareEnvironment(environment),
   })

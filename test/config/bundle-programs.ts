@@ -2,13 +2,12 @@
  * Bundles the programs that tests start most often, once for each run of vitest. A bundle starts in half the time of its
  * 400 modules. `test/project/install` tests the package as it is published.
  */
-import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'esbuild'
 import { projectPath } from '../support/project-root.js'
 
 const programs = [
-  'src/cli/main.js',
   'test/support/programs/member.js',
   ...['consumer', 'fleet', 'jobs', 'leases', 'shutdown', 'system/chaos', 'system/terms'].map(
     (at) => `test/${at}/programs/*.js`,
@@ -31,7 +30,5 @@ export async function setup(): Promise<() => void> {
     packages: 'external',
     logLevel: 'error',
   })
-  // The console looks for its page beside its code.
-  cpSync(projectPath('src/cli/console/page'), join(outdir, 'src/cli/page'), { recursive: true })
   return () => rmSync(folder, { recursive: true, force: true })
 }

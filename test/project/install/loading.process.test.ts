@@ -1,6 +1,6 @@
 /** The package as npm packs it, loaded by another project in every way that its users have. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -65,18 +65,23 @@ test.each(entries)('$name gives the same to import and require', ({ name }) => {
   expect(run('entry.cjs', code)).toBe('true true\n')
 })
 
-test('the main entry loads no other entry and no optional package', () => {
+test('the main entry loads a few files, with no other entry and no optional package', () => {
   const hooks = `import { writeSync } from 'node:fs'
     export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context) }`
   writeFileSync(join(project, 'hooks.mjs'), hooks)
   const code = `import { register } from 'node:module'; register('./hooks.mjs', import.meta.url); await import('mandate')`
   const loaded = run('main.mjs', code)
-  expect(loaded).toContain('/mandate/dist/client/client.js')
+  const files = loaded.split('\n').filter((url) => url.includes('/mandate/dist/'))
+  expect(files.length).toBeLessThan(20)
+  const maps = files.map((url) => new URL(`${url}.map`)).filter((url) => existsSync(url))
+  const sources = maps.flatMap((url) => JSON.parse(readFileSync(url, 'utf8')).sources).join('\n')
+  expect(sources).toContain('/src/client/client.ts')
   const optional = [
     ...[...optionalPackages, 'croner'].map((name) => `/node_modules/${name}/`),
-    ...entries.map(({ source }) => `/mandate/dist/${basename(dirname(source))}/`),
+    ...entries.map(({ source }) => `/src/${basename(dirname(source))}/`),
+    '/src/cli/',
   ]
-  expect(optional.filter((path) => loaded.includes(path))).toEqual([])
+  expect(optional.filter((path) => `${loaded}${sources}`.includes(path))).toEqual([])
 })
 
 test('is loaded from a bundle', () => {

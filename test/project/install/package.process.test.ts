@@ -21,15 +21,14 @@ const oldNode = `node-${process.platform}-${process.arch}`
 
 const run = (command: string, words: readonly string[], cwd = user) => runIn(cwd, command, words)
 
-/** The files of the package that come from one file of the repository. */
+/** The files of the package that come from one file of the repository, apart from the bundle. */
 function shippedFor(path: string): readonly string[] {
-  const built = path.replace(/^src/, 'dist')
-  if (path.startsWith('src/cli/console/page/')) return [path, built]
+  if (path.startsWith('src/cli/console/page/')) return [path, path.replace('src/cli/console', 'dist/chunks')]
   if (/^src\/.*\.ts$/.test(path)) {
     // No entry leads to the declarations of these folders.
     const isUndeclared = /^src\/(?:cli\/|kafka\/wire\/(?!bytes\/)|testing\/dev-broker\/codecs\/)/.test(path)
-    const ends = isUndeclared ? ['js', 'js.map'] : ['js', 'js.map', 'd.ts', 'd.ts.map']
-    return [path, ...ends.map((end) => built.replace(/ts$/, end))]
+    const declarations = path.replace(/^src(.*)ts$/, 'dist$1d.ts')
+    return isUndeclared ? [path] : [path, declarations, `${declarations}.map`]
   }
   const isShipped =
     /^(?:docs|examples|golden-vectors)\//.test(path) ||
@@ -49,7 +48,9 @@ describe('the package', () => {
   const served = { code: 0, stdout: 'holder: pod-1\nowner: pod-1\ncommitted: by the leader, by the owner\n' }
 
   test('holds the build, the sources, the docs, the examples and the vectors, and nothing else', () => {
-    expect(filesIn(installed)).toEqual(git(copy, 'ls-files', '-z').split('\0').flatMap(shippedFor).sort())
+    const ofBundle = /^dist\/(?:chunks\/[\w-]+|(?:[\w-]+\/)?index|cli\/main|client\/internals)\.js(?:\.map)?$/
+    const files = filesIn(installed).filter((path) => !ofBundle.test(path))
+    expect(files).toEqual(git(copy, 'ls-files', '-z').split('\0').flatMap(shippedFor).sort())
   })
 
   // The budget catches a large file that is shipped by mistake.
@@ -80,6 +81,22 @@ describe('the package', () => {
     const [, path = '', line] = /at new CoordinationClient \((.+):(\d+):\d+\)/.exec(`${stderr}`) ?? []
     expect(path).toBe(join(realpathSync(installed), 'src/client/client.ts'))
     expect(readFileSync(path, 'utf8').split('\n')[Number(line) - 1]).toContain('settingsOf(options)')
+  })
+
+  test('names its functions in a stack trace without source maps too', async () => {
+    const mistake = "import('mandate').then(({ CoordinationClient }) => new CoordinationClient({}))"
+    expect((await run(process.execPath, ['-e', mistake])).stderr).toMatch(
+      /at settingsOf .*\n +at new CoordinationClient /,
+    )
+  })
+
+  test('leads an editor from each declaration to its source', () => {
+    const maps = filesIn(installed).filter((path) => path.endsWith('.d.ts.map'))
+    expect(maps).toContain('dist/client/client.d.ts.map')
+    for (const path of maps) {
+      const { sources } = JSON.parse(readFileSync(join(installed, path), 'utf8'))
+      expect(join(path, '..', sources[0])).toBe(path.replace(/^dist(.*)d\.ts\.map$/, 'src$1ts'))
+    }
   })
 
   // npm installs all development packages once more for this.
