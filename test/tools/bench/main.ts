@@ -46,18 +46,24 @@ async function run(options: Options, signal: AbortSignal): Promise<readonly Resu
 }
 
 /** Makes the runs that the page asks for, on one broker and then on three, and writes the page after each. */
-async function runPage(page: string, json: string, signal: AbortSignal): Promise<readonly Result[]> {
+async function runPage(
+  page: string,
+  { json, measures: chosen }: Options,
+  signal: AbortSignal,
+): Promise<readonly Result[]> {
   const path = projectPath(page)
-  const runs = runsOf(readFileSync(path, 'utf8')).map((args, series) => {
+  const listed = runsOf(readFileSync(path, 'utf8')).map((args, series) => {
     const options = readOptions(args, measures)
     if (options === 'help') throw new Error(`${page} asks for --help, which makes no table`)
     return { args, series, options, results: [] as Result[] }
   })
+  const runs = listed.filter(({ options }) => options.measures.some((measure) => chosen.includes(measure)))
+  if (runs.length === 0) throw new Error(`${page} has no table with ${chosen.map(({ name }) => name).join(' or ')}`)
   const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
   const about = { commit: await currentCommit(), ...machine }
   const where = `commit \`${about.commit}\`, on ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}. Load average at the start: ${load.toFixed(2)}.`
   const tables = runs.map(({ results }) => results)
-  for (const nodes of [1, 3] as const) {
+  for (const nodes of new Set(runs.map(({ options }) => options.nodes ?? 1).sort())) {
     await using cluster = await warmCluster(nodes, signal)
     const bench = benchOn(cluster)
     for (const { args, series, options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
@@ -164,7 +170,7 @@ async function main(): Promise<number> {
   try {
     const results = await (options.page === undefined
       ? run(options, interrupted.signal)
-      : runPage(options.page, options.json, interrupted.signal))
+      : runPage(options.page, options, interrupted.signal))
     return hasFailed(results) ? 1 : 0
   } catch (error) {
     if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')

@@ -11,6 +11,7 @@ import { httpMeasures } from './http/measures.js'
 import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leaseMeasures } from './leases.js'
+import { loadingMeasure } from './loading.js'
 import type { Measure } from './measure.js'
 import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
@@ -26,6 +27,7 @@ import { writeMeasures } from './writes.js'
 export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
+  loadingMeasure,
   ...entityMeasures,
   ...updateMeasures,
   ...recoveryMeasures,

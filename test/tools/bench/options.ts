@@ -23,7 +23,7 @@ export interface Options {
 export function usageOf(measures: readonly Measure[]): string {
   const width = Math.max(...measures.map(({ name }) => name.length))
   return `Usage: npm run bench -- [options]
-  --measure NAME  run only this measure; may be repeated, or list several with commas
+  --measure NAME  run only this measure; may be repeated, or list several with commas. With a page, only its tables that have the measure
   --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
   --rounds N      how often each subject has its turn (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
@@ -59,9 +59,9 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
   if (values.help) return 'help'
   const { measure, subject: subjects, rounds, brokers, shrink, json, against, beside } = values
   const [page, otherPage] = [...(values.page ? [performancePage] : []), ...(values['scale-page'] ? [scalePage] : [])]
-  if (page && (otherPage ?? measure ?? subjects ?? rounds ?? brokers ?? shrink ?? against ?? beside) !== undefined) {
+  if (page && (otherPage ?? subjects ?? rounds ?? brokers ?? shrink ?? against ?? beside) !== undefined) {
     throw new Error(
-      `--${values.page ? '' : 'scale-'}page takes no other option but --json: the page says what is to run`,
+      `--${values.page ? '' : 'scale-'}page takes no other option but --json and --measure: the page says what is to run`,
     )
   }
   if (against !== undefined && beside !== undefined) throw new Error('Give either --against or --beside, not both')
