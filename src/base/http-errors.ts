@@ -77,7 +77,7 @@ function isTimeout(error: unknown): error is object {
  * Returns the HTTP status and headers for any thrown value. The status tells the caller whether the failed call took
  * effect.
  *
- * The `TimeoutError` of `AbortSignal.timeout` gives 503 if it has cancelled `fleet.open` or `update`, and otherwise 502.
+ * The `TimeoutError` of `AbortSignal.timeout` gives 503 if the cancelled call certainly had no effect, and otherwise 502.
  *
  * Any other error that is not the library's gives 500, even if its `cause` is an error of the library. The reason is that the
  * code that wrapped the error may have had effects of its own. Pass such errors on to your framework, so that the 400
