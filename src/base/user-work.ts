@@ -4,6 +4,7 @@ import { isCalledWithin, trackCallback } from './reentrancy.js'
 export type WorkKind =
   | 'the work of the role'
   | 'the work of the shard'
+  | 'the work of the feed partition'
   | '`start` of the entity'
   | '`finish` of the entity'
   | 'an update or `receive` of the entity'

@@ -112,14 +112,14 @@ const initFlags: FlagTable<InitFlags> = {
   deleteRetentionMs,
   fleet: given('create the fleet topic too'),
   notes: given('create the notes topic too'),
-  durable: texts('<fleet>', 'create the state topic of this durable fleet too, and the fleet topic; may be repeated'),
+  durable: texts('<fleet>', 'create the state topic of this fleet too, and the fleet topic; may be repeated'),
   statePartitions: wholeNumber(
     '<count>',
     'partitions of new state topics (default: 16, or 32 with --placement partition)',
   ),
   placement: oneOf(
     ['partition'],
-    'the fleets of --durable are owned by partition (default: a new state topic is owned by entity)',
+    'new state topics are owned by partition, as defineEntity needs (default: by entity)',
   ),
   minOffset: text('<term>', 'pad the partitions until every later term is above this one'),
   ...clusterFlags,
@@ -264,7 +264,7 @@ export function programOf(
   add<ClusterFlags>(program, 'forget', {
     summary: 'remove the note and the runs of a role',
     description:
-      'Removes the note and the runs of a role that is no longer used. Exits with 4 if a member holds it. It erases no entity: fleet.forget does that in your program.',
+      'Removes the note and the runs of a role that is no longer used. Exits with 4 if a member holds it. It erases no entity: `mandate fleet forget` does that.',
     operands: { '<role>': 'the role' },
     flags: clusterFlags,
     example: 'mandate forget nightly-report',
@@ -288,7 +288,10 @@ export function programOf(
   add<FleetShowFlags>(fleet, 'show', {
     summary: 'show the members, or where an entity is and why',
     description: 'Shows the members, or the owner of an entity. Exits with 3 if no live member serves it.',
-    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'an entity, or a shard as /SET/NUMBER' },
+    operands: {
+      '<fleet>': 'the name of the fleet',
+      '[entity]': 'an entity, or /NAME/NUMBER for a part of a feed() or lead()',
+    },
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
     act: async ([name = '', entity], flags) => (await import('./subcommands/fleet.js')).showFleet(name, entity, flags),
@@ -303,7 +306,7 @@ export function programOf(
   add<StateFlags>(fleet, 'state', {
     summary: 'print the state of an entity or of all, or replace one',
     description:
-      'Prints the newest committed state of an entity of a durable fleet, and exits with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
+      'Prints the newest committed state of an entity, and exits with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for all' },
     flags: {
       prefix: text('<text>', 'only entities whose names begin with this text'),
@@ -363,7 +366,7 @@ export function programOf(
   add<DiscardFlags>(fleet, 'discard', {
     summary: 'delete a pending message, or all that are due',
     description:
-      "Asks an entity's owner to delete a message without receiving it, and says whether it was discarded or had been received. What its sender has committed stays. Exits with 2 if the message is not pending.",
+      "Asks an entity's owner to delete a message without processing it, and says whether it was discarded or had been processed. What its sender has committed stays. Exits with 2 if the message is not pending.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '[id]': 'the id from fleet messages' },
     flags: {
       all: given('all messages and timers of the entity that are due now'),
@@ -375,7 +378,7 @@ export function programOf(
       (await import('./subcommands/fleet-messages.js')).discardMessage(name, entity, id, flags),
   })
   add<ExportFlags>(fleet, 'export', {
-    summary: 'write a backup of a durable fleet to standard output',
+    summary: "write a backup of a fleet's stored state to standard output",
     description:
       'Writes all states, ids, pending messages and timers. Without --live it fails if the fleet is written to meanwhile. --timeout-ms limits each wait for Kafka.',
     operands: { '<fleet>': 'the name of the fleet' },
@@ -400,11 +403,11 @@ export function programOf(
       ...fleetFlags,
       timeoutMs: timeoutMs(120_000),
     },
-    example: 'mandate fleet import accounts-2 --placement partition --state-partitions 64 < accounts.ndjson',
+    example: 'mandate fleet import accounts-2 --state-partitions 64 < accounts.ndjson',
     act: async ([name = ''], flags) => (await import('./subcommands/fleet-backup.js')).importBackup(name, flags),
   })
   add<ForgetFlags>(fleet, 'forget', {
-    summary: 'erase a durable entity',
+    summary: 'erase a stored entity',
     description:
       "Asks an entity's owner to delete its state, its ids and its named timers, and says whether it did. The request lapses after a minute.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
@@ -423,8 +426,8 @@ export function programOf(
       (await import('./subcommands/fleet.js')).watchFleet(name, entities, flags),
   })
   add<DrainFlags>(fleet, 'drain', {
-    summary: 'move all entities and shards off a member',
-    description: 'Asks a member to hand over its entities and shards, and to take no new ones until it restarts.',
+    summary: 'move all entities and other work off a member',
+    description: 'Asks a member to hand over its entities and other work, and to take no more until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id" },
     flags: {
       cancel: given('cancel the drain, or lift the decommission of an id that was not a member'),
@@ -444,10 +447,10 @@ export function programOf(
     operands: {
       '<fleet>': 'the name of the fleet',
       '<entity>': 'the entity, or a partition as /@state/NUMBER',
-      '[member]': 'the next owner; omit it to let placement choose',
+      '[member]': 'the next owner; omit it to let the fleet choose',
     },
     flags: {
-      force: given('move after 5 s even if finish hangs or fails; unsaved state is lost'),
+      force: given('move after 5 s even if your code hangs or fails; unsaved state is lost'),
       waitMs: waitUntilDone,
       ...fleetFlags,
     },

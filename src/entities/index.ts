@@ -1,5 +1,5 @@
 /**
- * Entities with typed methods and durable state. A call is routed to the entity's owner, retried, and applied once.
+ * Entities with typed methods and a state in Kafka. A call is routed to the entity's owner, retried, and applied once.
  *
  * Start with {@link defineEntity}.
  *

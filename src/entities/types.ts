@@ -54,7 +54,7 @@ export interface MethodTurn<Body = never> extends ReceiveTurn<TimerBody | Body> 
   retryNow(): void
 }
 
-/** The third argument of a read: the entity's name, and the messages that it has yet to receive. */
+/** The third argument of a read: the entity's name, and the messages that it has yet to process. */
 export interface EntityInbox {
   /** The name of the entity. */
   readonly name: string
@@ -176,8 +176,12 @@ export interface EntityOptions<
   /** Synchronous functions `(state, input, inbox)` of the last committed state. They do not wait for a running method. */
   readonly reads?: Checked<R, Readonly<State>, EntityInbox> | undefined
   /**
-   * Brings stored state to the type of `initial`, as `DurableOptions.migrations` does. Give each function's parameter and
-   * result a type, so that the compiler can check the chain.
+   * Brings stored state to the type of `initial`. Each function takes the state of one shape, and returns that of the
+   * next. Add a function at the end for each change, and never remove one. Give each function's parameter and result a
+   * type, so that the compiler can check the chain.
+   *
+   * A migration must be synchronous, and may run several times for one entity. Its result is stored with the entity's
+   * next change. A process with fewer migrations refuses that entity from then on, unless you give `{ up, down }`.
    */
   readonly migrations?:
     | (Chain & (Chain extends MigrationsTo<Chain, State> ? unknown : MigrationsTo<Chain, State>))
@@ -257,7 +261,7 @@ export interface Entities<State, M, R> {
   get(name: string): Stub<M> & Stub<R>
   /** Does what `turn.forget()` does, as a call. */
   forget(name: string, options?: CallOptions): Promise<void>
-  /** Turns each record of a topic into messages, exactly once, as `Fleet.feed` does. Resolves when the feed is stopped. */
+  /** Turns each record of a topic into messages, exactly once. Resolves when the feed is stopped. */
   feed(topic: string, toMessages: ToMessages, options?: FeedOptions): Promise<void>
   /** The fleet that holds the entities, for health, listings and operations. */
   readonly fleet: Fleet<undefined, State>
@@ -284,7 +288,7 @@ export interface EntityDefinition<State, M, R> {
   serve(options: ServeOptions): Promise<ServedEntities<State, M, R>>
   /** Lets this process call the entities without owning any. It contacts Kafka at the first call. */
   connect(options: ConnectOptions): Entities<State, M, R>
-  /** Creates a message that runs a method. Give it to the `send` of a turn, a leader, a job or a shard. */
+  /** Creates a message that runs a method. Give it to a fenced `send`, such as that of a turn, a leader or a job. */
   message(
     name: string,
     options?: MessageOptions,

@@ -68,11 +68,10 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
     | ((entity: WithUpdate<OwnedEntity<State>, Stored>) => string | void | Promise<string | undefined> | Promise<void>)
     | undefined
   /**
-   * How long an entity stays on this member after its last handle was closed, in ms. Default 30000; `Infinity` keeps
-   * it.
+   * How long an entity stays on this member after its last use has ended, in ms. Default 30000; `Infinity` keeps it.
    *
-   * With `placement: 'partition'`, an idle entity is only removed from memory, and its owner stays the same. If such a
-   * fleet has neither `start` nor `finish`, that may happen sooner when more than 10000 entities are idle.
+   * In a fleet that is owned by partition, as a definition's is, an idle entity is only removed from memory, and its
+   * owner stays the same. Unless that fleet has lifecycle hooks, this may happen sooner when over 10000 entities are idle.
    */
   readonly idleMs?: number | undefined
   /**
@@ -96,7 +95,7 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
   readonly location?: string | undefined
   /**
    * Your program's version, in at most 512 bytes. During a deploy, entities prefer members of the version that joined
-   * last, so that they need not move twice. The number of `durable.migrations` outranks it. Default none.
+   * last, so that they need not move twice. The number of `migrations` outranks it. Default none.
    */
   readonly version?: string | undefined
   /**

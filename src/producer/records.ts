@@ -195,7 +195,7 @@ export function prepareSend(
 /** The owner would ignore such a record, so its message would be lost. */
 function changedMessageError(): Error {
   const message =
-    'A record of fleet.message() was changed or built anew; send it as it is, and several messages as a list of records'
+    'A record of message() was changed or built anew; send it as it is, and several messages as a list of records'
   return coordinationError('CONFIG', message, { option: 'messages' })
 }
 

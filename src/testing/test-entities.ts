@@ -23,7 +23,7 @@ export interface EntityWorld {
   /** The client that serves the definitions. Give it to code that calls `connect`. */
   readonly client: CoordinationClient
   /**
-   * Returns the entities of a definition. Their calls settle once the messages that they cause have been received, or
+   * Returns the entities of a definition. Their calls settle once the messages that they cause have been processed, or
    * have failed.
    *
    * @throws `CONFIG` if `testEntities` was not given the definition.

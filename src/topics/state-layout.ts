@@ -122,7 +122,7 @@ export async function countForMessages(cluster: Cluster, found: FoundTopic, dead
   const layout = await readLayout(cluster, found, deadline, within)
   if (layout === undefined) throw unjoinedError(topic)
   if (layout.isByPartition) return layout.partitions
-  const message = `A message was not sent, because the state in topic '${topic}' is owned by entity. Only a fleet with placement: 'partition' takes messages; see docs/guides/durable.md#change-the-way-of-owning`
+  const message = `A message was not sent, because the state in topic '${topic}' is owned by entity. Only a fleet that is owned by partition takes messages; see docs/operations/backup.md#copy-a-fleet`
   throw coordinationError('TOPIC', message, { topic, setting: 'placement', found: 'entity', wanted: 'partition' })
 }
 

@@ -129,7 +129,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'member-address': 'requests for its entities reach another process, or none',
   'stamp-clash': 'a guard that reads the records of both compares their terms, and drops valid records as stale',
   'stopped-message': 'the replica may also have brought back forgotten entities, which nothing stops',
-  'stuck-message': 'the later messages of that entity wait until it is received or discarded',
+  'stuck-message': 'the later messages of that entity wait until it is processed or discarded',
   'topic-size': 'a starting process reads it',
   'slow-start': 'a process that starts has to read all of it before its first call ends',
   'marker-run':

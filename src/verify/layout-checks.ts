@@ -33,7 +33,7 @@ export async function firstLayout(
     const layout = await withinTime(cluster.runtime, readLayout(cluster, { topic, partitionCount }, deadline), deadline)
     if (layout === undefined || layout.partitions === partitionCount) return { layout, findings: [] }
     // No error, because members may have the option already, and partitions cannot be removed.
-    const remedy = `set durable.partitions to ${layout.partitions} in every member: one without it cannot join`
+    const remedy = `set the entities' option partitions to ${layout.partitions} in every member: one without it cannot join`
     const warning = { ...otherCount(partitionCount, layout.partitions), severity: 'warning', remedy, topic } as const
     return { layout, findings: [warning] }
   } catch (error) {
@@ -90,8 +90,7 @@ function judgeRefusal(topic: string, error: CoordinationErrorOf<'TOPIC'>): Judge
   if (error.setting === placementKey) {
     const found = `'${partitionsKey}' and '${placementKey}' disagree on whether the topic is owned by partition`
     const wanted = `'${placementKey}', and behind it a '${partitionsKey}' of version 1`
-    const why =
-      'members refuse the topic, but a durable member of release 0.3.0 may accept it and become a second writer'
+    const why = 'members refuse the topic, but a member of release 0.3.0 may accept it and become a second writer'
     return { code: 'placement', found, wanted, why, ...refused }
   }
   const wanted = 'the codec in every member, or a topic without compression'

@@ -19,9 +19,9 @@ import { openTransactions } from './transaction-checks.js'
 const whys: Partial<Record<VerifyCode, string>> = {
   'topic-setting': 'members refuse the topic, or the state of entities gets lost or takes long to load',
   'topic-replication': 'the state of entities depends on too few brokers',
-  'partition-unavailable': 'its entities cannot be updated, or not after one more loss',
+  'partition-unavailable': 'its entities cannot be changed, or not after one more loss',
   'partition-count': 'members would not find the state of entities, so they refuse the topic',
-  'permission-missing': 'a member cannot join its durable fleet without it',
+  'permission-missing': 'a member cannot join its fleet without it',
   'write-held-widely': 'whoever may write there can change or delete the state of entities',
   'hanging-transaction': 'until it has ended its entities cannot be loaded, and committed readers stop',
 }

@@ -99,7 +99,7 @@ export function judgeStateTopic(check: TopicCheck): readonly Judgement[] {
   const replication = judgeReplication(check, topic.value, 'topic-replication').flatMap((finding) => {
     if (finding.wanted !== wantedReplication) return [finding]
     const remedy =
-      "raise it: Kafka 4.3 and 4.4 lose a transaction's marker in an offline partition, and with it a part of an update"
+      "raise it: Kafka 4.3 and 4.4 lose a transaction's marker in an offline partition, and with it a part of what an entity has committed"
     return brokerCount < 3 ? [] : [{ ...finding, remedy }]
   })
   return [...replication, ...judgeStateSettings(name, settings)]

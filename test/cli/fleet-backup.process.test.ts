@@ -19,7 +19,7 @@ let folder: string
 let backup: string
 
 const acting = expect.stringMatching(
-  /^mandate: When the first member joins, it receives 1 messages and 0 overdue timers at once, and 1 timers .*\n$/,
+  /^mandate: When the first member joins, it processes 1 messages and 0 overdue timers at once, and 1 timers .*\n$/,
 )
 const words = (typed: string): string[] => ['fleet', ...typed.split(' '), '-b', broker.bootstrap.join()]
 const importing = (typed: string, input: string | Uint8Array) =>

@@ -155,7 +155,7 @@ test('lists a stopped message apart, and advises no refund when it is deleted', 
 
 test.each([
   ['messages accounts nobody -o table', { code: 0, stdout: 'No message is pending.\n' }],
-  ['messages tenants', { code: 8, stderr: expect.stringContaining('"tenants" is not durable') }],
+  ['messages tenants', { code: 8, stderr: expect.stringContaining('"tenants" has no stored state') }],
   ['messages accounts /@state/0', { code: 2, stderr: expect.stringContaining('slash') }],
 ])('fleet %s', async (typed, outcome) => {
   expect(await run(typed)).toMatchObject(outcome)
@@ -182,5 +182,8 @@ test('fleet forget erases an entity with its timers and messages, and says when 
     stdout: expect.stringContaining('"unknown"'),
     stderr: expect.stringContaining('The fleet has no member'),
   })
-  expect(await run('forget nobody erika')).toMatchObject({ code: 8, stderr: expect.stringContaining('is not durable') })
+  expect(await run('forget nobody erika')).toMatchObject({
+    code: 8,
+    stderr: expect.stringContaining('has no stored state'),
+  })
 })

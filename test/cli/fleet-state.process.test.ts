@@ -137,10 +137,10 @@ test('a list ends with 0 when its reader goes away', async () => {
 })
 
 test.each([
-  ['fleet state tenants', 8, '"tenants" is not durable'],
+  ['fleet state tenants', 8, '"tenants" has no stored state'],
   ['fleet state accounts acme --prefix a', 2, '--prefix'],
   ['fleet state accounts nobody', 3, '"nobody" has no state'],
-  ['fleet state tenants acme', 8, '"tenants" is not durable'],
+  ['fleet state tenants acme', 8, '"tenants" has no stored state'],
   ['fleet state accounts /partitions', 2, 'slash'],
   ['init --state-partitions 4', 2, 'needs --durable'],
   ['init --placement partition', 2, 'needs --durable'],

@@ -30,11 +30,11 @@ export function membersTable(members: readonly MemberStatus[]): string {
   return [table, ...troubles.map((line) => printable(line))].join('\n')
 }
 
-/** Counts what a member owns, such as `12`, `8 partitions` or `8 partitions, 1 shard`. */
+/** Counts what a member owns, such as `12`, `8 partitions` or `8 partitions, 3 for feed() or lead()`. */
 export function ownedText({ owned, partitions }: MemberStatus): string {
   if (partitions === undefined) return String(owned)
-  const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
-  return counted(partitions, 'partition') + (owned > partitions ? `, ${counted(owned - partitions, 'shard')}` : '')
+  const others = owned > partitions ? `, ${owned - partitions} for feed() or lead()` : ''
+  return `${partitions} partition${partitions === 1 ? '' : 's'}${others}`
 }
 
 function versionText({ version, shape }: MemberStatus): string | undefined {

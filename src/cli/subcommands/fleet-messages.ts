@@ -35,7 +35,7 @@ const asideKinds = [
     flag: 'isMisplaced',
     heading: 'Misplaced',
     warning: (total: number) =>
-      `Misplaced messages: ${total}. They lie in another partition than their entity, so nobody receives them; see docs/operations/runbooks.md#misplaced-messages`,
+      `Misplaced messages: ${total}. They lie in another partition than their entity, so nobody processes them; see docs/operations/runbooks.md#misplaced-messages`,
   },
   {
     field: 'stopped',
@@ -101,15 +101,15 @@ export async function discardMessage(
     const ofOwner = await outcomeWithin(flags.waitMs, (signal) => discardOutcome(client, request, signal))
     const outcome = ofOwner === 'too-late' ? 'received' : ofOwner
     const texts = {
-      discarded: `The message ${id} to ${entity} was discarded, and was not received.`,
-      received: `The message ${id} to ${entity} was NOT discarded: the entity had received it, so its effects are committed.`,
-      stopped: `The stopped message ${id} to ${entity} was deleted. It had been received or discarded before, so do not make up for it.`,
+      discarded: `The message ${id} to ${entity} was discarded, and was not processed.`,
+      received: `The message ${id} to ${entity} was NOT discarded: the entity had processed it, so its effects are committed.`,
+      stopped: `The stopped message ${id} to ${entity} was deleted. It had been processed or discarded before, so do not make up for it.`,
       unknown: `The owner of ${entity} was asked to discard the message ${id}.`,
     }
     output.print({ document: { fleet, request: 'discard', entity, id, outcome }, text: printable(texts[outcome]) })
     if (outcome === 'unknown') {
       printMessage(
-        "The outcome is not known: the entity may still receive the message. Before you make up for the message, run the command again with a longer --wait-ms, or read the owner's log",
+        "The outcome is not known: the entity may still process the message. Before you make up for the message, run the command again with a longer --wait-ms, or read the owner's log",
       )
     }
     return exitCodes.ok
@@ -136,7 +136,7 @@ async function discardDue(
     printMessage(
       `The owner has not got to ${unknown} of the requests yet. They stay in force; \`mandate fleet messages\` shows what is left`,
     )
-  const text = `Due messages of ${printable(entity)}: ${due}. Discarded: ${discarded}. Received meanwhile: ${received}.`
+  const text = `Due messages of ${printable(entity)}: ${due}. Discarded: ${discarded}. Processed meanwhile: ${received}.`
   return { document: { fleet, request: 'discard', entity, due, discarded, received, unknown }, text }
 }
 

@@ -36,7 +36,7 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
     const document = stateJson(fleet, { entity, topic, partition, message })
     const { offset, timestamp, term, idRecords, headerIds, shape } = document
     if (headerIds === null)
-      printMessage("The ids in the record's header cannot be decoded, so updates of the entity fail")
+      printMessage("The ids in the record's header cannot be decoded, so the entity cannot be changed")
     const ids = [idRecords ?? undefined, headerIds ?? undefined]
     const row = cells(entity, partition, offset, localTime(timestamp), term ?? undefined, ...ids)
     const table = shape

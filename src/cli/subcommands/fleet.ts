@@ -64,7 +64,7 @@ export async function planFleet(name: string, flags: FleetShowFlags): Promise<nu
 }
 
 function noMemberHint(name: string): string {
-  return `The fleet ${JSON.stringify(name)} has no member. If its clients set the option topic, give the same --topic. If it is durable, \`mandate fleet messages\` lists what waits for a member`
+  return `The fleet ${JSON.stringify(name)} has no member. If its clients set the option topic, give the same --topic. If it has stored state, \`mandate fleet messages\` lists what waits for a member`
 }
 
 export function withFleet(name: string, flags: ClusterFlags, use: (fleet: Fleet) => Promise<number>): Promise<number> {

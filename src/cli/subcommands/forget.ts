@@ -36,7 +36,7 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
     const [, fleet] = /^([^/]+)\/(.+)$/s.exec(role) ?? []
     if (fleet !== undefined && (await isFleet(client, fleet))) {
       throw usageError(
-        `Nothing was erased: ${name} is no role with a note or runs, and this command erases no entity. Use mandate fleet forget ${fleet} ENTITY, or call fleet.forget(ENTITY) in its owner if the fleet is not durable`,
+        `Nothing was erased: ${name} is no role with a note or runs, and this command erases no entity. Use mandate fleet forget ${fleet} ENTITY, or call fleet.forget(ENTITY) in its owner if the fleet stores no state`,
       )
     }
     const reason = outcome === 'nothing' ? 'There was nothing to remove:' : 'There is no notes topic, so'

@@ -55,7 +55,7 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
     if (only.size === 0) return
     yield [...only].map((entity) => entryText({ kind: 'again', entity }))
   }
-  const message = `Compaction of ${follower.topic}-${partition} overtook the export ${maxRounds} times; export again, to a faster output or while fewer updates run`
+  const message = `Compaction of ${follower.topic}-${partition} overtook the export ${maxRounds} times; export again, to a faster output or while the fleet writes less`
   throw retriableError(message)
 }
 

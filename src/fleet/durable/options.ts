@@ -84,27 +84,25 @@ export interface DurableOptions<Stored, Body = unknown> {
    * unchanged.
    */
   readonly codec?: StateCodec<Stored> | undefined
-  /** For how long the `id` of an update is remembered, in ms. Default 600000. */
+  /** For how long the `id` of a call is remembered, in ms. Default 600000. */
   readonly idMs?: number | undefined
-  /**
-   * How many update ids one entity may remember. At this limit, the entity refuses updates with new ids. Default
-   * 500000.
-   */
+  /** How many ids one entity may remember. At this limit, the entity refuses calls with new ids. Default 500000. */
   readonly maxIds?: number | undefined
   /**
-   * How long `receive` or the function of an update may take, in ms. After that the function is given up, and the entity
+   * How long your function may take in one turn, in ms. After that the function is given up, and the entity
    * goes on. The same limit applies to loading an entity's state, but a load waits longer while the index of the state
    * topic is still making progress. Default 30000.
    */
   readonly timeoutMs?: number | undefined
   /**
-   * The number of partitions with which the state topic is created. Default 32 with `placement: 'partition'`, and
-   * otherwise 16.
+   * The number of partitions with which the state topic is created. Default 32, or 16 in a fleet that is owned by
+   * entity, which a definition's never is.
    */
   readonly partitions?: number | undefined
   /**
    * How much memory may be used to cache the stored state of idle entities, in bytes. Loading an entity that is not in
-   * the cache costs a Fetch request. Default 256 MiB with `placement: 'partition'`, and otherwise 0.
+   * the cache costs a Fetch request. Default 256 MiB, or 0 in a fleet that is owned by entity, which a definition's
+   * never is.
    */
   readonly cacheBytes?: number | undefined
 }
@@ -115,10 +113,10 @@ export interface DurableOptions<Stored, Body = unknown> {
  * @deprecated Use `EntityTurn`, or `Pick<EntityTurn, 'send' | 'signal'>` for a turn that a test makes.
  */
 export interface Turn {
-  /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
+  /** Adds records to the turn. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
   send<Value>(records: Sendable<Value>): void
   /**
-   * Aborts if the update is cancelled while its function runs, for example because the entity's handle has ended. Pass
+   * Aborts if the turn is cancelled while its function runs, for example because this process has lost the entity. Pass
    * it to whatever the function awaits.
    */
   readonly signal: AbortSignal
@@ -130,7 +128,7 @@ export interface Turn {
  * @deprecated Use `EntityTurn`.
  */
 export interface NamedTurn extends Turn {
-  /** The name of the entity that is being updated. */
+  /** The name of the entity whose turn this is. */
   readonly name: string
 }
 
@@ -154,24 +152,24 @@ export type TimerOptions =
 export interface NamedTimer<Body = unknown> {
   /** When the timer is due, in ms since 1970. */
   readonly dueAt: number
-  /** A copy of the body that `receive` will get. */
+  /** A copy of the timer's body. */
   readonly body: Body
 }
 
 /** The `turn` that `update` passes to its function. All that it does is committed with the state, or not at all. */
 export interface EntityTurn<Body = unknown> extends NamedTurn {
   /**
-   * Sets the entity's timer of this name, and replaces an earlier one. When the timer is due, `receive` gets `body`. An
-   * entity may have 100 named timers. They need `placement: 'partition'`.
+   * Sets the entity's timer of this name, and replaces an earlier one. When the timer is due, the entity gets `body`. An
+   * entity may have 100 named timers. They need a fleet that is owned by partition, as a definition's is.
    *
    * @throws `CONFIG` for a bad name or time, or too many timers; `SCHEMA` if JSON cannot hold the body
    */
   setTimer(name: string, body: Body, when: TimerOptions): void
-  /** Cancels the entity's timer of this name, if it has one. Once that is committed, the timer is never received. */
+  /** Cancels the entity's timer of this name, if it has one. Once that is committed, the timer never runs. */
   cancelTimer(name: string): void
   /**
-   * Returns the entity's timer of this name, or undefined. It sees the changes of this turn. An `update` does not know the
-   * type of the body, so you may give it as `Found`.
+   * Returns the entity's timer of this name, or undefined. It sees the changes of this turn. If the turn does not know
+   * the type of the body, you may give it as `Found`.
    */
   timer<Found extends Body = Body>(name: string): NamedTimer<Found> | undefined
   /**
@@ -191,9 +189,9 @@ export interface EntityTurn<Body = unknown> extends NamedTurn {
  */
 export type ReceiveTurn<Body = unknown> = EntityTurn<Body> & {
   /**
-   * The number of this attempt to receive the message, from 1. It rises when the message has caused a failure, or when
+   * The number of this attempt to process the message, from 1. It rises when the message has caused a failure, or when
    * the process has died while the message ran alone. An outage of Kafka does not raise it. It is stored in Kafka, and is
-   * a lower bound: `receive` may have run more often. In an `update` it is 1.
+   * a lower bound: your function may have run more often. In a call it is 1.
    */
   readonly attempt: number
 }

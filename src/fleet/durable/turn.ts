@@ -182,7 +182,6 @@ export const controlOf = (turn: EntityTurn): TurnControl => UpdateTurn.controlOf
 function checkNoMessageBeside(records: Sendable, second: unknown): void {
   if (typeof second !== 'object' || second === null) return
   if (![records, second].flat().some((record) => record && isMessageRecord(record as GuardedRecord))) return
-  const message =
-    'turn.send() takes one argument; give it several messages as a list, and give afterMs to fleet.message()'
+  const message = 'turn.send() takes one argument; give it several messages as a list, and give afterMs to message()'
   throw coordinationError('CONFIG', message, { option: 'records' })
 }

@@ -131,7 +131,7 @@ export abstract class Entities<State> {
     // A function that does not await the call has usually returned by the next turn.
     return nextTurnOf(runtime).then(() => {
       if (!isRunning()) return
-      const message = `forget() of '${text}' of '${membership.fleet}' was called inside an update of the same entity, and has erased nothing; call it after the update has resolved`
+      const message = `forget() of '${text}' of '${membership.fleet}' was called inside a turn of the same entity, and has erased nothing; call it after that turn, or use turn.forget()`
       throw coordinationError('CONFIG', message, { option: 'entity' })
     })
   }

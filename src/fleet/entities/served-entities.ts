@@ -399,7 +399,7 @@ export class ServedEntities<State> {
     for (let pause = this.#slices.pause(0); pause !== undefined; pause = this.#slices.pause(0)) await pause
     const seconds = Math.max(0, Number((wallNow(this.#options.runtime) - since) / 1_000n))
     const example = `such as '${name}', owned for ${seconds} s`
-    const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next opened; see docs/operations/runbooks.md#dormant-entities`
+    const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next used; see docs/operations/runbooks.md#dormant-entities`
     this.#options.dormant?.(name, this.#unreported)
     this.#unreported = 0
     this.#options.warn(name, undefined, message)

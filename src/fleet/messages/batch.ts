@@ -91,7 +91,7 @@ export class Batch implements Delivery {
         const result = this.#result()
         // The end of the handle may end the partition's term, which withdraws the announcements that are left.
         for (const { id } of this.#messages.slice(0, result.received)) this.#context.attempts.forget(id)
-        handle.end('its messages are received')
+        handle.end('its messages are processed')
         resolve(result)
       }
       this.#messages.forEach((message, index) => {

@@ -180,8 +180,8 @@ export class MessageHealth {
     const what = {
       discarded: 'is discarded, as an operator has asked',
       'too-late':
-        "was not discarded, because the operator's request came too late: it had been received or discarded already",
-      stopped: 'was stopped, and is deleted now, as an operator has asked. It had been received or discarded before',
+        "was not discarded, because the operator's request came too late: it had been processed or discarded already",
+      stopped: 'was stopped, and is deleted now, as an operator has asked. It had been processed or discarded before',
     }[outcome]
     diagnostics.warn({ fleet: membership.fleet, entity }, `The message ${id} to '${entity}' ${what}`)
   }

@@ -10,7 +10,7 @@ import type { DurableSettings } from '../durable/options.js'
 /** Options of `message`. */
 export interface MessageOptions {
   /**
-   * Makes the message a timer: it is received no earlier than this many ms after the broker has appended it. It cannot be
+   * Makes the message a timer: it runs no earlier than this many ms after the broker has appended it. It cannot be
    * cancelled, unlike a timer of `turn.setTimer`. Default 0.
    */
   readonly afterMs?: number | undefined

@@ -91,7 +91,7 @@ export class Slots implements Workload {
   /** Set while so many mailboxes are slow that further ones keep their slots. */
   get problem(): string | undefined {
     if (this.#hasRoomForSlow || !this.#isFull) return undefined
-    return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been receiving for over a second, so other messages wait; give what they await a timeout, or lower the option timeoutMs`
+    return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been processing messages for over a second, so other messages wait; give what they await a timeout, or lower the option timeoutMs`
   }
 
   get isQuiet(): boolean {

@@ -95,7 +95,7 @@ export class Peers {
     const count = [...this.#peers.values()]
       .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > patienceMs)
       .reduce((sum, { session }) => sum + (this.#log.view.owned.get(session) ?? 0), 0)
-    const owned = this.#log.view.partitions === undefined ? 'entities' : 'partitions and shards'
+    const owned = this.#log.view.partitions === undefined ? 'entities' : 'partitions and other units of work'
     return count === 0 ? undefined : `Dead members own ${count} of the ${owned}, and no member has taken over`
   }
 

@@ -245,7 +245,7 @@ export async function findStateTopic(
   const { topic } = spec
   const partitionCount = await countPartitions(cluster, spec, deadline).catch((cause: unknown) => {
     if (!isCoordinationError(cause, 'TOPIC') || cause.setting !== 'existence') throw cause
-    const message = `The fleet ${JSON.stringify(fleet)} is not durable: there is no topic '${topic}'; check the name, or start the fleet's first member`
+    const message = `The fleet ${JSON.stringify(fleet)} has no stored state: there is no topic '${topic}'; check the name, or start the fleet's first member`
     const { setting, found = '', wanted = '' } = cause
     throw coordinationError('TOPIC', message, { topic, setting, found, wanted }, { cause })
   })

@@ -48,8 +48,8 @@ export function admitMove(
 ): readonly Request[] {
   const isPartition = partitionOfRow(entity) !== undefined
   if (isShard(entity) && !isPartition && (to !== undefined || !isForced)) {
-    const remedy = 'change a weight or drain its owner. A shard that hangs can be forced, without a target'
-    throw refusal('entity', `The fair share would take the shard '${entity}' back; ${remedy}`)
+    const remedy = 'change a weight or drain its owner. If its work hangs, force the move, without a target'
+    throw refusal('entity', `The fair share would take '${entity}' back; ${remedy}`)
   }
   const owner = ownerOf(view, entity)
   if (owner === undefined) {

@@ -94,6 +94,6 @@ async function findMessage(
     const found = entries.find(({ kind, key }) => kind === 'message' && key.id === id)
     if (found !== undefined) return found
   }
-  const message = `No message '${id}' is pending for '${entity}' of '${fleet}', so nothing was discarded. It was received or discarded already, or the id is wrong; \`mandate fleet messages\` lists the ids`
+  const message = `No message '${id}' is pending for '${entity}' of '${fleet}', so nothing was discarded. It was processed or discarded already, or the id is wrong; \`mandate fleet messages\` lists the ids`
   throw coordinationError('CONFIG', message, { option: 'id' })
 }

@@ -73,8 +73,8 @@ export class Shards {
       warn: (entity, error, message) => services.diagnostics.warn({ fleet, entity, err: error }, message),
       unfinished: (name) => {
         // A partition has no work of the user. Its entities report themselves.
-        if (this.#workers.get(name) instanceof Worker)
-          services.userWork.noteCutOff('the work of the shard', fleet + name)
+        const worker = this.#workers.get(name)
+        if (worker instanceof Worker) services.userWork.noteCutOff(worker.kind, fleet + name)
       },
       dormant: (entity, count) => services.diagnostics.emit('dormant', { fleet, entity, count }),
       ended: ({ name, term }) => {
@@ -105,7 +105,9 @@ export class Shards {
     if (this.leads(name)) {
       throw coordinationError(
         'CONFIG',
-        `This process leads the set '${name}' already; call lead() once for each set, and feed() once for each topic`,
+        definition.followsTopic
+          ? `This process has a feed or a set named '${name}' already; call feed() once for each topic`
+          : `This process leads the set '${name}' already; call lead() once for each set`,
         {
           option: 'set',
         },

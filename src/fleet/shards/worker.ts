@@ -2,6 +2,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { isAbortOf, linkedSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
+import type { WorkKind } from '../../base/user-work.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { openShard, type Shard, type ShardTerm } from './shard.js'
 
@@ -34,6 +35,15 @@ export class Worker {
     this.settled = this.#run(work)
   }
 
+  /** The user of a feed has not asked for shards, so its messages do not name them. */
+  get #noun(): 'feed partition' | 'shard' {
+    return this.#term.followsTopic ? 'feed partition' : 'shard'
+  }
+
+  get kind(): WorkKind {
+    return `the work of the ${this.#noun}`
+  }
+
   /** How long `work` has kept failing, in ms, from its first failure to its latest restart; 0 if it has recovered. */
   get failingMs(): number {
     const now = this.#term.reading.services.runtime.monotonicNow()
@@ -44,12 +54,12 @@ export class Worker {
   get problem(): string | undefined {
     const failures = this.#failuresWithoutCommit
     if (failures < 2) return undefined
-    return `The work of the shard '${this.#term.ownership.name}' has failed ${failures} times without committing a batch; fix it, or read smaller batches with maxMessages`
+    return `The work of the ${this.#noun} '${this.#term.ownership.name}' has failed ${failures} times without committing a batch; fix it, or read smaller batches with maxMessages`
   }
 
   /** Aborts `shard.signal` and ends the `shard.read` loops. `shard.send` keeps working until `work` has returned. */
   stop(): void {
-    const message = `The shard '${this.#term.ownership.name}' moves away from this process`
+    const message = `The ${this.#noun} '${this.#term.ownership.name}' moves away from this process`
     this.#moving.abort(coordinationError('CLOSED', message, {}))
   }
 
@@ -57,7 +67,7 @@ export class Worker {
     const { ownership, moving, reading } = this.#term
     const { runtime, diagnostics } = reading.services
     const { signal, unlink } = linkedSignal([ownership.signal, moving])
-    const subject = `The work of the shard '${ownership.name}'`
+    const subject = `The work of the ${this.#noun} '${ownership.name}'`
     while (!signal.aborted) {
       const thrown = await this.#call(work)
       const fields = { fleet: reading.fleet, ...thrown }
@@ -81,12 +91,16 @@ export class Worker {
     const opened = openShard(this.#term)
     try {
       const { services, fleet } = this.#term.reading
-      await services.userWork.track('the work of the shard', fleet + opened.shard.name, work(opened.shard))
+      await services.userWork.track(this.kind, fleet + opened.shard.name, work(opened.shard))
       return undefined
     } catch (err) {
       return { err }
     } finally {
-      const ended = coordinationError('CLOSED', `The work that got the shard '${opened.shard.name}' has ended`, {})
+      const ended = coordinationError(
+        'CLOSED',
+        `The work that got the ${this.#noun} '${opened.shard.name}' has ended`,
+        {},
+      )
       if (await opened.close(ended)) this.#failuresWithoutCommit += 1
     }
   }

@@ -173,7 +173,7 @@ export function stuckText({ attempts, error, ...message }: StuckMessage): string
 
 /** A sentence without its full stop, for people. */
 export function stoppedText(count: number): string {
-  return `Stopped messages: ${count}. They were received or discarded before, and a stale replica has brought them back`
+  return `Stopped messages: ${count}. They were processed or discarded before, and a stale replica has brought them back`
 }
 
 export function dueEntitiesText(entities: readonly DueEntity[]): string {

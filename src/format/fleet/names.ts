@@ -56,7 +56,7 @@ export function parseEntityName(fleet: FleetName, text: string): EntityName {
   if (typeof text === 'string' && text.length <= maxBytesIn(fleet) && usualName.test(text)) return text as EntityName
   const rule = ruleInFleet(fleet, 'entity name', 'entity', typeof text === 'string')
   nameBytes(rule, text)
-  if (text.startsWith('/')) throw nameError(rule, `${shown(text)} begins with a slash, as only shards do`)
+  if (text.startsWith('/')) throw nameError(rule, `${shown(text)} begins with a slash, which is reserved`)
   return text as EntityName
 }
 
@@ -66,11 +66,11 @@ export function parseEntityName(fleet: FleetName, text: string): EntityName {
  * @throws `CONFIG` for a set without a name, or one with which `FLEET//SET/NUMBER` has more than 249 bytes.
  */
 export function shardName(fleet: FleetName, set: string, shard: number): EntityName {
-  nameBytes(ruleInFleet(fleet, 'name of the shard set', 'set'), set)
+  nameBytes(ruleInFleet(fleet, 'name of the topic or set', 'set'), set)
   if (!Number.isInteger(shard) || shard < 0 || shard > maxInt32)
     throw new Error(`A shard has a number, ${shard} is none`)
   const name = `/${set}/${shard}` as EntityName
-  nameBytes(ruleInFleet(fleet, 'shard name', 'set'), name)
+  nameBytes(ruleInFleet(fleet, 'numbered name of the topic or set', 'set'), name)
   return name
 }
 

@@ -98,7 +98,7 @@ export function stateTopic(coordinationTopic: string, fleet: FleetName): string 
     lastTopic = { coordinationTopic, fleet, topic }
     return topic
   }
-  const message = `A durable fleet's name is part of its topic's name, ${JSON.stringify(topic)}; use a-z A-Z 0-9 . _ - and at most 249 characters in all`
+  const message = `The fleet's name is part of its state topic's name, ${JSON.stringify(topic)}; use a-z A-Z 0-9 . _ - and at most 249 characters in all`
   throw coordinationError('CONFIG', message, { option: 'name' })
 }
 

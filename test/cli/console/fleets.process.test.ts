@@ -162,7 +162,7 @@ describeWithChromium('the console', () => {
 
     await page.evaluate("document.querySelector('#fleet-links a').click()")
     await fleet.leave()
-    const isUnserved = `${findings}.join() === 'Durable fleets that are unserved: accounts'`
+    const isUnserved = `${findings}.join() === 'Fleets with stored state that are unserved: accounts'`
     await page.until(isUnserved)
     const later = await chromium.open(await consoleOf(clientOf('later')))
     await later.until(isUnserved)

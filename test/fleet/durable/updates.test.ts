@@ -289,7 +289,7 @@ describe('limits name the entity, and the others go on', () => {
   test('bad options, and a fleet that is not durable', async () => {
     expect(() => pod('a', { initial: {} as never })).toThrow(/durable.initial is an object, wanted a function/)
     expect(() => pod('a', { codec: { encode: String } as never })).toThrow(/durable.codec/)
-    expect(() => pod('a', { fleet: { name: 'my wallets' } })).toThrow(/part of its topic's name/)
+    expect(() => pod('a', { fleet: { name: 'my wallets' } })).toThrow(/part of its state topic's name/)
     const acme = await wallet(await joined('a', { initial: () => 0 as never }))
     const calls = [acme.update(debit(1)), acme.update(debit(1), { id: 7 as never }), acme.update(1 as never)]
     expect(await outcomes(calls)).toEqual(['CONFIG', 'CONFIG', 'CONFIG'])

@@ -64,14 +64,14 @@ describe('a receive that hangs', () => {
     await clock.settle(leader.send(toMany(a, 300, 0)))
     await clock.advance(10_000)
     expect(calls * 900_000).toBeLessThan(140 * 1024 * 1024)
-    expect(a.fleet.health().problem).toMatch(/have been receiving for over a second, so other messages wait/)
+    expect(a.fleet.health().problem).toMatch(/have been processing messages for over a second, so other messages wait/)
   })
 
   test('in `start` counts the bodies that wait for it', async () => {
     const [a, leader] = [await receiving('a', { fleet: { start: forEver } }), await sender()]
     await clock.settle(leader.send(toMany(a, 105, 'x'.repeat(990_000))))
     await clock.advance(5_000)
-    expect(a.fleet.health().problem).toMatch(/have been receiving for over a second, so other messages wait/)
+    expect(a.fleet.health().problem).toMatch(/have been processing messages for over a second, so other messages wait/)
   })
 })
 

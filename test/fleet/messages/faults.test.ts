@@ -126,7 +126,7 @@ describe('a message', () => {
     const a = await receiving('a')
     cluster.append(stateTopic, 2, { records: namesIn(1, 2).map(record) })
     expect(await notesAfter(1_000)).toEqual([])
-    expect(a.warnings).toEqual([expect.stringContaining(`offset 0 of ${stateTopic}-2 is never received`)])
+    expect(a.warnings).toEqual([expect.stringContaining(`offset 0 of ${stateTopic}-2 is never processed`)])
   })
 
   test('of a sender that was idle is placed by the count of a topic that was made again', async () => {

@@ -199,7 +199,7 @@ describe('lead', () => {
     ['shards is 0', ['other', 0, idle]],
     ['shards is "4"', ['other', '4', idle]],
     ['from 1 to 10000', ['other', 1e9, idle]],
-    ['shard set', ['', 1, idle]],
+    ['topic or set', ['', 1, idle]],
     ['work is undefined', ['other', 1]],
     ['singal of', ['other', 1, idle, { singal: 1 }]],
     ["leads the set 'set' already", ['set', 1, idle]],

@@ -51,7 +51,7 @@ describe("an entity's name", () => {
 
   it.each([
     ['', `entity name "" is 0 bytes long; ${limit}`],
-    ['/a', `entity name "/a" begins with a slash, as only shards do; ${limit}`],
+    ['/a', `entity name "/a" begins with a slash, which is reserved; ${limit}`],
     ['ä'.repeat(122), `entity name "${'ä'.repeat(122)}" is 244 bytes long; ${limit}`],
     ['\ud83d', `entity name "\\ud83d" has a lone surrogate, which UTF-8 cannot hold; ${limit}`],
   ])('may not be %j', (text, message) => {

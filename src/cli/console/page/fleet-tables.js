@@ -77,7 +77,7 @@ export function membersContent({ fleet, order }, { members, isUnserved }) {
 export function entitiesContent(query, { total, entities, next, partitions }, named) {
   const { fleet } = query
   const shown = `${entities.length} of ${total.toLocaleString()}`
-  const count = named !== undefined && total === 0 ? '' : `Partitions and shards: ${shown}. `
+  const count = named !== undefined && total === 0 ? '' : `Partitions and other work: ${shown}. `
   const hint =
     named === undefined
       ? `Each entity belongs to one of ${partitions} partitions. Type its whole name to find it.`

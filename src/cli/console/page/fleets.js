@@ -13,7 +13,7 @@ import { linkTo, linkToFleet, shownName } from './text.js'
 const columns = ['State', 'Last heard', 'Owns', 'Weight', 'Address', 'Version', 'Location']
 /** Worst first. A fleet is named under the first that applies. @type {readonly Problem[]} */
 const problems = [
-  { title: 'Durable fleets that are unserved', severity: 'error', applies: (states) => states.length === 0 },
+  { title: 'Fleets with stored state that are unserved', severity: 'error', applies: (states) => states.length === 0 },
   {
     title: 'Fleets without a living member',
     severity: 'error',

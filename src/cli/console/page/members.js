@@ -17,7 +17,7 @@ export function stateOf(member) {
   return member.isSaturated && member.state === 'live' ? 'saturated' : member.state
 }
 
-export const unservedText = 'Unserved: the fleet is durable and has no member, so its messages and timers wait.'
+export const unservedText = 'Unserved: the fleet has stored state and no member, so its messages and timers wait.'
 
 /** Names the work that nobody serves, because its last member is drained. @param {readonly Member[]} members */
 export function unservedIn(members) {
@@ -69,7 +69,9 @@ export function sumsOf(members) {
     ...(isByPartition ? [`Partitions: ${partitions.toLocaleString()}.`] : []),
     ...(isByPartition && owned === partitions
       ? []
-      : [`Entities and shards: ${(owned - partitions).toLocaleString()}.`]),
+      : [
+          `${isByPartition ? 'For feed() or lead()' : 'Entities and shards'}: ${(owned - partitions).toLocaleString()}.`,
+        ]),
     ...(pending === 0 ? [] : [`Pending messages: ${pending.toLocaleString()}${overdue}.`]),
     ...(paused === 0 ? [] : [`Paused entities: ${paused.toLocaleString()}.`]),
     ...(stuck === 0 ? [] : [`Stuck entities: ${stuck.toLocaleString()}.`]),
