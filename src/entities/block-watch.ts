@@ -1,16 +1,17 @@
 /** Tells a lease that was lost to a blocked event loop from one that was lost to an outage of Kafka. */
+import type { ClosableRuntime } from '../base/closable-runtime.js'
 import { inNoCallersContext } from '../base/reentrancy.js'
-import type { Runtime } from '../base/runtime.js'
+import { sleep } from '../base/runtime.js'
 
 export class BlockWatch {
-  readonly #runtime: Runtime
+  readonly #runtime: ClosableRuntime
   readonly #stepMs: number
   readonly #isNeeded: () => boolean
   #blocks = 0
   /** When the timer should fire. Undefined while none is set. */
   #dueAt: number | undefined
 
-  constructor(runtime: Runtime, leaseMs: number, isNeeded: () => boolean) {
+  constructor(runtime: ClosableRuntime, leaseMs: number, isNeeded: () => boolean) {
     this.#runtime = runtime
     this.#stepMs = leaseMs / 4
     this.#isNeeded = isNeeded
@@ -32,10 +33,12 @@ export class BlockWatch {
 
   #setTimer(): void {
     this.#dueAt = this.#runtime.monotonicNow() + this.#stepMs
-    this.#runtime.setTimer(this.#stepMs, () => {
+    const check = (): void => {
       if (this.#isLate) this.#blocks += 1
       this.#dueAt = undefined
       if (this.#isNeeded()) this.#setTimer()
-    })
+    }
+    // The timer outlasts the last call, and must not keep the process alive once the client has closed.
+    sleep(this.#runtime, this.#stepMs, this.#runtime.closed).then(check, () => undefined)
   }
 }

@@ -1,10 +1,10 @@
-/** Neither the listener, nor a connection, nor the deadline of a call keeps a process alive after `close`. */
+/** Neither the listener, nor a connection, nor a timer keeps a process alive after `close`. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { projectRoot } from '../support/project-root.js'
 
-// The deadline of the waiting call is an hour away, so the process cannot exit by outlasting it.
+// The deadline of the waiting call is an hour away, and the lease is long, so the process cannot exit by outlasting a timer.
 const program = `
 import { CoordinationClient } from 'mandate'
 import { defineEntity } from 'mandate/entities'
@@ -18,7 +18,7 @@ const Counter = defineEntity({
   methods: { add: (state) => ++state.count, hang: () => new Promise(() => begin()) },
 })
 const kafka = new MemoryCluster()
-const [owner, caller] = ['owner', 'caller'].map((memberId) => new CoordinationClient({ kafka, memberId }))
+const [owner, caller] = ['owner', 'caller'].map((memberId) => new CoordinationClient({ kafka, memberId, leaseMs: 900_000 }))
 await Counter.serve({ client: owner })
 const counters = Counter.connect({ client: caller })
 const waiting = counters.get('a').hang().catch(({ code }) => code)

@@ -68,5 +68,6 @@ test('it retries an event, and nothing that it prints has a word of the lower le
 
   service.kill()
   expect(await once(service, 'close')).toEqual([0, null])
+  expect(printed).not.toContain('still alive')
   expect(printed).not.toMatch(/durable|shard|receiv|\bupdate|placement/i)
 })
