@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { afterEach } from 'vitest'
-import { Child, compiledProgram, inheritedEnvironment } from '../support/child.js'
+import { Child, inheritedEnvironment } from '../support/child.js'
 import { projectPath } from '../support/project-root.js'
 
 /** How a command line ended, and all it said. */
@@ -107,15 +107,7 @@ export function startMandate(words: readonly string[], { environment, input }: M
 export function startRun(brokers: readonly string[], role: string, words: readonly string[]): Child {
   const end = words.indexOf('--')
   const [flags, told] = end < 0 ? [words, []] : [words.slice(0, end), words.slice(end + 1)]
-  const own = [
-    '--unhandled-rejections=strict',
-    compiledProgram(main),
-    'run',
-    role,
-    '--brokers',
-    brokers.join(','),
-    ...flags,
-  ]
+  const own = ['--unhandled-rejections=strict', program, 'run', role, '--brokers', brokers.join(','), ...flags]
   return Child.run('mandate run', process.execPath, [...own, '--', process.execPath, worker, ...told], {
     // Empty ones count as not set.
     KAFKA_BROKERS: '',
