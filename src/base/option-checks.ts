@@ -32,6 +32,8 @@ export interface CheckerSettings {
   readonly isNested?: boolean
   /** What to do about an unknown name that is near no known one. */
   readonly remedy?: (name: string) => string | undefined
+  /** An option for rare cases, which the error for an unknown name does not offer. */
+  readonly unlisted?: string
   /** The `option` of the error for an unknown name. Default: that name. */
   readonly blames?: string
   /** Whether an unknown name only warns. */
@@ -83,7 +85,8 @@ export function optionChecker<Options>(
 
   function reportUnknown(name: string, warnings: Warnings | undefined): void {
     const errorOf = (): Error => {
-      const { message, option = name } = unknownNameError(name, `the options of ${call}`, names, remedy?.(name))
+      const offered = new Set([...names].filter((known) => known !== settings.unlisted))
+      const { message, option = name } = unknownNameError(name, `the options of ${call}`, offered, remedy?.(name))
       return coordinationError('CONFIG', message, { option: blames ?? option })
     }
     report(errorOf, name, toleratesNames, warnings)

@@ -282,7 +282,7 @@ export function programOf(
 
   const fleet = program
     .command('fleet')
-    .summary('show a fleet, drain its members, move its entities')
+    .summary('inspect and call entities, and operate their fleet')
     .description('Shows and operates a fleet without joining it.')
     .addHelpText('after', '\nExample:\n  mandate fleet show tenants')
   add<FleetShowFlags>(fleet, 'show', {

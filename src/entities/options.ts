@@ -26,8 +26,10 @@ export const checkOptionsOf: OptionChecks<Calls> = {
   define: optionChecker(
     'defineEntity',
     { name: required(aString), ...durableTable, methods: required(anObject), reads: anObject },
-
-    { remedy: (name) => (name === 'durable' ? 'put the options of durable beside name and methods' : undefined) },
+    {
+      unlisted: 'receive',
+      remedy: (name) => (name === 'durable' ? 'put the options of durable beside name and methods' : undefined),
+    },
   ),
   serve: optionChecker('serve', {
     ...connectTable,

@@ -88,7 +88,7 @@ export const checkOptionsOf: OptionChecks<FleetCalls> = {
   discard: optionChecker('fleet.discard', askTable),
   forget: optionChecker('fleet.forget', askTable),
   lead: optionChecker('fleet.lead', { signal }),
-  feed: optionChecker('fleet.feed', {
+  feed: optionChecker('feed', {
     groupId: unchecked,
     from: unchecked,
     maxMessages: unchecked,

@@ -127,7 +127,7 @@ export async function countForMessages(cluster: Cluster, found: FoundTopic, dead
 }
 
 export function unjoinedError(topic: string, cause?: Error): Error {
-  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and start a member of that fleet first, or give its definition to testEntities`
+  const message = `A message was not sent, because the state topic '${topic}' of its fleet is missing or empty; check the fleet's name, and start a process that serves it first, or give its definition to testEntities`
   return coordinationError(
     'TOPIC',
     message,

@@ -70,6 +70,7 @@ test('the usual mistakes', async () => {
     () => defineAccount({ retry: { pausesMs: [] } }),
     () => defineAccount({ retry: { attempts: 3 } }),
     () => defineAccount({ timeoutMS: 1 }),
+    () => defineAccount({ retries: 3 }),
     () => Account.serve({ client, weight: -1 }),
     () => Account.serve({ client }),
     () => accounts.feed('in', skip),

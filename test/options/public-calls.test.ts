@@ -173,7 +173,7 @@ const calls: readonly Call[] = [
   call('EntityDefinition.connect', 'connect', 'secret', (o) => Thing.connect(o), { needs: { client } }),
   call('EntityDefinition.message', 'fleet.message', 'afterMs', (o) => Thing.message('a', o).touch()),
   call('Entities.forget', 'a call', 'signal', (o) => things.forget('a', o)),
-  call('Entities.feed', 'fleet.feed', 'signal', (o) => things.feed('orders', () => [], o)),
+  call('Entities.feed', 'feed', 'signal', (o) => things.feed('orders', () => [], o)),
   call('type Stub', 'a call', 'signal', (o) => things.get('a').touch(undefined, o)),
   call('MethodTurn.postpone', 'turn.postpone', 'afterMs', (o) =>
     entity.update((_, turn) => (turn as MethodTurn).postpone(o)),

@@ -86,7 +86,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Me
     isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member) || isUnable(member),
     wallNow,
   })
-  if (target === undefined) return unserved('no member can take it')
+  if (target === undefined) return unserved('no member can take it; start a process that serves this fleet')
   return { kind: 'member', member: target.member, session: target.session, url: urlOf(view, target.member) }
 }
 
