@@ -147,7 +147,7 @@ const calls: readonly Call[] = [
   ofFleet('backlog', 'timeoutMs', (o) => fleet.backlog(o)),
   ofFleet('discard', 'timeoutMs', (o) => fleet.discard('a', 'id', o)),
   ofFleet('forget', 'timeoutMs', (o) => fleet.forget('a', o)),
-  ofFleet('feed', 'signal', (o) => fleet.feed('orders', () => [], o)),
+  call('Fleet.feed', 'feed', 'signal', (o) => fleet.feed('orders', () => [], o)),
   ofFleet('lead', 'signal', (o) => fleet.lead('set', 1, work, o)),
   ofFleet('describe', 'timeoutMs', (o) => fleet.describe('a', o)),
   ofFleet('history', 'timeoutMs', (o) => fleet.history('a', o)),
