@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import { projectPath } from '../support/project-root.js'
 import { bareEnvironment, program, worker } from './mandate.js'
 
 let broker: DevBroker
@@ -81,7 +82,7 @@ test.skipIf(!mayMakeContainers)('as process 1 it ends although nobody reads its 
   execFileSync('mkfifo', [pipe])
   // Opened for reading and writing: the pipe stays open, and nobody reads it.
   const stuck = openSync(pipe, 'r+')
-  const moduleOf = (name: string): string => JSON.stringify(join(program, '..', name))
+  const moduleOf = (name: string): string => JSON.stringify(projectPath('build/src/cli', name))
   const script = `Promise.all([import(${moduleOf('output/standard-error.js')}), import(${moduleOf('process-end.js')})]).then(
     ([{ writeError }, { endProcess }]) => (writeError('x'.repeat(200000)), endProcess(0)))`
   child = spawn('unshare', ['--pid', '--fork', '--kill-child', process.execPath, '-e', script], {

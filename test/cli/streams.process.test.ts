@@ -13,6 +13,7 @@ import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import type { Child } from '../support/child.js'
 import { rounds } from '../support/form.js'
 import { kafkaAt } from '../support/kafkajs.js'
+import { projectPath } from '../support/project-root.js'
 import {
   allToldMs,
   bareEnvironment,
@@ -145,7 +146,7 @@ describe('standard error that nobody empties', () => {
     execFileSync('mkfifo', [pipe])
     const reader = openSync(pipe, 'r+')
     const target = openSync(pipe, 'w')
-    const path = JSON.stringify(join(program, '..', 'output', 'standard-error.js'))
+    const path = JSON.stringify(projectPath('build/src/cli/output/standard-error.js'))
     const talker = `import(${path}).then(({ writeError }) => { for (let n = 0; n < 5000; n += 1) writeError('x'.repeat(99) + '\\n'); console.log('said') })`
     const child = spawn(process.execPath, ['-e', talker], { stdio: ['ignore', 'pipe', target] })
     closeSync(target)
