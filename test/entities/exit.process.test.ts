@@ -1,4 +1,4 @@
-/** Neither the listener, nor a connection, nor a timer keeps a process alive after `close`. */
+/** A process that serves or calls entities exits after `client.close()`: no listener, connection or timer remains. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-/** What it costs a new process to load the package. */
+/** Measures the CPU time that a new process needs to import an entry of the package. */
 import { execFileSync } from 'node:child_process'
 import type { Measure, Subject } from './measure.js'
 
