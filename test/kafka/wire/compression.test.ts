@@ -76,7 +76,8 @@ describe('the option compression', () => {
     expect(open(compression)).toThrow(expect.objectContaining({ code: 'CONFIG', option: 'compression' }))
   })
 
-  test.runIf(!isSupported('zstd'))('names the Node.js that zstd needs', () => {
-    expect(open('zstd')).toThrow(/22\.15/)
+  test('takes zstd, or names the Node.js that it needs', async () => {
+    if (isSupported('zstd')) await open('zstd')().close()
+    else expect(open('zstd')).toThrow(/22\.15/)
   })
 })

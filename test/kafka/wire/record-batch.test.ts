@@ -274,7 +274,8 @@ describe('decoding', () => {
   })
 
   test('what is kept of a record does not keep the response in memory', () => {
-    const response = Buffer.concat(Array.from({ length: 2000 }, () => encodeBatch(one)))
+    // A small copy keeps Node's pool in memory, whose size depends on the version.
+    const response = Buffer.concat(Array.from({ length: Buffer.poolSize / 4 }, () => encodeBatch(one)))
     const kept = decodeBatches(response)[0]?.records[0]?.value
     expect(kept?.buffer).not.toBe(response.buffer)
     expect(kept?.buffer.byteLength).toBeLessThan(response.length / 10)

@@ -3,6 +3,7 @@ import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { ProducedBatch } from '../../../src/kafka/requests/record-types.js'
+import { isSupported } from '../../../src/kafka/wire/bytes/compression.js'
 import { crc32c } from '../../../src/kafka/wire/bytes/crc32c.js'
 import { decodeBatches, encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { decodeProduced } from '../../../src/testing/dev-broker/produced-batch.js'
@@ -76,7 +77,7 @@ describe('a produced batch', () => {
     ['message format 1', changed((bytes) => void bytes.writeInt8(1, 16)), 43],
     ['snappy', changed((bytes) => void bytes.writeInt16BE(2, attributesAt)), 76],
     ['lz4', changed((bytes) => void bytes.writeInt16BE(3, attributesAt)), 76],
-    ['zstd', changed((bytes) => void bytes.writeInt16BE(4, attributesAt)), 76],
+    ['zstd that is none', changed((bytes) => void bytes.writeInt16BE(4, attributesAt)), isSupported('zstd') ? 87 : 76],
     ['a control batch', changed((bytes) => void bytes.writeInt16BE(0x20, attributesAt)), 87],
     ['gzip that is none', changed((bytes) => void bytes.writeInt16BE(1, attributesAt)), 87],
     ['more records than there are', changed((bytes) => void bytes.writeInt32BE(2, 57)), 87],
