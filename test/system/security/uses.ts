@@ -145,6 +145,10 @@ export const uses: Readonly<Record<string, Use>> = {
   async 'durable member'(client, audit) {
     await audit.client().prepareTopic({ durable: [audit.names.fleet], statePartitions: 1 })
     const fleet = await countOnce(client, audit)
+    {
+      await using handle = await fleet.open('acme')
+      await handle.update((_, turn) => turn.send(record))
+    }
     await fleet.forget('acme')
     await fleet.leave()
   },
@@ -216,7 +220,7 @@ export const uses: Readonly<Record<string, Use>> = {
   },
 
   async 'durable installer'(client, { names }) {
-    const { stateTopics } = await client.prepareTopic({ durable: [names.fleet], statePartitions: 1 })
+    const { stateTopics } = await client.prepareTopic({ notes: true, durable: [names.fleet], statePartitions: 1 })
     expect(stateTopics).toMatchObject([{ partitions: 1 }])
   },
 }
