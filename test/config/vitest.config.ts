@@ -10,6 +10,9 @@ const slowFiles = 'test/**/*.{process,live}.test.ts'
 const measures = 'test/**/*.long.test.ts'
 const setupFiles = ['test/config/property-seed.ts', 'test/config/cpu-time.ts']
 
+/** The long form has about ten times the rounds, so a test may take ten times as long before it counts as hanging. */
+const patience = process.env.MANDATE_TEST_FORM === 'long' ? 10 : 1
+
 const slow = {
   setupFiles,
   globalSetup: [
@@ -18,7 +21,7 @@ const slow = {
     'test/tools/brokers/global-setup.ts',
   ],
   // Only a test that hangs takes so long: a slow machine must not be taken for a fault.
-  testTimeout: 600_000,
+  testTimeout: patience * 600_000,
   hookTimeout: 600_000,
 }
 const onePerCore = { ...slow, maxWorkers: availableParallelism() }
@@ -35,7 +38,7 @@ const projects: readonly TestProjectInlineConfiguration['test'][] = [
     // Loading the sources anew for each file would take half of the time.
     isolate: false,
     maxWorkers: availableParallelism(),
-    testTimeout: 20_000,
+    testTimeout: patience * 20_000,
     hookTimeout: 20_000,
   },
   { name: 'promises', ...waiting, include: [...promises] },

@@ -61,7 +61,7 @@ describeUnless(missingServer(postgresql), 'with PostgreSQL', () => {
     describeWithOwnKafka('and a second one', kind, (second) => {
       const admin = useAdmin(first)
 
-      test(`${accounts} accounts live through a disaster`, { timeout: rounds(600_000, 3_600_000) }, async () => {
+      test(`${accounts} accounts live through a disaster`, async () => {
         const refusals = await startDatabase()
         const [name, topic, feed] = [freshName('accounts'), freshName('state'), freshName('deposits')]
         const source = { brokers: first().bootstrap, name, topic, feed }

@@ -56,7 +56,7 @@ async function leaksOf(
 
 const cycles = ['acquire and resign', 'open and close a client', 'open and close an entity', 'join and leave']
 
-describe('nothing grows', { timeout: rounds(600_000, 3_600_000) }, () => {
+describe('nothing grows', () => {
   test.each([
     ...cycles.map((scenario) => [scenario, 'real', rounds(50, 10_000)] as const),
     ...cycles.map((scenario) => [scenario, 'virtual', rounds(100, 1_000)] as const),

@@ -12,7 +12,7 @@ export function testWorlds(name: string, seedsOf: (world: SimulatedWorld) => num
 
   for (const world of worlds) {
     const runs = seedsOf(world)
-    test(`finds nothing in ${runs} seeds of the world ${world}`, { timeout: 3_600_000 }, async () => {
+    test(`finds nothing in ${runs} seeds of the world ${world}`, async () => {
       const { status, output } = await runSimulation(program, runs, world)
       if (isLongForm) console.log(output)
       expect(output).toContain(`${runs} seed(s), 0 failed`)
