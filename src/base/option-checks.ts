@@ -6,6 +6,7 @@
 import { badValueError, noObjectError, unknownNameError } from './config-errors.js'
 import { type CoordinationError, coordinationError } from './errors.js'
 import { ofType, unchecked, type ValueRule } from './option-rules.js'
+import { similarName } from './similar-name.js'
 
 export type OptionTable<Options> = { readonly [Name in keyof Options]-?: ValueRule }
 
@@ -32,7 +33,7 @@ export interface CheckerSettings {
   readonly isNested?: boolean
   /** What to do about an unknown name that is near no known one. */
   readonly remedy?: (name: string) => string | undefined
-  /** An option for rare cases, which the error for an unknown name does not offer. */
+  /** An option for rare cases, which the error for an unknown name offers only for a misspelling of it. */
   readonly unlisted?: string
   /** The `option` of the error for an unknown name. Default: that name. */
   readonly blames?: string
@@ -85,7 +86,8 @@ export function optionChecker<Options>(
 
   function reportUnknown(name: string, warnings: Warnings | undefined): void {
     const errorOf = (): Error => {
-      const offered = new Set([...names].filter((known) => known !== settings.unlisted))
+      const meant = similarName(name, names)
+      const offered = new Set([...names].filter((known) => known !== settings.unlisted || known === meant))
       const { message, option = name } = unknownNameError(name, `the options of ${call}`, offered, remedy?.(name))
       return coordinationError('CONFIG', message, { option: blames ?? option })
     }

@@ -163,3 +163,8 @@ test('a timer with an undefined delay names that delay', async () => {
 test('a definition with the option durable is told where those options go', () => {
   expect(() => defineAccount({ durable: { timeoutMs: 60_000 } })).toThrow('options of durable beside name and methods')
 })
+
+test('the error for an unknown option offers receive only for a misspelling of it', () => {
+  expect(() => defineAccount({ recieve: () => {} })).toThrow('did you mean receive?')
+  expect(() => defineAccount({ colour: 'red' })).toThrow(/there may be (?!.*receive)/)
+})
