@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
 import { askAnyBroker } from '../../../src/kafka/requests/any-broker.js'
 import { unreachable } from '../../support/scripted-connection.js'
 import { metadataOf, watched, world } from './support.js'
@@ -24,4 +25,26 @@ test('a failure of the only broker asked is the caller’s, at once', async () =
   await runtime.advance(0)
   expect(asked.now().error).toMatchObject({ kind: 'unreachable' })
   expect(runtime.pendingTimers).toBe(0)
+})
+
+test.each([
+  { before: 'slow answers of all brokers', answersMs: [[2_000, 2_000, 2_000]], restMs: 0, patienceMs: 4_000 },
+  { before: 'slow answers long ago', answersMs: [[2_000, 2_000, 2_000]], restMs: 10_000, patienceMs: 500 },
+  { before: 'slow answers, and then a fast one', answersMs: [[2_000, 2_000, 2_000], [10]], restMs: 0, patienceMs: 500 },
+  { before: 'a slow answer of one broker', answersMs: [[2_000, 10]], restMs: 0, patienceMs: 500 },
+])('after $before, the next broker is asked at $patienceMs ms', async ({ answersMs, restMs, patienceMs }) => {
+  const { connection, runtime } = world()
+  const ask = () => watched(askAnyBroker(connection, runtime, request, { expiresAt: runtime.monotonicNow() + 5_000 }))
+  for (const ofQuestion of answersMs) {
+    for (const ms of ofQuestion) connection.next('Metadata', () => sleep(runtime, ms).then(() => metadataOf([])))
+    ask()
+    await runtime.advance(4_000)
+  }
+  await runtime.advance(restMs)
+  connection.next('Metadata', silent)
+  const asked = ask()
+  await runtime.advance(patienceMs - 1)
+  expect(asked.now().state).toBe('pending')
+  await runtime.advance(1)
+  expect(asked.now().value).toEqual(metadataOf([]))
 })
