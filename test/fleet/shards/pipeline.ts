@@ -6,6 +6,7 @@ import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
+import { tell } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { LiveClients } from '../../support/live.js'
@@ -96,9 +97,13 @@ export class Pipeline implements AsyncDisposable {
     return await producer.transaction()
   }
 
-  /** The committed values of the output by its raw log, sorted as numbers. */
-  async copied(): Promise<readonly string[]> {
-    return (await readCommittedLog(this.#brokers, this.output))
+  copied(): Promise<readonly string[]> {
+    return this.valuesOf(this.output)
+  }
+
+  /** The committed values of a topic by its raw log, sorted as numbers. */
+  async valuesOf(topic: string): Promise<readonly string[]> {
+    return (await readCommittedLog(this.#brokers, topic))
       .filter(({ outcome }) => outcome === 'committed' || outcome === 'plain')
       .map(({ value }) => String(value))
       .sort((a, b) => Number(a) - Number(b))
@@ -122,7 +127,7 @@ export class Pipeline implements AsyncDisposable {
   }
 }
 
-/** Writes to the input until the story is over, and expects each value once in the output. */
+/** Writes to the input until the story is over, and expects each of its records once in the output. */
 export async function underLoad(
   pipeline: Pipeline,
   story: (flows: () => Promise<unknown>) => Promise<void>,
@@ -141,6 +146,9 @@ export async function underLoad(
   })
   await Promise.all([told, load()])
   await eventually(() => pipeline.hasNoLag())
-  await flows(written)
-  expect(await pipeline.copied()).toEqual(numbers(written))
+  // When kafkajs repeats a send, it drops the records of a partition whose new leader has already responded to that send.
+  const input = await pipeline.valuesOf(pipeline.input)
+  if (input.length !== written) tell(`kafkajs has acknowledged ${written} records, and stored ${input.length}`)
+  await flows(input.length)
+  expect(await pipeline.copied()).toEqual(input)
 }
