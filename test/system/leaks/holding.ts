@@ -14,7 +14,13 @@ export interface Holding {
 }
 
 /** Compiled code and its statistics lie on the heap too. So each function is compiled once, at its first call. */
-const compilingOnce = ['--no-opt', '--always-sparkplug', '--no-lazy-feedback-allocation', '--no-flush-bytecode']
+const compilingOnce = [
+  '--no-opt',
+  '--no-maglev',
+  '--always-sparkplug',
+  '--no-lazy-feedback-allocation',
+  '--no-flush-bytecode',
+]
 
 /** Options of `node` for a process whose heap is judged. */
 export const gaugedNode: readonly string[] = ['--expose-gc', '--single-threaded', ...compilingOnce]

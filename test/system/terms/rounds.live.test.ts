@@ -40,6 +40,7 @@ async function run(setup: RoundsSetup): Promise<Outcome> {
     nodeArguments: [
       '--expose-gc',
       '--no-opt',
+      '--no-maglev',
       '--no-sparkplug',
       '--no-lazy-feedback-allocation',
       '--no-flush-bytecode',

@@ -5,6 +5,7 @@
  * Started with one argument, a `RoundsSetup` as JSON. It says what it counted as `waited` and `measured` events, each warning of the
  * process as `warning`, closes its clients and ends by itself. With `leak` it keeps something for each round, as a control.
  */
+import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { internalsOf } from '../../../../src/client/internals.js'
 import { CoordinationClient } from '../../../../src/index.js'
@@ -57,6 +58,9 @@ function holding(round: number): Holding {
 }
 
 const shared = new AbortController()
+const { signal } = new AbortController()
+// Newer versions of Node.js set no limit for a signal, and so would never warn.
+setMaxListeners(10, shared.signal, signal)
 const client = clientOf('rounds')
 
 // Frequent renewals of so many roles would take all of a slow machine.
@@ -81,7 +85,6 @@ const listed = await cluster.connection.request('seed', 'work', metadata, cluste
 for (const node of listed.brokers) await cluster.connection.request(node, 'probe', metadata, cluster.deadline(1))
 
 const kept: unknown[] = []
-const signal = new AbortController().signal
 const role = `${topic}.rounds`
 const measured: Holding[] = []
 for (let round = 0; round <= setup.rounds; round += 1) {
