@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
 import { entries } from '../support/entries.js'
+import { patience } from '../support/patience.js'
 import { newestKafkaVersion, oldestKafkaVersion } from '../tools/brokers/versions.js'
 import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
@@ -9,9 +10,6 @@ import { LongestFirst } from './longest-first.js'
 const slowFiles = 'test/**/*.{process,live}.test.ts'
 const measures = 'test/**/*.long.test.ts'
 const setupFiles = ['test/config/property-seed.ts', 'test/config/cpu-time.ts']
-
-/** The long form has about ten times the rounds, so a test may take ten times as long before it counts as hanging. */
-const patience = process.env.MANDATE_TEST_FORM === 'long' ? 10 : 1
 
 const slow = {
   setupFiles,

@@ -9,6 +9,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { patience } from './patience.js'
 import { projectPath } from './project-root.js'
 
 /**
@@ -242,7 +243,7 @@ export class Child {
 }
 
 /** Half of a test's timeout, so that the failure shows what the process wrote. */
-const hangsAfterMs = 300_000
+const hangsAfterMs = patience * 300_000
 
 const live = new Set<ChildProcess>()
 let armed = false

@@ -136,7 +136,7 @@ test('health tells of two troubles at a time, and recovers', async () => {
     fc.asyncProperty(settings, pairs, async (setting, pair) => void (await run(setting, named(pair)))),
     { numRuns: rounds(6, 200), endOnFailure: true },
   )
-}, 900_000)
+})
 
 test('health is never bad in a calm run', async () => {
   await fc.assert(
@@ -147,4 +147,4 @@ test('health is never bad in a calm run', async () => {
     }),
     { numRuns: rounds(3, 30), endOnFailure: true },
   )
-}, 300_000)
+})

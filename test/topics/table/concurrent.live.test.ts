@@ -77,7 +77,7 @@ describe.each(kinds())('on $name', ({ kind }) => {
       expect(won.length).toBeGreaterThanOrEqual(rounds(5, 50) * entities.length)
       const rows = log.filter(({ outcome }) => outcome === 'aborted').length
       tell(`${processes} processes: ${claims.length} claims committed, ${rows} rows aborted`)
-    }, 600_000)
+    })
   })
 })
 
