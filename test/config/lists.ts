@@ -89,6 +89,7 @@ export const computing: readonly string[] = [
 
 /** Each needs all cores. Beside other files it runs out of time, or health is rightly bad. */
 export const alone: readonly string[] = [
+  'test/fleet/balance/real-work.process.test.ts',
   'test/project/examples/webhooks.live.test.ts',
   'test/system/sim/worlds.process.test.ts',
   'test/tools/bench/bench.live.test.ts',
