@@ -29,7 +29,9 @@ export class Program {
     variables: Readonly<Record<string, string>> = {},
   ) {
     const { KAFKA_BROKERS: _named, KAFKA_BOOTSTRAP_SERVERS: _alsoNamed, ...environment } = inheritedEnvironment()
-    this.#process = spawn(process.execPath, [...strictNode, projectPath(path), ...args], {
+    // Examples create their topics with kafkajs, whose timers make newer versions of Node.js warn.
+    const flags = [...strictNode, '--disable-warning=TimeoutNegativeWarning']
+    this.#process = spawn(process.execPath, [...flags, projectPath(path), ...args], {
       cwd: projectRoot,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...environment, ...(brokers && { KAFKA_BROKERS: brokers.join(',') }), ...variables },

@@ -11,13 +11,8 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { Program } from '../../support/program.js'
 import { describeWithBrokers, describeWithKafka } from '../brokers/suites.js'
 
+const demo = 'build/test/tools/demo/main.js'
 const oneRunMs = 600_000
-
-/** With the flag of `npm run demo`: newer versions of Node.js warn of a timer in kafkajs's admin client. */
-function startDemo(brokers: readonly string[] | undefined, args: readonly string[] = []): Program {
-  const variables = { NODE_OPTIONS: '--disable-warning=TimeoutNegativeWarning' }
-  return new Program('build/test/tools/demo/main.js', brokers, args, variables)
-}
 
 /** What a run that holds says, in this order. */
 const story: readonly RegExp[] = [
@@ -98,7 +93,7 @@ const answersOn = /answers? on ([\d.:]+)/
 
 async function expectHeldOnItsOwn(...args: readonly string[]): Promise<number> {
   const startedAt = performance.now()
-  const program = startDemo(undefined, args)
+  const program = new Program(demo, undefined, args)
   try {
     const [, address = ''] = await program.line(answersOn)
     expect(await isListening(address)).toBe(true)
@@ -114,7 +109,7 @@ async function expectHeldOnItsOwn(...args: readonly string[]): Promise<number> {
 }
 
 async function expectEndedByInterruption(...args: readonly string[]): Promise<void> {
-  const program = startDemo(undefined, args)
+  const program = new Program(demo, undefined, args)
   try {
     const [, address = ''] = await program.line(answersOn)
     const pids = await memberPids(program)
@@ -145,7 +140,7 @@ describe('the demo on a dev broker', () => {
   })
 
   test('takes no other argument than --kafka', async () => {
-    const program = startDemo(undefined, ['--kafak'])
+    const program = new Program(demo, undefined, ['--kafak'])
     expect(await program.ended).toBe(1)
     expect(program.lines.at(-1)).toContain("FAILED: Unknown option '--kafak'")
   })
@@ -167,7 +162,7 @@ describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion:
   test(`holds ${inARow} times in a row, and removes its topics`, { timeout: inARow * oneRunMs }, async () => {
     for (let round = 1; round <= inARow; round += 1) {
       const startedAt = performance.now()
-      const program = startDemo(cluster().bootstrap)
+      const program = new Program(demo, cluster().bootstrap)
       try {
         const [, suffix = ''] = await program.line(/compete for 'controller-(\w+)'$/)
         await expectHeld(program)
@@ -180,7 +175,7 @@ describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion:
   })
 
   test('leaves no process behind when it is killed', async () => {
-    const program = startDemo(cluster().bootstrap)
+    const program = new Program(demo, cluster().bootstrap)
     try {
       const pids = await memberPids(program)
       await program.line(/node-\d leads/)
@@ -197,7 +192,7 @@ describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion:
 
 describe('the demo without a Kafka', () => {
   test('says in one line that it could not reach the cluster it was given', async () => {
-    const program = startDemo(['127.0.0.1:1'])
+    const program = new Program(demo, ['127.0.0.1:1'])
     try {
       expect(await program.ended, program.output).toBe(1)
       expect(program.stderr).toBe('')
