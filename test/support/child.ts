@@ -9,7 +9,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { patience } from './patience.js'
+import { hangsAfterMs } from './patience.js'
 import { projectPath } from './project-root.js'
 
 /**
@@ -241,9 +241,6 @@ export class Child {
     return new Error(`${this.#name} (pid ${this.pid}) ${what}${end}${malformed}\n${this.#stderr}`.trimEnd())
   }
 }
-
-/** Half of a test's timeout, so that the failure shows what the process wrote. */
-const hangsAfterMs = patience * 300_000
 
 const live = new Set<ChildProcess>()
 let armed = false

@@ -6,10 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { inheritedEnvironment, strictNode } from './child.js'
+import { hangsAfterMs } from './patience.js'
 import { projectPath, projectRoot } from './project-root.js'
-
-/** Half of a test's timeout, so that the program's output is shown before the test is cut off. */
-const hangsAfterMs = 300_000
 
 export class Program {
   readonly lines: string[] = []
