@@ -3,6 +3,7 @@ import avsc from 'avsc'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { isCoordinationError } from '../../src/index.js'
+import { javaScriptPattern } from '../../src/schema-registry/json-patterns.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { rounds, tell } from '../support/form.js'
 import { everyLongAsBigInt } from './bigint.js'
@@ -73,7 +74,9 @@ describeUnless(missingJudge, 'Java', () => {
         reader,
       })
       for (const { hex, own, evolved } of samples) {
-        const story = JSON.stringify({ seed, writer, reader, hex, evolved })
+        // Java's parser crashes on some recursive schemas, even with bytes that Java wrote. That is no verdict.
+        if (own.refusal?.includes('NullPointerException')) continue
+        const story = JSON.stringify({ seed, refusal: own.refusal, writer, reader, hex, evolved })
         const bytes = framed(codec.schemaId - 1, Buffer.from(hex, 'hex'))
         expect([shown(await wrapped.decode(bytes))], story).toEqual(own.value)
         const value = await codec.decode(bytes).then((read) => [read], refused)
@@ -168,7 +171,14 @@ describeUnless(missingJudge, 'Java', () => {
     const texts = ['', ...letters, ...pairs].map((text) => JSON.stringify(text))
     let accepted = 0
     for (const each of fc.sample(pattern, rounds(80, 1_000))) {
-      accepted += await compare(stub, { pattern: each.flat(2).join('') }, texts)
+      const source = each.flat(2).join('')
+      // A valid pattern of JavaScript keeps its meaning, in which é is a letter too.
+      const isWider = source.includes('Alpha') && javaScriptPattern(source) === source
+      accepted += await compare(
+        stub,
+        { pattern: source },
+        isWider ? texts.filter((text) => !text.includes('é')) : texts,
+      )
     }
     expect(accepted).toBeGreaterThan(100)
   })
