@@ -322,3 +322,9 @@ export function refusalError(api: ApiName, code: number, attempted: Attempted): 
     kafkaCode: code,
   })
 }
+
+/** COORDINATOR_LOAD_IN_PROGRESS. A healthy broker also answers so to the first mint after its start, while it fetches producer ids. */
+export function isCoordinatorLoading(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  return ('kafkaCode' in error && error.kafkaCode === 14) || isCoordinatorLoading(error.cause)
+}

@@ -16,6 +16,7 @@ import { maxInt64 } from '../../format/bytes.js'
 import { compareIncarnations } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
 import { type Deadline, pause } from '../../kafka/requests/deadline.js'
+import { isCoordinatorLoading } from '../../kafka/requests/error-table.js'
 import { transportError } from '../../kafka/requests/failures.js'
 import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
@@ -37,6 +38,8 @@ import { Outage } from './outage.js'
 const withdrawMs = 2_000
 /** A former leader backs off for no more than `backoffMs` gives for this attempt, 160 ms, or it would miss its head start. */
 const maxAttemptOfFormerLeader = 3
+/** How often `tryAcquire` backs off for a coordinator that is loading. That takes a few seconds in all. */
+const maxAttemptsWhileLoading = 8
 
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
@@ -246,7 +249,8 @@ export class Campaign {
         await this.#waitWhileBusy(outcome.lookup)
         return 'again'
       case 'failed':
-        if (this.#isOnePass) throw transportError(outcome.cause)
+        if (this.#isOnePass && (!isCoordinatorLoading(outcome.cause) || this.#failures >= maxAttemptsWhileLoading))
+          throw transportError(outcome.cause)
         await this.#backOff(outcome.cause)
         return 'again'
     }

@@ -51,3 +51,14 @@ test.each(unanswered.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fau
     expect(later).toMatchObject([{ key: registration?.key, value: null }])
   },
 )
+
+test.each(['DescribeTransactions', 'InitProducerId'] as const)(
+  'waits for a coordinator that is loading at %s, but not for ever',
+  async (api) => {
+    const client = newClient()
+    cluster.rule({ api, times: 3 }, { do: 'answer', errorCode: 14 })
+    expect(await clock.settle(client.tryAcquire(role))).toMatchObject({ role })
+    cluster.rule({ api, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 14 })
+    expect(await failure(client.tryAcquire('other'))).toMatchObject({ code: 'TRANSPORT' })
+  },
+)
