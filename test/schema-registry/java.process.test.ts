@@ -74,11 +74,11 @@ describeUnless(missingJudge, 'Java', () => {
         reader,
       })
       for (const { hex, own, evolved } of samples) {
-        // Java's parser crashes on some recursive schemas, even with bytes that Java wrote. That is no verdict.
-        if (own.refusal?.includes('NullPointerException')) continue
         const story = JSON.stringify({ seed, refusal: own.refusal, writer, reader, hex, evolved })
         const bytes = framed(codec.schemaId - 1, Buffer.from(hex, 'hex'))
-        expect([shown(await wrapped.decode(bytes))], story).toEqual(own.value)
+        // Java's parser crashes on some recursive schemas, even with bytes that Java wrote. That is no verdict.
+        if (!own.refusal?.includes('NullPointerException'))
+          expect([shown(await wrapped.decode(bytes))], story).toEqual(own.value)
         const value = await codec.decode(bytes).then((read) => [read], refused)
         expect(shown(value), story).toEqual(evolved.value ?? 'refused')
         counts[value === 'refused' ? 'refused' : 'read']++
