@@ -15,14 +15,17 @@ const slowForMs = 10_000
 const slowAnswers = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
 
 /** While all brokers are slow, a repetition only costs a new connection and delays the questions behind it. */
-function patienceOf(connection: ClusterConnection, now: number): number {
+function patienceOf(connection: ClusterConnection, now: number, expiresAt: number): number {
   const slow = slowAnswers.get(connection)
-  return slow !== undefined && now - slow.at < slowForMs ? 2 * slow.tookMs : firstPatienceMs
+  if (slow === undefined || now - slow.at >= slowForMs) return firstPatienceMs
+  // The broker may have frozen since, so a healthy one must still have time to answer.
+  return Math.max(firstPatienceMs, Math.min(2 * slow.tookMs, expiresAt - now - 2 * firstPatienceMs))
 }
 
-function noteAnswer(connection: ClusterConnection, askedAt: number, at: number): void {
-  if (at - askedAt > firstPatienceMs) slowAnswers.set(connection, { tookMs: at - askedAt, at })
-  else slowAnswers.delete(connection)
+/** A slow answer of the only broker that was asked says nothing about the others. */
+function noteAnswer(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
+  if (tookMs <= firstPatienceMs) slowAnswers.delete(connection)
+  else if (asked > 1) slowAnswers.set(connection, { tookMs, at })
 }
 
 /** The first answer. Only for requests that change nothing. Rejects with a `RequestFailure` when no request is in flight any more. */
@@ -33,16 +36,21 @@ export function askAnyBroker<A extends ApiName>(
   options: RequestOptions,
 ): Promise<ApiResponse<A>> {
   return new Promise((resolve, reject) => {
+    let asked = 0
     let inFlight = 0
+
     let isAnswered = false
-    let patienceMs = patienceOf(connection, runtime.monotonicNow())
+    let patienceMs = patienceOf(connection, runtime.monotonicNow(), options.expiresAt)
     let timer: Timer | undefined
     const ask = (): void => {
       const askedAt = runtime.monotonicNow()
+      asked += 1
       inFlight += 1
+
       connection.request<A>('seed', 'work', request, options).then(
         (response) => {
-          if (!isAnswered) noteAnswer(connection, askedAt, runtime.monotonicNow())
+          const now = runtime.monotonicNow()
+          if (!isAnswered) noteAnswer(connection, now - askedAt, now, asked)
           isAnswered = true
           timer?.cancel()
           resolve(response)

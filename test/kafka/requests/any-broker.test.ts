@@ -29,6 +29,13 @@ test('a failure of the only broker asked is the caller’s, at once', async () =
 
 test.each([
   { before: 'slow answers of all brokers', answersMs: [[2_000, 2_000, 2_000]], restMs: 0, patienceMs: 4_000 },
+  { before: 'a stall of all brokers', answersMs: [[3_000, 3_000, 3_000]], restMs: 0, patienceMs: 4_000 },
+  {
+    before: 'slow answers of all, and then of one',
+    answersMs: [[1_200, 1_200], [2_000], [2_000]],
+    restMs: 0,
+    patienceMs: 500,
+  },
   { before: 'slow answers long ago', answersMs: [[2_000, 2_000, 2_000]], restMs: 10_000, patienceMs: 500 },
   { before: 'slow answers, and then a fast one', answersMs: [[2_000, 2_000, 2_000], [10]], restMs: 0, patienceMs: 500 },
   { before: 'a slow answer of one broker', answersMs: [[2_000, 10]], restMs: 0, patienceMs: 500 },
