@@ -38,8 +38,6 @@ import { Outage } from './outage.js'
 const withdrawMs = 2_000
 /** A former leader backs off for no more than `backoffMs` gives for this attempt, 160 ms, or it would miss its head start. */
 const maxAttemptOfFormerLeader = 3
-/** How often `tryAcquire` backs off for a coordinator that is loading. That takes a few seconds in all. */
-const maxAttemptsWhileLoading = 8
 
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
@@ -57,6 +55,7 @@ export class Campaign {
   #failures = 0
   #busyLookups = 0
   #busySince: number | undefined
+  #loadingSince: number | undefined
   #warnedOfWedge = false
   #saidAt: number
 
@@ -249,11 +248,18 @@ export class Campaign {
         await this.#waitWhileBusy(outcome.lookup)
         return 'again'
       case 'failed':
-        if (this.#isOnePass && (!isCoordinatorLoading(outcome.cause) || this.#failures >= maxAttemptsWhileLoading))
-          throw transportError(outcome.cause)
+        if (this.#isOnePass && !this.#mayWaitOut(outcome.cause)) throw transportError(outcome.cause)
         await this.#backOff(outcome.cause)
         return 'again'
     }
+  }
+
+  /** `tryAcquire` gives a coordinator one request timeout to load, because healthy brokers do that after their start. */
+  #mayWaitOut(failure: unknown): boolean {
+    if (!isCoordinatorLoading(failure)) return false
+    const { runtime, settings } = this.#services
+    this.#loadingSince ??= runtime.monotonicNow()
+    return runtime.monotonicNow() - this.#loadingSince < settings.requestTimeoutMs
   }
 
   #evaluate(): Evaluation {

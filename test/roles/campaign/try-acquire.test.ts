@@ -52,13 +52,17 @@ test.each(unanswered.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fau
   },
 )
 
-test.each(['DescribeTransactions', 'InitProducerId'] as const)(
-  'waits for a coordinator that is loading at %s, but not for ever',
-  async (api) => {
-    const client = newClient()
-    cluster.rule({ api, times: 3 }, { do: 'answer', errorCode: 14 })
-    expect(await clock.settle(client.tryAcquire(role))).toMatchObject({ role })
-    cluster.rule({ api, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 14 })
-    expect(await failure(client.tryAcquire('other'))).toMatchObject({ code: 'TRANSPORT' })
-  },
-)
+test.each([
+  ['DescribeTransactions', 10_000],
+  ['InitProducerId', 10_000],
+  // Each attempt to write the first lease lasts for a lease.
+  ['AddPartitionsToTxn', 70_000],
+] as const)('waits for a coordinator that is loading at %s, for less than %d ms', async (api, longestMs) => {
+  const client = newClient()
+  cluster.rule({ api, times: 3 }, { do: 'answer', errorCode: 14 })
+  expect(await clock.settle(client.tryAcquire(role))).toMatchObject({ role })
+  cluster.rule({ api, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 14 })
+  const startedAt = clock.monotonicNow()
+  expect(await failure(client.tryAcquire('other'))).toMatchObject({ code: 'TRANSPORT' })
+  expect(clock.monotonicNow() - startedAt).toBeLessThan(longestMs)
+})
