@@ -151,12 +151,16 @@ export class Checks {
   sweep({ tick, log, places }: World, winner: Process, swept: readonly MemberId[]): readonly string[] {
     const { memberId } = winner
     const breaches = swept.includes(memberId) ? [`${memberId} sweeps itself`] : []
+    const read = settledIn(log, winner.read)
+
     for (const { process } of places) {
       if (process === undefined || process.wasLate || !swept.includes(process.memberId)) continue
       if (process.phase.at !== 'contending') continue
       const { lease } = process.state
       // A lease under an id that no look names any more is unknown to whoever came after that (I7), and so is who waits for its end.
       if (lease !== undefined && !winner.state.named.has(lease.header.producerId)) continue
+      // A lease that was committed between the winner's read and its mint gives turns that the winner cannot know.
+      if (lease !== undefined && !read.some(({ offset }) => offset === lease.offset)) continue
       const own = evaluate(process.state, selfOf(process), msAt(tick), this.#policy)
       if (own.decision === 'wait' && process.ownRegistration !== undefined && process.read === log.batches.length) {
         breaches.push(`${memberId} sweeps ${process.memberId}, whose turn comes at ${own.until} ms`)
