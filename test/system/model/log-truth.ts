@@ -51,9 +51,8 @@ function settledOf({ batches }: Log): readonly Settled[] {
           other.producerId === batch.producerId &&
           other.producerEpoch >= batch.producerEpoch,
       )
-      const marker = batches[later]
-      const isCommitted = marker?.control === 'commit' && marker.producerEpoch - batch.producerEpoch <= 1
-      settledBy = isCommitted ? later : undefined
+            // As in Kafka, the marker of a later epoch also decides a transaction whose own marker was lost.
+      settledBy = batches[later]?.control === 'commit' ? later : undefined
     }
     if (settledBy === undefined) return []
     const by = settledBy
