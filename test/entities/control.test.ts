@@ -5,7 +5,7 @@ import { defineEntity } from '../../src/entities/define.js'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { partitionOf } from '../../src/fleet/log/partitions.js'
-import { afterDeath } from '../../src/fleet/messages/attempt-rules.js'
+import { afterDeath, afterPostponement } from '../../src/fleet/messages/attempt-rules.js'
 import { commandOutcome, sendCommand } from '../../src/fleet/operate/command.js'
 import { requestDueDiscards } from '../../src/fleet/operate/discard-due.js'
 import { encodeAttempts, noAttempts } from '../../src/format/fleet/attempts.js'
@@ -152,6 +152,28 @@ describe.each([
     expect([runs, await command({ kind: 'retry' })]).toEqual([1, 'retried'])
     await until(() => runs === 2, 200)
   })
+})
+
+test('retryNow ends an earlier pause although another message has run since', async () => {
+  const accounts = await served()
+  let runs = 0
+  const scripts = [
+    script((_, turn) => (runs++ === 0 ? turn.postpone() : undefined)),
+    script((_, turn) => turn.retryNow()),
+    script(() => undefined),
+    script((_, turn) => turn.send(record('woken'))),
+  ]
+  await asBob(accounts, (_, turn) => turn.send(scripts.map((one) => Account.message('bob').run(one))))
+  await clock.advance(500)
+  await clock.settle(accounts.fleet.leave())
+  // A due timer can get ahead of a paused message in the same way.
+  const [key = ''] = leftOver().findLast(([one]) => one.startsWith('/m/')) ?? []
+  const paused = encodeAttempts(afterPostponement(noAttempts, Math.floor(clock.wallNow()) + 3_600_000))
+  cluster.append(stateTopic, bobPlace.partition, { records: [recordOf(paused, key.replace('/m/', '/a/'))] })
+
+  await served(processOf('b'))
+  await clock.advance(5_000)
+  expect([values(), leftOver()]).toEqual([['woken'], []])
 })
 
 test('a message that has ended its process stays held', async () => {

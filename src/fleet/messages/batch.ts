@@ -29,8 +29,10 @@ export interface BatchContext extends LoadingContext {
 
 export interface BatchOwner extends SlotHolder {
   readonly isClosed: boolean
-  /** The inbox's count of `runs` at its last message. */
+  /** The inbox's count of `runs` at its last message, and that message's id. */
   lastRun: number
+  lastRunId: string | undefined
+
   /** Set if the messages are suspects. */
   readonly trial: Trial | undefined
 }
@@ -127,7 +129,8 @@ export class Batch implements Delivery {
     this.#calls += 1
     this.#last = update
     this.#owner.lastRun = ++this.#context.inbox.runs
-    update.messageId = message.id
+    this.#owner.lastRunId = update.messageId = message.id
+
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
     slots.noteBytes(this.#owner, update.stateBytes + (stored?.length ?? 0))
     this.#delete(message, update)

@@ -36,7 +36,7 @@ export interface CommandContext extends LoadingContext, Recipients, Pick<Partiti
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
 }
 
-export interface CommandedMailbox extends Pick<BatchOwner, 'isClosed' | 'lastRun'> {
+export interface CommandedMailbox extends Pick<BatchOwner, 'isClosed' | 'lastRun' | 'lastRunId'> {
   readonly entity: EntityName
   /** The message that has last failed or was postponed. It may have no record of attempts. */
   readonly waiting: MessageKey | undefined
@@ -57,6 +57,8 @@ export async function carryOutCommands(context: CommandContext, mailbox: Command
   const all = await Promise.all(inbox.commands.of(mailbox.entity).map((key) => find(context, key)))
   const tombstones: GuardedMessage[] = []
   let woken: CommandOutcome | undefined
+  let othersWoken: CommandOutcome | undefined
+
   for (const found of all.filter((one) => one !== undefined)) {
     if (mailbox.isClosed) return
     const { key, command } = found
@@ -64,9 +66,9 @@ export async function carryOutCommands(context: CommandContext, mailbox: Command
     if (command === undefined) outcome = 'refused'
     else if (command.kind !== 'wake' && found.hasLapsed()) outcome = 'lapsed'
     else if (command.kind === 'set') outcome = await replaceState(context, found, command)
-    // The pause is that of a run after the method.
+    // A run after the method keeps its own pause. A timer may have got ahead of a message that paused earlier.
     else if (command.kind === 'wake' && mailbox.lastRun > (command.term === String(term.term) ? command.runs : 0))
-      outcome = 'not-paused'
+      outcome = othersWoken ??= await endPause(context, mailbox, mailbox.lastRunId)
     else outcome = woken ??= await endPause(context, mailbox)
     if (outcome !== 'replaced') tombstones.push(commandTombstone(key, outcome))
   }
@@ -88,13 +90,15 @@ async function find(
 async function endPause(
   { store, partition, inbox, attempts: log, membership }: CommandContext,
   mailbox: CommandedMailbox,
+  sparedId?: string,
 ): Promise<CommandOutcome> {
   // At a new owner, the paused message may not have reached its mailbox yet.
   await store.readPast(partition, (key) => keyKind(key) === 'attempts')
-  const { entity, waiting } = mailbox
+  const waiting = mailbox.waiting?.id === sparedId ? undefined : mailbox.waiting
+
   const messages = inbox
-    .attemptedOf(entity)
-    .filter(({ id }) => id !== waiting?.id)
+    .attemptedOf(mailbox.entity)
+    .filter(({ id }) => id !== waiting?.id && id !== sparedId)
     .concat(waiting ?? [])
   if (!mailbox.isClosed) await log.load(messages)
   let outcome: CommandOutcome = waiting === undefined ? 'not-paused' : 'retried'

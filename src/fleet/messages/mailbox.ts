@@ -69,6 +69,8 @@ export class Mailbox implements BatchOwner {
   isWriting = false
   isClosed = false
   lastRun = 0
+  lastRunId: string | undefined
+
   readonly #context: MailboxContext
   readonly #due: DueMessages
   /** Set during an attempt: when it began, by the brokers' clock. */
