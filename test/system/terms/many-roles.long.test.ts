@@ -27,8 +27,8 @@ import { WireConnection, WireWriter } from '../../support/wire.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import type { Cost, ManyRolesSetup } from './programs/many-roles.js'
 
-/** Per client and broker: the long poll, the work and the mints; and one to the broker of the list that was asked first. */
-const maxSockets = 4
+/** The channels `poll`, `work` and `mint`, the seed's, and `probe`, which opens once a step has taken a second. */
+const maxSockets = 5
 const partitions = 16
 /** Renewed every second, and long enough that a busy machine ends no term: what starves shows by `longestUnrenewedMs`. */
 const oftenRenewed = { leaseMs: 12_000, renewIntervalMs: 1_000, requestTimeoutMs: 12_000 }
@@ -156,10 +156,10 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       )
       tell(
         `${name}: all ${count} led again ${allLedMs.toFixed(0)} ms after kill -9 with a lease of ${timing.leaseMs} ms, event loop p99 ${took.loopDelayP99Ms.toFixed(0)} ms, ${took.loopDelayMaxMs.toFixed(0)} ms at most; ` +
-          `epochs a role rose by 2 in ${mints.filter((mint) => mint === 2).length} and by 3 in ${mints.filter((mint) => mint === 3).length}`,
+          `epochs a role rose by 1 in ${mints.filter((mint) => mint === 1).length} and by 3 in ${mints.filter((mint) => mint === 3).length}`,
       )
-      // One more where the first was killed in mid-renewal: the broker aborts that transaction one epoch up.
-      expect(mints.filter((mint) => mint !== 2 && mint !== 3)).toEqual([])
+      // Where the first was killed in mid-renewal, the abort raises the epoch too, and a second mint is needed.
+      expect(mints.filter((mint) => mint !== 1 && mint !== 3)).toEqual([])
       expect(took.led).toBe(count)
       expect(allLedMs, 'not one stagger after the other').toBeLessThan(timing.leaseMs + rounds(40_000, 100_000))
       expect(took.loopDelayP99Ms).toBeLessThan(200)
