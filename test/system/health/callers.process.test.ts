@@ -24,15 +24,20 @@ const settings = fc.record({
 
 class Judge {
   readonly service: Service
-  /** Failures of a lease that no health told of. */
+  /** Lasting failures that no health told of. */
   readonly untold = new Set<string>()
   /** What health said of the others. */
   readonly told = new Set<string>()
   readonly failing = new Set<string>()
+  /** A second trouble can move a caller's failures to another process or kind of call, which counts its own lease. */
+  readonly #toldAfterMs: number
   #isOver = false
+
   #healedAt = Number.POSITIVE_INFINITY
 
-  constructor({ seed, leaseMs }: Setting) {
+  constructor({ seed, leaseMs }: Setting, troubleCount = 1) {
+    this.#toldAfterMs = troubleCount * leaseMs
+
     this.service = new Service(seed, leaseMs)
   }
 
@@ -67,7 +72,6 @@ class Judge {
   }
 
   async #keepCalling({ name, process, call }: Caller, pauseMs: number): Promise<void> {
-    const { leaseMs } = this.service
     let run: { readonly since: number; readonly restarts: number; readonly path: Set<ProcessName> } | undefined
     while (!this.#isOver) {
       const calledAt = clock.monotonicNow()
@@ -83,7 +87,7 @@ class Judge {
         if (error instanceof AnsweredWithError) for (const member of memberIds) run.path.add(member)
         // A call that was in flight when the trouble ended may time out after others have succeeded again.
         const spansHealing = calledAt < this.#healedAt && this.#healedAt < clock.monotonicNow()
-        if (!spansHealing && clock.monotonicNow() - run.since >= leaseMs) {
+        if (!spansHealing && clock.monotonicNow() - run.since >= this.#toldAfterMs) {
           const problems = [...run.path]
             .flatMap((one) => this.service.problemsOf(one))
             .filter((problem) => problem !== '')
@@ -97,7 +101,7 @@ class Judge {
 }
 
 async function run(setting: Setting, chosen: readonly Trouble[]): Promise<Judge> {
-  const judge = new Judge(setting)
+  const judge = new Judge(setting, chosen.length)
   const { leaseMs } = judge.service
   await judge.begin(setting)
   await judge.staysCalm(3_000)
@@ -125,7 +129,6 @@ test.each(troubles.map((trouble, index) => ({ ...trouble, index })))(
       expect([...told], JSON.stringify(setting)).toContainEqual(expect.stringMatching(trouble.says))
     }
   },
-  300_000,
 )
 
 test('health tells of two troubles at a time, and recovers', async () => {

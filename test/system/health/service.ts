@@ -122,7 +122,7 @@ export class Service {
       { name: 'another tenant', process: 'gateway', call: () => this.#fetch('globex') },
       { name: 'new tenants', process: 'gateway', call: () => this.#fetch(`new-${this.#names++}`) },
       { name: 'sends', process: 'leader', call: () => this.#send() },
-      { name: 'runs', process: 'job', call: async () => this.#checkRun() },
+      { name: 'runs', process: 'job', call: () => this.#checkRun() },
       { name: 'heartbeats', process: 'store', call: heartbeat },
     ]
   }
@@ -147,8 +147,11 @@ export class Service {
     this.#ranAt = clock.monotonicNow()
   }
 
-  #checkRun(): void {
-    if (clock.monotonicNow() - this.#ranAt > 2 * jobPeriodMs) throw new Error('the job has not run')
+  async #checkRun(): Promise<void> {
+    const isLate = (): boolean => clock.monotonicNow() - this.#ranAt > 2 * jobPeriodMs
+    // A job that has just won its role back is healthy before its next run.
+    if (isLate() && this.problemsOf('job').length === 0) await sleep(clock, 2 * jobPeriodMs)
+    if (isLate()) throw new Error('the job has not run')
   }
 
   async #fetch(entity: string): Promise<void> {
