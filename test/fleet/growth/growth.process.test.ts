@@ -1,7 +1,7 @@
 /** Each scenario runs with n and with 10 n entities. Ten times the work may cost ten times the CPU, but no longer turn. */
 
 import { expect, test } from 'vitest'
-import { isLongForm, tell } from '../../support/form.js'
+import { isLongForm } from '../../support/form.js'
 import { Program } from '../../support/program.js'
 import type { Figures, Scenario } from './programs/scenario.js'
 
@@ -45,8 +45,5 @@ test.each(Object.keys(outcomes) as Scenario[])('%s', async (scenario) => {
   outcomes[scenario](large, whole)
   expect(whole.cpuMs / tenth.cpuMs).toBeLessThan(mostCpuRatio)
   expect(whole.callsInTurn / tenth.callsInTurn).toBeLessThan(3)
-  tell(
-    `${scenario}: the longest turn took ${whole.stallMs.toFixed(0)} ms, and ${whole.ownStallMs.toFixed(0)} ms without collections`,
-  )
-  if (isLongForm) expect(whole.ownStallMs).toBeLessThan(100)
+  if (isLongForm) expect(whole.stallMs).toBeLessThan(100)
 })

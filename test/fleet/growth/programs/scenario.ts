@@ -1,6 +1,5 @@
 /** Runs one scenario with a given number of entities, on virtual time, and prints its `Figures` as JSON. */
 import { existsSync, readFileSync } from 'node:fs'
-import { GCProfiler } from 'node:v8'
 import { Fleet, type FleetOptions } from '../../../../src/fleet/index.js'
 import { decodeEntityRow } from '../../../../src/format/fleet/entity.js'
 import { decodeFleetKey } from '../../../../src/format/fleet/key.js'
@@ -24,9 +23,6 @@ export interface Figures {
   readonly cpuMs: number
   /** The most CPU time that one turn of the event loop took. */
   readonly stallMs: number
-  /** The same without the pauses of the garbage collector, whose heap also holds the cluster's logs. */
-  readonly ownStallMs: number
-
   /** The most calls of `start`, `finish` and the clock in one turn. Unlike times, it is the same on every machine. */
   readonly callsInTurn: number
   readonly virtualMs: number
@@ -187,17 +183,11 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
 
 async function measure(run: () => Promise<unknown>) {
   const began = { cpuMs: cpuMs(), virtualMs: clock.monotonicNow() }
-  const most = { stallMs: 0, ownStallMs: 0, callsInTurn: 0 }
-  const collector = new GCProfiler()
-  collector.start()
+  const most = { stallMs: 0, callsInTurn: 0 }
   let last = began.cpuMs
   const turn = (): void => {
     const now = cpuMs()
-    const pausedMs = collector.stop().statistics.reduce((sum, { cost }) => sum + cost / 1_000, 0)
-    collector.start()
     most.stallMs = Math.max(most.stallMs, now - last)
-    most.ownStallMs = Math.max(most.ownStallMs, now - last - pausedMs)
-
     most.callsInTurn = Math.max(most.callsInTurn, counted.calls)
     last = now
     counted.calls = 0
@@ -209,7 +199,6 @@ async function measure(run: () => Promise<unknown>) {
   clearImmediate(next)
   turn()
   clearImmediate(next)
-  collector.stop()
   return { ...most, cpuMs: last - began.cpuMs, virtualMs: clock.monotonicNow() - began.virtualMs }
 }
 
