@@ -22,22 +22,25 @@ const settings = fc.record({
   pauseMs: fc.integer({ min: 1_000, max: 2_500 }),
 })
 
+/** The failures of one caller since its last success. */
+interface Failures {
+  /** When the first one came at each step. Health counts a lease for each step, because other processes see the others. */
+  readonly sinceByStep: Map<string, number>
+  readonly restarts: number
+  readonly path: Set<ProcessName>
+}
+
 class Judge {
   readonly service: Service
-  /** Lasting failures that no health told of. */
+  /** Failures of a lease that no health told of. */
   readonly untold = new Set<string>()
   /** What health said of the others. */
   readonly told = new Set<string>()
   readonly failing = new Set<string>()
-  /** A second trouble can move a caller's failures to another process or kind of call, which counts its own lease. */
-  readonly #toldAfterMs: number
   #isOver = false
-
   #healedAt = Number.POSITIVE_INFINITY
 
-  constructor({ seed, leaseMs }: Setting, troubleCount = 1) {
-    this.#toldAfterMs = troubleCount * leaseMs
-
+  constructor({ seed, leaseMs }: Setting) {
     this.service = new Service(seed, leaseMs)
   }
 
@@ -72,7 +75,8 @@ class Judge {
   }
 
   async #keepCalling({ name, process, call }: Caller, pauseMs: number): Promise<void> {
-    let run: { readonly since: number; readonly restarts: number; readonly path: Set<ProcessName> } | undefined
+    const { leaseMs } = this.service
+    let run: Failures | undefined
     while (!this.#isOver) {
       const calledAt = clock.monotonicNow()
       try {
@@ -83,11 +87,14 @@ class Judge {
         this.failing.add(name)
         // A new process knows nothing of earlier failures.
         const { restarts } = this.service
-        if (run?.restarts !== restarts) run = { since: clock.monotonicNow(), restarts, path: new Set([process]) }
+        if (run?.restarts !== restarts) run = { sinceByStep: new Map(), restarts, path: new Set([process]) }
         if (error instanceof AnsweredWithError) for (const member of memberIds) run.path.add(member)
+        const step = error instanceof AnsweredWithError ? error.message : process
+        const since = run.sinceByStep.get(step) ?? clock.monotonicNow()
+        run.sinceByStep.set(step, since)
         // A call that was in flight when the trouble ended may time out after others have succeeded again.
         const spansHealing = calledAt < this.#healedAt && this.#healedAt < clock.monotonicNow()
-        if (!spansHealing && clock.monotonicNow() - run.since >= this.#toldAfterMs) {
+        if (!spansHealing && clock.monotonicNow() - since >= leaseMs) {
           const problems = [...run.path]
             .flatMap((one) => this.service.problemsOf(one))
             .filter((problem) => problem !== '')
@@ -101,7 +108,7 @@ class Judge {
 }
 
 async function run(setting: Setting, chosen: readonly Trouble[]): Promise<Judge> {
-  const judge = new Judge(setting, chosen.length)
+  const judge = new Judge(setting)
   const { leaseMs } = judge.service
   await judge.begin(setting)
   await judge.staysCalm(3_000)

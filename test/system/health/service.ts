@@ -31,7 +31,7 @@ export interface Caller {
   call(): Promise<unknown>
 }
 
-/** The member has answered with an error, so its health has to tell, and not the gateway's. */
+/** The member has answered with an error, so its health has to tell, and not the gateway's. The message is its code. */
 export class AnsweredWithError extends Error {}
 
 const ignore = (): void => undefined
@@ -175,9 +175,9 @@ export class Service {
     try {
       await this.#write(name, url.pathname.slice(1), signal ?? undefined)
       return new Response(null)
-    } catch {
+    } catch (error) {
       signal?.throwIfAborted()
-      return new Response(null, { status: 500 })
+      return new Response(null, { status: 500, statusText: String(Object(error).code) })
     }
   }
 
