@@ -260,7 +260,10 @@ export class Challenge {
         () => ({ expiresAt: deadline.expiresAt }),
         (pair) => !needsSecondMint(state.lease, lookup, pair),
       )
+      // A mint that an outage has held up shows that outage, also if it has lost a race afterwards.
+      if ((minted.kind === 'busy' || minted.kind === 'overtaken') && this.#view.mustYield(beganAt)) return yielded
       if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
+
       if (minted.kind === 'failed') return minted
       if (minted.kind === 'overtaken') return { kind: 'over', reason: 'somebody else minted at the same time' }
       const { pair } = minted

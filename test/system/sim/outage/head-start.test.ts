@@ -44,24 +44,29 @@ function world() {
     join('standby', standby)
     await clock.advance(2_000)
   }
-  return { clock, terms, start }
+  return { clock, cluster, terms, start }
 }
 
-test('a stall without an error gives the former leader its head start', async () => {
-  const { clock, terms, start } = world()
-  let endsAt = 0
-  const stalling =
-    (lateMs: number): Relay =>
-    async (api, send) => {
-      const leftMs = endsAt + lateMs - clock.monotonicNow()
-      if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
-      return send()
-    }
-  await start(stalling(300), stalling(0))
-  endsAt = clock.monotonicNow() + 3_300
-  await clock.advance(15_000)
-  expect(terms).toEqual(['old', 'old'])
-})
+test.each(['succeeds', 'is refused as busy'])(
+  'a stalled mint that %s gives the former leader its head start',
+  async (end) => {
+    const { clock, cluster, terms, start } = world()
+    let endsAt = 0
+    const stalling =
+      (lateMs: number): Relay =>
+      async (api, send) => {
+        const leftMs = endsAt + lateMs - clock.monotonicNow()
+        if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
+        return send()
+      }
+    await start(stalling(300), stalling(0))
+    endsAt = clock.monotonicNow() + 3_300
+    if (end !== 'succeeds') cluster.rule({ api: 'InitProducerId', times: 1 }, { do: 'answer', errorCode: 51 })
+
+    await clock.advance(15_000)
+    expect(terms).toEqual(['old', 'old'])
+  },
+)
 
 test('a distant standby yields once to a former leader that registers and cannot commit', async () => {
   const { clock, terms, start } = world()
