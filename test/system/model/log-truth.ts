@@ -51,7 +51,7 @@ function settledOf({ batches }: Log): readonly Settled[] {
           other.producerId === batch.producerId &&
           other.producerEpoch >= batch.producerEpoch,
       )
-            // As in Kafka, the marker of a later epoch also decides a transaction whose own marker was lost.
+      // As in Kafka, the marker of a later epoch also decides a transaction whose own marker was lost.
       settledBy = batches[later]?.control === 'commit' ? later : undefined
     }
     if (settledBy === undefined) return []
