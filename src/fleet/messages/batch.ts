@@ -32,7 +32,6 @@ export interface BatchOwner extends SlotHolder {
   /** The inbox's count of `runs` at its last message, and that message's id. */
   lastRun: number
   lastRunId: string | undefined
-
   /** Set if the messages are suspects. */
   readonly trial: Trial | undefined
 }
@@ -130,7 +129,6 @@ export class Batch implements Delivery {
     this.#last = update
     this.#owner.lastRun = ++this.#context.inbox.runs
     this.#owner.lastRunId = update.messageId = message.id
-
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
     slots.noteBytes(this.#owner, update.stateBytes + (stored?.length ?? 0))
     this.#delete(message, update)

@@ -58,7 +58,6 @@ export async function carryOutCommands(context: CommandContext, mailbox: Command
   const tombstones: GuardedMessage[] = []
   let woken: CommandOutcome | undefined
   let othersWoken: CommandOutcome | undefined
-
   for (const found of all.filter((one) => one !== undefined)) {
     if (mailbox.isClosed) return
     const { key, command } = found
@@ -95,7 +94,6 @@ async function endPause(
   // At a new owner, the paused message may not have reached its mailbox yet.
   await store.readPast(partition, (key) => keyKind(key) === 'attempts')
   const waiting = mailbox.waiting?.id === sparedId ? undefined : mailbox.waiting
-
   const messages = inbox
     .attemptedOf(mailbox.entity)
     .filter(({ id }) => id !== waiting?.id && id !== sparedId)

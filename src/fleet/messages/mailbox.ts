@@ -70,7 +70,6 @@ export class Mailbox implements BatchOwner {
   isClosed = false
   lastRun = 0
   lastRunId: string | undefined
-
   readonly #context: MailboxContext
   readonly #due: DueMessages
   /** Set during an attempt: when it began, by the brokers' clock. */

@@ -38,7 +38,6 @@ export function askAnyBroker<A extends ApiName>(
   return new Promise((resolve, reject) => {
     let asked = 0
     let inFlight = 0
-
     let isAnswered = false
     let patienceMs = patienceOf(connection, runtime.monotonicNow(), options.expiresAt)
     let timer: Timer | undefined
@@ -46,7 +45,6 @@ export function askAnyBroker<A extends ApiName>(
       const askedAt = runtime.monotonicNow()
       asked += 1
       inFlight += 1
-
       connection.request<A>('seed', 'work', request, options).then(
         (response) => {
           const now = runtime.monotonicNow()

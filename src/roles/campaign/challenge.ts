@@ -263,7 +263,6 @@ export class Challenge {
       // A mint that an outage has held up shows that outage, also if it has lost a race afterwards.
       if ((minted.kind === 'busy' || minted.kind === 'overtaken') && this.#view.mustYield(beganAt)) return yielded
       if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
-
       if (minted.kind === 'failed') return minted
       if (minted.kind === 'overtaken') return { kind: 'over', reason: 'somebody else minted at the same time' }
       const { pair } = minted

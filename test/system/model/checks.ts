@@ -152,7 +152,6 @@ export class Checks {
     const { memberId } = winner
     const breaches = swept.includes(memberId) ? [`${memberId} sweeps itself`] : []
     const read = settledIn(log, winner.read)
-
     for (const { process } of places) {
       if (process === undefined || process.wasLate || !swept.includes(process.memberId)) continue
       if (process.phase.at !== 'contending') continue

@@ -62,7 +62,6 @@ test.each(['succeeds', 'is refused as busy'])(
     await start(stalling(300), stalling(0))
     endsAt = clock.monotonicNow() + 3_300
     if (end !== 'succeeds') cluster.rule({ api: 'InitProducerId', times: 1 }, { do: 'answer', errorCode: 51 })
-
     await clock.advance(15_000)
     expect(terms).toEqual(['old', 'old'])
   },
