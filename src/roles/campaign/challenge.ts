@@ -367,8 +367,10 @@ export class Challenge {
       rememberEndedToken(memory, role, token)
       if (isCoordinationError(error, 'SUPERSEDED')) throw error
       if (error instanceof TransactionFailure) {
-        if (error.reason.kind === 'fenced')
+        if (error.reason.kind === 'fenced') {
+          if (this.#view.mustYield(succession.beganAt)) return yielded
           return { kind: 'over', reason: 'somebody else minted before the first lease' }
+        }
         if (error.reason.kind === 'commit-unknown') return { kind: 'failed', cause: error }
       }
       await transaction.end(false, deadline).catch(() => undefined)

@@ -47,25 +47,26 @@ function world() {
   return { clock, cluster, terms, start }
 }
 
-test.each(['succeeds', 'is refused as busy'])(
-  'a stalled mint that %s gives the former leader its head start',
-  async (end) => {
-    const { clock, cluster, terms, start } = world()
-    let endsAt = 0
-    const stalling =
-      (lateMs: number): Relay =>
-      async (api, send) => {
-        const leftMs = endsAt + lateMs - clock.monotonicNow()
-        if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
-        return send()
-      }
-    await start(stalling(300), stalling(0))
-    endsAt = clock.monotonicNow() + 3_300
-    if (end !== 'succeeds') cluster.rule({ api: 'InitProducerId', times: 1 }, { do: 'answer', errorCode: 51 })
-    await clock.advance(15_000)
-    expect(terms).toEqual(['old', 'old'])
-  },
-)
+test.each([
+  ['succeeds', undefined],
+  ['is refused as busy', { api: 'InitProducerId', errorCode: 51 }],
+  ['is fenced before its first lease', { api: 'AddPartitionsToTxn', errorCode: 90 }],
+] as const)('a stalled mint that %s gives the former leader its head start', async (_, refusal) => {
+  const { clock, cluster, terms, start } = world()
+  let endsAt = 0
+  const stalling =
+    (lateMs: number): Relay =>
+    async (api, send) => {
+      const leftMs = endsAt + lateMs - clock.monotonicNow()
+      if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
+      return send()
+    }
+  await start(stalling(300), stalling(0))
+  endsAt = clock.monotonicNow() + 3_300
+  if (refusal) cluster.rule({ api: refusal.api, times: 1 }, { do: 'answer', errorCode: refusal.errorCode })
+  await clock.advance(15_000)
+  expect(terms).toEqual(['old', 'old'])
+})
 
 test('a distant standby yields once to a former leader that registers and cannot commit', async () => {
   const { clock, terms, start } = world()
