@@ -31,8 +31,9 @@ export interface Caller {
   call(): Promise<unknown>
 }
 
-/** The member has answered with an error, so its health has to tell, and not the gateway's. The message is its code. */
+/** The member has answered with an error, so its health has to tell, and not the gateway's. The message is the step that failed. */
 export class AnsweredWithError extends Error {}
+class SendFailed extends Error {}
 
 const ignore = (): void => undefined
 const jobPeriodMs = 1_000
@@ -177,18 +178,20 @@ export class Service {
       return new Response(null)
     } catch (error) {
       signal?.throwIfAborted()
-      return new Response(null, { status: 500, statusText: String(Object(error).code) })
+      return new Response(null, { status: 500, statusText: error instanceof SendFailed ? 'send' : 'open' })
     }
   }
 
   /** As `forward` would, a member passes the call on to the owner that `open` names. */
   async #write(name: ProcessName, entity: string, signal: AbortSignal | undefined, hops = 0): Promise<void> {
+    let isOpen = false
     try {
       const handle = await this.process(name).fleet.open(entity, { signal })
+      isOpen = true
       await handle.send({ topic: 'orders', messages: [{ value: entity }] }).finally(() => void handle.close())
     } catch (error) {
       const owner = memberIds.find((id) => this.ids[id] === Object(error).owner)
-      if (owner === undefined || hops > 1) throw error
+      if (owner === undefined || hops > 1) throw isOpen ? new SendFailed() : error
       await this.#write(owner, entity, signal, hops + 1)
     }
   }
