@@ -62,9 +62,24 @@ export const callsRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-export const lastRelease: Release = callsRelease
+/** The first release of batches of calls, postponements and feeds' offsets in backups. */
+export const batchesRelease: Release = {
+  version: '0.7.0',
+  commit: '31f30828190d35876d87117d7219b679a82e8bfb',
+  memberProgram: 'test/support/programs/member',
+}
 
-const releases = [firstRelease, fleetRelease, durableRelease, messagesRelease, timersRelease, callsRelease]
+export const lastRelease: Release = batchesRelease
+
+const releases = [
+  firstRelease,
+  fleetRelease,
+  durableRelease,
+  messagesRelease,
+  timersRelease,
+  callsRelease,
+  batchesRelease,
+]
 
 /** This release and all later ones. */
 export function releasesSince(release: Release): readonly Release[] {
