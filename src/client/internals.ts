@@ -60,7 +60,7 @@ export {
   storeInHead,
   type TopicHead,
 } from '../topics/state-layout.js'
-export { fleetTopicSpec, stateTopicSpec } from '../topics/topic-specs.js'
+export { fleetTopicSpec, noBrokerTimeError, stateTopicSpec } from '../topics/topic-specs.js'
 export { bytesText } from '../verify/growth-findings.js'
 export { type ProofReport, type ProveOptions, prove, scratchNames } from '../verify/prove.js'
 export { type ClientInternals, type FleetStats, internalsOf, type MessageStats } from './shared-parts.js'

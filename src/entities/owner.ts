@@ -85,9 +85,10 @@ export class Owner {
     return this.#participation.isActive
   }
 
-  /** The brokers' time, or the best guess of a process that is no member. */
+  /** The brokers' time, or the best guess of a process that does not know it. */
   get now(): number {
-    return Math.ceil(this.#participation.parts?.member.latestBrokerNow() ?? this.#services.runtime.wallNow())
+    const now = this.#participation.parts?.member.latestBrokerNow() ?? Number.NaN
+    return Math.ceil(Number.isFinite(now) ? now : this.#services.runtime.wallNow())
   }
 
   serves(entity: EntityName): boolean {
@@ -97,6 +98,9 @@ export class Owner {
   /** Returns the argument of `withdraw`, unless it has called `done` at once. */
   begin(request: CallRequest, done: Done, isRemote: boolean): Work | undefined {
     const { now } = this
+    const { timeError } = this.#participation
+    if (timeError)
+      return void done(request.isInDoubt ? { outcome: 'retry', why: timeError.message } : failed(timeError))
     if (!isInTime(request.deadline, now, this.#host.behaviour.settings.idMs)) return void done(late)
     const known = isRemote ? this.#remote.get(request.call) : undefined
     if (known !== undefined) return join(known, request, done)

@@ -3,10 +3,10 @@
  * `join` makes another.
  */
 
-import { coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
+import { type CoordinationError, coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { workTimeoutMs } from '../base/work-timeout.js'
-import type { ClientInternals, FleetStats } from '../client/internals.js'
+import { type ClientInternals, type FleetStats, fleetTopicSpec, noBrokerTimeError } from '../client/internals.js'
 import type { CallAccess } from '../format/fleet/member.js'
 import { type EntityName, partitionSet } from '../format/fleet/names.js'
 import { withinTime } from '../kafka/requests/deadline.js'
@@ -172,6 +172,12 @@ export class Participation<State> {
   /** Whether this process is a member, or is joining. */
   get isActive(): boolean {
     return this.#attempt !== undefined && this.#leaving === undefined
+  }
+
+  /** Set if not even the member's own records have the broker's time. Calls and timers need it; updates do not. */
+  get timeError(): CoordinationError | undefined {
+    if (Number.isFinite(this.#parts?.member.latestBrokerNow() ?? 0)) return undefined
+    return noBrokerTimeError(fleetTopicSpec(this.#client.services.settings, false).topic)
   }
 
   /** Whether this member serves the entity's partition now. */
@@ -358,6 +364,7 @@ export class Participation<State> {
       (unservedMs > workTimeoutMs(leaseMs) ? 'A dead member owns entities, and no member has taken over' : undefined) ??
       (this.#leaving === undefined ? log && (problemOfCapacity(log) ?? problemOfPartitions(log.view)) : undefined) ??
       member?.failingSends ??
+      (this.callAccess && this.timeError?.message) ??
       this.calls.problem
     const reading = this.#client.services.firstReads.slow
     const notices = workloads.flatMap(({ notice }) => notice ?? []).concat(this.addressNotice ?? [])
@@ -489,6 +496,8 @@ export class Participation<State> {
       throw error
     }
     this.#parts = parts
+    const noTime = entities instanceof PartitionedEntities ? this.timeError : undefined
+    if (noTime) diagnostics.alert({ fleet }, `Timers and calls of methods cannot work in '${fleet}'. ${noTime.message}`)
     if (isJoined) this.#takePartitions(parts)
     return parts
   }

@@ -13,6 +13,7 @@ import type { Term } from '../roles/term/term.js'
 import type { NotesRecord } from '../roles/term/term-notes.js'
 import type { Services } from '../services/services.js'
 import { newestRunsFirst, noRows, type RoleRows } from '../topics/notes-view.js'
+import { noBrokerTimeError } from '../topics/topic-specs.js'
 
 /** A run before it has its number and author. */
 export type NewRun = Pick<RunRow, 'dueAt' | 'lastDueAt' | 'reason'> & { readonly attempt?: number }
@@ -106,11 +107,7 @@ export class Journal {
   /** The newest record was appended between `sentAt` and its receipt. Keep an estimate in that range: answers lag. */
   #setClock(sentAt: number): void {
     const { receipt } = this.#rows
-    if (receipt?.appendTime === undefined) {
-      const topic = notesTopic(this.#services.settings.topic)
-      const message = `Records of topic '${topic}' lack the broker's time; set message.timestamp.type = LogAppendTime`
-      throw coordinationError('TOPIC', message, { topic })
-    }
+    if (receipt?.appendTime === undefined) throw noBrokerTimeError(notesTopic(this.#services.settings.topic))
     const appendedAt = Number(receipt.appendTime)
     const isAhead = this.#offsetMs > appendedAt + 1 - sentAt
     const min = appendedAt - receipt.receivedAt

@@ -1,5 +1,5 @@
 /** The specs of the fleet topic, the notes topic and the state topics. */
-import { coordinationError } from '../base/errors.js'
+import { type CoordinationError, coordinationError } from '../base/errors.js'
 import type { FleetName } from '../format/fleet/names.js'
 import { stateTopic } from '../format/fleet/state.js'
 import { fleetPartitions, fleetTopic } from '../format/fleet/topic.js'
@@ -45,6 +45,12 @@ export function stateTopicSpec(
   ].join(' ')
   const remedies = { missing: `create it by \`${command}\``, misfit: stateRunbook }
   return { ...spec, partitionsAreFixed: false, needsSettings: true, growth: stateGrowthSettings, remedies }
+}
+
+/** For a server that accepts the setting and ignores it, which only its records show. */
+export function noBrokerTimeError(topic: string): CoordinationError {
+  const message = `Records of topic '${topic}' lack the broker's time; set message.timestamp.type = LogAppendTime`
+  return coordinationError('TOPIC', message, { topic })
 }
 
 function specBeside(

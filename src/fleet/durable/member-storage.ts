@@ -3,7 +3,7 @@ import { coordinationError, isCoordinationError, retriableError } from '../../ba
 import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
-import type { PreparedSend } from '../../client/internals.js'
+import { noBrokerTimeError, type PreparedSend } from '../../client/internals.js'
 import { commandTombstone, encodeCommand, encodeCommandKey } from '../../format/fleet/command.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
@@ -95,7 +95,9 @@ export class MemberStorage implements EntityStorage {
 
   timersNow(): number {
     const { membership, settings } = this.#context
-    if (settings.isByPartition) return membership.latestBrokerNow()
+    const now = membership.latestBrokerNow()
+    if (settings.isByPartition && Number.isFinite(now)) return now
+    if (settings.isByPartition) throw noBrokerTimeError(this.#place.topic)
     const message = `Named timers need placement: 'partition', and '${this.names.fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
     throw coordinationError('CONFIG', message, { option: 'placement' })
   }
