@@ -1,23 +1,53 @@
-// A leader that goes on where its predecessor stopped. It copies the first order of each key from the topic `orders`
-// to the topic `dispatched`. Both topics must exist. Start several copies, and kill the one that leads.
+// Durable before dispatch: the leader commits each command to Kafka, and only then sends it to a device over HTTP.
+// The key of a record in `orders` names the device, which is `effects/http-device.mjs`. Start several copies.
 //
-//   KAFKA_BROKERS=localhost:9092 node examples/dispatcher.mjs
+//   KAFKA_BROKERS=localhost:9092 DEVICES='{"pump":"http://127.0.0.1:8081"}' node examples/dispatcher.mjs
+import { setTimeout as delay } from 'node:timers/promises'
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 
-const brokers = (process.env.KAFKA_BROKERS ?? 'localhost:9092').split(',')
-const client = new CoordinationClient({ kafka: { brokers } })
+const { KAFKA_BROKERS = 'localhost:9092', LEASE_MS = 30_000 } = process.env
+const devices = new Map(Object.entries(JSON.parse(process.env.DEVICES ?? '{"pump":"http://127.0.0.1:8081"}')))
+const logger = { ...console, debug() {} }
+const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, leaseMs: Number(LEASE_MS), logger })
 gracefulShutdown({ client })
 
-const dispatch = async (leadership) => {
-  // All that earlier terms committed.
-  const done = new Set((await leadership.table('dispatched')).keys())
-  for await (const { messages, offsets } of leadership.read('orders', { groupId: 'dispatcher' })) {
-    const fresh = []
-    for (const { key, value } of messages) {
-      if (!done.has(String(key))) fresh.push({ key, value })
-      done.add(String(key))
+async function commitCommands(leadership) {
+  for await (const { messages, offsets } of leadership.read('orders', { groupId: 'planner', from: 'earliest' })) {
+    const commands = []
+    for (const { key, value, offset } of messages) {
+      // All commands go to one partition, so that their offsets form one rising sequence.
+      if (devices.has(String(key))) commands.push({ key, value, partition: 0 })
+      else console.error(`order ${offset} is skipped: DEVICES has no "${key}"`)
     }
-    await leadership.send({ topic: 'dispatched', messages: fresh }, { offsets })
+    await leadership.send({ topic: 'commands', messages: commands }, { offsets })
   }
 }
-await client.lead('dispatcher', dispatch, { onError: 'retry' })
+
+async function dispatchCommands(leadership) {
+  const oneByOne = { groupId: 'dispatcher', from: 'earliest', maxMessages: 1 }
+  for await (const { messages, offsets } of leadership.read('commands', oneByOne)) {
+    await deliver(leadership, messages[0])
+    // After a crash at this line, the next leader sends the command again, and the device knows its offset.
+    await leadership.send([], { offsets })
+  }
+}
+
+/** Retries until the device has the command. Rejects when the term ends. */
+async function deliver({ term, signal }, { key, value, offset }) {
+  const request = { method: 'POST', headers: { 'mandate-term': String(term), 'command-offset': offset }, body: value }
+  while (true) {
+    try {
+      const response = await fetch(devices.get(String(key)), { ...request, signal: AbortSignal.timeout(5000) })
+      const answer = await response.text()
+      if (response.ok) return
+      console.error(`command ${offset} waits for ${key}: ${response.status} ${answer}`)
+    } catch (error) {
+      console.error(`command ${offset} waits for ${key}: ${error.cause?.code ?? error.message}`)
+    }
+    await delay(1000, undefined, { signal })
+  }
+}
+
+// If one loop fails, the term ends, and that stops the other loop.
+const runBoth = (leadership) => Promise.all([commitCommands(leadership), dispatchCommands(leadership)])
+await client.lead('dispatcher', runBoth, { onError: 'retry' })

@@ -8,10 +8,9 @@ import { type Committed, readByJava } from '../../support/java.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { textOf } from './pages.js'
 import { partitions, RecipeTrial, recipeOf, whileRunning } from './recipe-trial.js'
 
-const dispatcher = recipeOf('resuming.md')
+const copier = recipeOf('resuming.md')
 const range = (length: number): readonly number[] => Array.from({ length }, (_, index) => index)
 const sorted = (texts: readonly string[]): readonly string[] => texts.toSorted()
 
@@ -32,10 +31,6 @@ await client.lead('commander', async (leadership) => {
   }
 })
 `
-
-test('examples/dispatcher.mjs has the text of its recipe', () => {
-  expect(textOf('examples/dispatcher.mjs')).toContain(dispatcher)
-})
 
 describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const coordination = freshName('coordination')
@@ -68,8 +63,8 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     await producer.connect()
     onTestFinished(() => producer.disconnect())
     const feed = async (wave: number): Promise<void> => {
-      // The dispatcher must know the keys of an earlier term, so it gets the first orders again.
-      const again = code === dispatcher && wave === 2 ? (waves[0] ?? []) : []
+      // The copier must know the keys of an earlier term, so it gets the first orders again.
+      const again = code === copier && wave === 2 ? (waves[0] ?? []) : []
       await producer.send({ topic: trial.name('orders'), messages: [...again, ...(waves[wave] ?? [])] })
     }
     const renamed = ['orders', output, ...names]
@@ -223,7 +218,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
       cursor(),
       tenantCalls(),
       severalTopics(),
-      copies(dispatcher, ['dispatcher'], 'dispatched'),
+      copies(copier, ['copier'], 'first-orders'),
       copies(recipeOf('jobs.md', '## Read in a job'), ['archiver'], 'archive'),
       copies(recipeOf('shards.md', '## Run the shards'), ['billing'], 'invoices', 'invoice for '),
       counts(),
