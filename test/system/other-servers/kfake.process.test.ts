@@ -53,14 +53,15 @@ describeUnless(findProgram('go') === undefined ? 'no go on the PATH' : undefined
     expect(code).toBe(11)
   })
 
-  test('is refused by entities, which need the time of the broker', async () => {
+  test("fails the call of an entity with TOPIC, because records lack the broker's time", async () => {
     await using clients = new LiveClients(brokers)
     const Counter = defineEntity({
       name: 'counters',
       initial: () => ({ n: 0 }),
       methods: { add: (state) => ++state.n },
     })
-    await expect(Counter.serve({ client: clients.newClient() })).rejects.toMatchObject({
+    const counters = await Counter.serve({ client: clients.watched('pod-0').client })
+    await expect(counters.get('visits').add()).rejects.toMatchObject({
       code: 'TOPIC',
       message: expect.stringContaining('LogAppendTime'),
     })
