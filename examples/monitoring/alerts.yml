@@ -45,6 +45,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A commit of {{ $labels.role }} was not answered. Its records may or may not be in the topic."
+      - alert: MandateRunOverdue
+        expr: mandate_run_overdue > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A run of {{ $labels.role }} in {{ $labels.instance }} holds up later runs. If it hangs, restart that process."
       - alert: MandateEntityUnserved
         expr: mandate_fleet_oldest_unserved_seconds > 30
         for: 1m

@@ -1,9 +1,10 @@
 /** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
 import { badValueError } from '../base/config-errors.js'
 import { type Leadership, termOf } from '../roles/term/leadership.js'
-import type { Services } from '../services/services.js'
+import type { ClientServices } from '../services/services.js'
 import { clockProblem } from './clock-set-back.js'
 import { Journal } from './journal.js'
+import { watchRun } from './overdue.js'
 import type { DueRun } from './runs.js'
 
 /** Options of `runOncePer`. */
@@ -38,7 +39,7 @@ const periodShare = 0.9
 
 /** Resolves with whether `job` was called. @throws what `job` threw; `CONFIG` for a bad argument */
 export async function runOncePer(
-  services: Services,
+  services: ClientServices,
   leadership: Leadership,
   periodMs: number,
   job: (leadership: Leadership, run: DueRun) => Promise<void>,
@@ -63,7 +64,7 @@ export async function runOncePer(
   const row = journal.newRow('running', run)
   await journal.record([row])
   try {
-    await job(leadership, run)
+    await watchRun(services, leadership, journal.now(), (at) => at + periodMs, job(leadership, run))
   } catch (error) {
     // The next leader recognises a run that was cut off by its missing end.
     const isCutOff = signal?.aborted === true || leadership.signal.aborted

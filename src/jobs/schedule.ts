@@ -9,6 +9,7 @@ import { clockProblem } from './clock-set-back.js'
 import { parseCron, previewOf } from './cron.js'
 import { dialectHint } from './dialects.js'
 import { Journal } from './journal.js'
+import { watchRun } from './overdue.js'
 import { firstDueAt, planFrom, scheduleChange } from './plan.js'
 import type { DueRun } from './runs.js'
 import { TimeZone } from './time-zone.js'
@@ -64,7 +65,8 @@ export async function scheduledWork(
     try {
       // A job that sees the signal may return at once, and would count as done. With `skip` this call is its only chance.
       if (interrupted === 'run') signal.throwIfAborted()
-      await job(leadership, { dueAt: row.dueAt, attempt: row.attempt })
+      const given = { dueAt: row.dueAt, attempt: row.attempt }
+      await watchRun(services, leadership, journal.now(), nextDue, job(leadership, given))
     } catch (error) {
       outcome = signal.aborted ? 'interrupted' : 'failed'
       const fields = { role, err: error }

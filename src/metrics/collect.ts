@@ -62,7 +62,10 @@ export function collectMetrics(options: MetricsOptions): void {
   if (closing.aborted || shared.sources.has(client)) return
   const labelOf = roleLabeller(services, shared, roleLabel)
   shared.sources.set(client, {
-    roles: () => client.health().roles.map((health) => [labelOf(health.role), health]),
+    roles: () =>
+      client
+        .health()
+        .roles.map((one) => [labelOf(one.role), { ...one, isOverdue: services.health.overdueRuns.has(one.role) }]),
     fleets: () =>
       fleets().map((stats) => {
         zeroFleet(shared.instruments, stats.fleet, stats.indexedKeys !== undefined)

@@ -4,8 +4,10 @@ import type { FleetStats, MessageStats } from '../client/internals.js'
 import type { RoleHealth } from '../index.js'
 import type { AnyRegistry } from './instruments.js'
 
+type RoleStats = Omit<RoleHealth, 'toJSON'> & { readonly isOverdue: boolean }
+
 export interface GaugeSource {
-  roles(): readonly (readonly [label: string, RoleHealth])[]
+  roles(): readonly (readonly [label: string, RoleStats])[]
   fleets(): readonly (readonly [label: string, FleetStats])[]
 }
 
@@ -19,7 +21,7 @@ interface GaugeDefinition<Item> {
 
 const joins = { sum: (a: number, b: number): number => a + b, min: Math.min, max: Math.max }
 
-const ofRoles: readonly GaugeDefinition<RoleHealth>[] = [
+const ofRoles: readonly GaugeDefinition<RoleStats>[] = [
   {
     name: 'mandate_held',
     help: '1 while this process leads the role, 0 while it does not.',
@@ -43,6 +45,12 @@ const ofRoles: readonly GaugeDefinition<RoleHealth>[] = [
     help: 'Time for which this process may still act as the leader.',
     aggregator: 'min',
     read: ({ remainingMs }) => (remainingMs === undefined ? undefined : remainingMs / 1_000),
+  },
+  {
+    name: 'mandate_run_overdue',
+    help: '1 while a run of the job has outlasted a minute and one due time, or ten due times.',
+    aggregator: 'max',
+    read: ({ isOverdue }) => Number(isOverdue),
   },
 ]
 

@@ -44,6 +44,7 @@ const alerts = [
     '0+1x5 500+1x14',
   ],
   ['MandateCommitUnknown', 'mandate_guarded_writes_total{role="r",outcome="commit_unknown"}', '0x15 1x4', '1x20'],
+  ['MandateRunOverdue', 'mandate_run_overdue{role="job"}', '0x15 1x4', '0x15 1 1 0 0 0'],
   ['MandateMemberStranded', 'mandate_fleet_stranded{fleet="tenants"}', '0x9 1x10', '0x17 1x2'],
   ['MandateEntityUnserved', 'mandate_fleet_oldest_unserved_seconds{fleet="tenants"}', '0x15 20+60x4', '5x15 40 0x3'],
   [
