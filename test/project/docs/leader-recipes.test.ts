@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import type { CoordinationClient, Leadership } from '../../../src/index.js'
+import type { CoordinationClient, DueRun, Leadership } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { numbers, recordOf, write } from '../../support/input-topic.js'
 import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
@@ -108,10 +108,65 @@ describe('a job', () => {
     expect(values('editions')).toEqual(['1', '2', '3'])
   })
 
-  test('runs once by hand', async () => {
-    const report = vi.fn()
-    await clock.settle(example('jobs.md', 'Run a job by hand, or test it', { report }))
-    expect(report).toHaveBeenCalledOnce()
+  describe('that can also run by hand', () => {
+    const hour = 3_600_000
+    const night = Date.parse('2027-03-26T03:00Z')
+    type Report = (leadership: Leadership, run: DueRun) => Promise<void>
+    beforeEach(() => clock.stepWall(night - 10_000 - clock.wallNow()))
+
+    function start(heading: string, memberId: string, report: Report) {
+      const { client } = watchedClient({ memberId })
+      const code = recipeOf('jobs.md', '## Run a job by hand, or test it') + recipeOf('jobs.md', `### ${heading}`)
+      return { client, ended: run(code, client, { report }) }
+    }
+    const outcomes = async () => (await clock.settle(client.runs('nightly-report'))).map(({ outcome }) => outcome)
+
+    test.each([
+      ['after', 5_000],
+      ['before', -5_000],
+    ])("repeats a failed run with the same lock and note, if started %s the next night's run", async (_, afterMs) => {
+      const steps: string[] = []
+      const report: Report = async (leadership, { dueAt, attempt }) => {
+        const name = `${(dueAt - night) / (24 * hour)}.${attempt}`
+        steps.push(`${name} sees ${(await leadership.lastNote())?.text}`)
+        await pause(20_000)
+        await leadership.note(name)
+        steps.push(`${name} ends`)
+        if (name === '0.1') throw new Error('The database is down')
+      }
+      start('Schedule the shared function', 'service', report)
+      await until(() => steps.length === 2, 60_000)
+      await clock.advance(5_000)
+      clock.stepWall(night + 23.75 * hour - clock.wallNow())
+      await clock.advance(0.25 * hour + afterMs)
+      await clock.settle(start('Repeat a failed run', 'script', report).ended)
+      await clock.advance(60_000)
+      const [first, second] = afterMs > 0 ? ['1.1', '0.2'] : ['0.2', '1.1']
+      expect(steps.slice(2)).toEqual([
+        `${first} sees 0.1`,
+        `${first} ends`,
+        `${second} sees ${first}`,
+        `${second} ends`,
+      ])
+      expect(await outcomes()).toEqual(['due', 'done', 'failed'])
+    })
+
+    test.each(['close', 'depose'])('is retried by the next leader after a %s during a run', async (how) => {
+      const attempts: number[] = []
+      const report: Report = async ({ signal }, { attempt }) => {
+        attempts.push(attempt)
+        await sleep(clock, 20_000, signal)
+      }
+      const first = start('Schedule the shared function', 'first', report)
+      await until(() => attempts.length === 1, 20_000)
+      start('Schedule the shared function', 'second', report)
+      await clock.settle<unknown>(how === 'close' ? first.client.close() : client.depose('nightly-report'))
+      await clock.advance(120_000)
+      expect([attempts, await outcomes()]).toEqual([
+        [1, 2],
+        ['due', 'done', 'interrupted'],
+      ])
+    })
   })
 
   test('stops by its signal', async () => {
