@@ -1,7 +1,7 @@
 /** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
 import { badValueError } from '../base/config-errors.js'
 import { type Leadership, termOf } from '../roles/term/leadership.js'
-import type { ClientServices } from '../services/services.js'
+import type { Services } from '../services/services.js'
 import { clockProblem } from './clock-set-back.js'
 import { Journal } from './journal.js'
 import { watchRun } from './overdue.js'
@@ -39,7 +39,7 @@ const periodShare = 0.9
 
 /** Resolves with whether `job` was called. @throws what `job` threw; `CONFIG` for a bad argument */
 export async function runOncePer(
-  services: ClientServices,
+  services: Services,
   leadership: Leadership,
   periodMs: number,
   job: (leadership: Leadership, run: DueRun) => Promise<void>,

@@ -1,12 +1,12 @@
 /** Reports a run that holds up later runs. Health stays good, because a probe would kill a long run that is sound. */
 import { withSignal } from '../base/linked-signal.js'
-import { waitAtMost } from '../base/runtime.js'
+import { longestTimeoutMs, waitAtMost } from '../base/runtime.js'
 import type { Leadership } from '../roles/term/leadership.js'
-import type { ClientServices } from '../services/services.js'
+import type { Services } from '../services/services.js'
 
 /** Settles as `run`, which begins `now`. Warns once if it outlasts a minute and one due time, or ten due times. */
 export async function watchRun(
-  { runtime, diagnostics, health }: ClientServices,
+  { runtime, diagnostics, userWork }: Services,
   { role, signal }: Leadership,
   now: number,
   nextDue: (after: number) => number,
@@ -17,10 +17,11 @@ export async function watchRun(
   const longestMs = Math.max(dueAt - now, 60_000)
   for (let passed = 1; passed < 10 && dueAt - now < longestMs; passed++) dueAt = nextDue(dueAt)
   const limitMs = Math.min(dueAt - now, longestMs)
-  if (await waitAtMost(runtime, limitMs, ended)) return await run
+  for (let restMs = limitMs; restMs > 0; restMs -= longestTimeoutMs)
+    if (await waitAtMost(runtime, Math.min(restMs, longestTimeoutMs), ended)) return await run
   const message = `A run of '${role}' has not ended after ${Math.round(limitMs / 1_000)} s, and holds up later runs. If it hangs, restart this process, and give the job a timeout`
-  health.overdueRuns.add(role)
+  userWork.overdueRuns.add(role)
   diagnostics.alert({ role }, message)
-  await ended.then(() => health.overdueRuns.delete(role))
+  await ended.then(() => userWork.overdueRuns.delete(role))
   await run
 }

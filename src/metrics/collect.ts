@@ -65,7 +65,7 @@ export function collectMetrics(options: MetricsOptions): void {
     roles: () =>
       client
         .health()
-        .roles.map((one) => [labelOf(one.role), { ...one, isOverdue: services.health.overdueRuns.has(one.role) }]),
+        .roles.map((one) => [labelOf(one.role), { ...one, isOverdue: services.userWork.overdueRuns.has(one.role) }]),
     fleets: () =>
       fleets().map((stats) => {
         zeroFleet(shared.instruments, stats.fleet, stats.indexedKeys !== undefined)

@@ -152,8 +152,6 @@ export class HealthRegistry {
   readonly #runtime: Runtime
   /** The longest time that the follower of a healthy partition may go without an answer. */
   readonly #longestSilenceMs: number
-  /** The roles whose run holds up later runs. It is for the metrics, and does not count as unhealthy. */
-  readonly overdueRuns: Set<string> = new Set()
   readonly #entries = new Map<Role, TrackedRole>()
   /** How many calls of `lead` there are for a role. */
   readonly #leads = new Map<Role, number>()

@@ -1,7 +1,7 @@
 /** A run that holds up later runs is reported while it lasts. */
 import { Registry } from 'prom-client'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
-import type { Runtime } from '../../src/base/runtime.js'
+import { longestTimeoutMs, type Runtime } from '../../src/base/runtime.js'
 import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { clock, failure, pause, until, useCluster, watchedClient } from '../support/memory.js'
@@ -86,7 +86,7 @@ test.each(['returns', 'hangs'])('a run that %s leaves no timer behind a closed c
     processName: () => clock.processName(),
     setTimer(ms, callback) {
       const timer = clock.setTimer(ms, callback)
-      if (ms > 2 ** 31) pending.add(timer)
+      if (ms === longestTimeoutMs) pending.add(timer)
       return {
         cancel() {
           pending.delete(timer)
