@@ -13,7 +13,11 @@ interface FailureRun {
   readonly why: string
   /** A single refusal is never a run, even if it took long, as for a missing topic. */
   readonly fewest: number
+  /** The first call failed because its term was lost, as after a frozen process. */
+  readonly isOfLostTerm: boolean
 }
+
+const lostTermCodes = ['LEASE_EXPIRED', 'FENCED', 'COMMIT_UNKNOWN'] as const
 
 /** Subjects may come from HTTP clients. Further ones count only among all calls. */
 const maxSubjects = 1_000
@@ -29,6 +33,7 @@ export class FailingCalls {
   readonly #runs = new Map<string, FailureRun>()
   /** Covers a caller that never names a subject twice. */
   #all: FailureRun | undefined
+  #hasForgottenLostTerm = false
 
   /** By default a run needs two failures, because one long call, such as a user's long poll, may break at any time. */
   constructor(runtime: Runtime, leaseMs: number, fewestFailures = 2) {
@@ -54,6 +59,7 @@ export class FailingCalls {
   /** `subject` is a plural, such as `sends to 'orders'`. It is a function, so that calm calls build no text. */
   succeeded(subject: () => string): void {
     this.#all = undefined
+    this.#hasForgottenLostTerm = false
     if (this.#runs.size === 0) return
     this.#runs.delete(subject())
     this.#dropOld()
@@ -70,11 +76,20 @@ export class FailingCalls {
       lastAt,
       why,
       fewest,
+      isOfLostTerm: run?.isOfLostTerm ?? lostTermCodes.some((code) => isCoordinationError(cause, code)),
     })
     const run = this.#runs.get(subject)
     this.#runs.delete(subject)
     if (this.#runs.size < maxSubjects) this.#runs.set(subject, longer(run))
     this.#all = longer(this.#all)
+  }
+
+  /** Forgets the failures that a lost term caused. It does so once between two successes, so failing in every term stays a problem. */
+  forgetLostTerm(): void {
+    if (this.#hasForgottenLostTerm || this.#all === undefined) return
+    this.#hasForgottenLostTerm = true
+    if (this.#all.isOfLostTerm) this.#all = undefined
+    for (const [subject, { isOfLostTerm }] of this.#runs) if (isOfLostTerm) this.#runs.delete(subject)
   }
 
   // A run is kept for longer than it is reported, because the next call may itself take a lease to fail.

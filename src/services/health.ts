@@ -117,6 +117,8 @@ export interface CampaignHealth {
   failed(error: unknown): void
   /** A step succeeded. */
   succeeded(): void
+  /** The campaign waits for its turn behind other members. */
+  waits(): void
   /** The role was won. From now on `term` is asked for the state of the term. */
   led(term: () => TermHealth): void
   /** The campaign, or the term that it won, came to an end that nobody asked for. */
@@ -196,6 +198,7 @@ export class HealthRegistry {
         entry.failingSince = undefined
         entry.isCutOff = false
       },
+      waits: () => this.#failingWrites.get(role)?.forgetLostTerm(),
       led: (term) => {
         change('leading')
         entry.term = term

@@ -3,13 +3,13 @@
  *
  * The rules are in `election/`, and the steps of a challenge in `challenge.ts`. `roles/term/` takes over the won term.
  */
-import { thrownMessage } from '../../base/errors.js'
+import { retriableError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
-import type { Receipt } from '../../election/receipt.js'
+import { ageIsProven, type Receipt } from '../../election/receipt.js'
 import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
 import { type Evaluation, evaluate, type Self } from '../../election/succession.js'
 import { maxInt64 } from '../../format/bytes.js'
@@ -38,6 +38,8 @@ import { Outage } from './outage.js'
 const withdrawMs = 2_000
 /** A former leader backs off for no more than `backoffMs` gives for this attempt, 160 ms, or it would miss its head start. */
 const maxAttemptOfFormerLeader = 3
+/** After a lost race, `tryAcquire` waits this long for the winner's lease before it challenges again. */
+const rivalsLeaseMs = 250
 
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
@@ -48,10 +50,12 @@ export class Campaign {
   readonly #signal: AbortSignal
   readonly #challenge: Challenge
   readonly #outage: Outage
-  readonly #health: Pick<CampaignHealth, 'failed' | 'succeeded'>
+  readonly #health: Pick<CampaignHealth, 'failed' | 'succeeded' | 'waits'>
   readonly #news = new Notifier()
   #self: Self | undefined
   #isOnePass = false
+  #beganAt = 0
+  #stepBeganAt = 0
   #failures = 0
   #busyLookups = 0
   #busySince: number | undefined
@@ -65,7 +69,7 @@ export class Campaign {
     role: Role,
     policy: LeasePolicy,
     signal: AbortSignal,
-    health: Pick<CampaignHealth, 'failed' | 'succeeded'>,
+    health: Pick<CampaignHealth, 'failed' | 'succeeded' | 'waits'>,
   ) {
     this.#services = services
     this.#health = health
@@ -86,7 +90,8 @@ export class Campaign {
   }
 
   /**
-   * Campaigns until the role is won. With `onePass`, gives undefined as soon as the rules say to wait for another member.
+   * Campaigns until the role is won. With `onePass`, gives undefined as soon as another member is known to lead. Whoever
+   * else is in its way may be dead, so it waits for them as any campaign does.
    *
    * @throws the signal's reason; a permanent error; with `onePass` any failure of the cluster.
    */
@@ -99,7 +104,9 @@ export class Campaign {
     const unlink = whenAborted(this.#signal, () => this.#news.notify())
     try {
       await this.#begin()
+      this.#beganAt = this.#services.runtime.monotonicNow()
       for (;;) {
+        this.#stepBeganAt = this.#services.runtime.monotonicNow()
         this.#signal.throwIfAborted()
         this.#log.throwIfTopicChanged()
         const won = await this.#step()
@@ -165,7 +172,9 @@ export class Campaign {
         return await this.#watched(this.#join())
       case 'hold':
       case 'wait': {
-        if (this.#isOnePass && evaluation.decision === 'wait' && evaluation.until !== undefined) return undefined
+        if (this.#isOnePass && state !== undefined && this.#isKnownToBeLed(state)) return undefined
+        if (state === undefined) this.#throwIfOverdue('its log is being read again')
+        else this.#health.waits()
         if (this.#isLeaseLive()) this.#outage.clear()
         if (evaluation.reregister) await this.#untilRegistered(this.#register())
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
@@ -237,11 +246,12 @@ export class Campaign {
         return outcome.won
       case 'over':
         this.#say('over', outcome.reason)
-        if (this.#isOnePass) return undefined
+        if (!this.#isOnePass || this.#evaluate().decision !== 'challenge') return 'again'
+        this.#throwIfOverdue(outcome.reason)
+        await this.#waitUntil(this.#services.runtime.monotonicNow() + rivalsLeaseMs)
         return 'again'
       case 'wait':
         this.#say('waiting', outcome.reason)
-        if (this.#isOnePass) return undefined
         await this.#waitUntil(outcome.until)
         return 'again'
       case 'busy':
@@ -258,8 +268,14 @@ export class Campaign {
   #mayWaitOut(failure: unknown): boolean {
     if (!isCoordinatorLoading(failure)) return false
     const { runtime, settings } = this.#services
-    this.#loadingSince ??= runtime.monotonicNow()
+    this.#loadingSince ??= this.#stepBeganAt
     return runtime.monotonicNow() - this.#loadingSince < settings.requestTimeoutMs
+  }
+
+  /** `tryAcquire` begins again for one lease at most, so that it ends whatever its rivals do. */
+  #throwIfOverdue(reason: string): void {
+    if (!this.#isOnePass || this.#stepBeganAt - this.#beganAt < this.#policy.leaseMs) return
+    throw retriableError(`Role '${this.#role}' has no known leader, but could not be acquired: ${reason}; try again`)
   }
 
   #evaluate(): Evaluation {
@@ -294,6 +310,17 @@ export class Campaign {
     if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
     // A lease that expired by its holder's clock may be long dead. Register, because only that can date it.
     return lease.kind !== 'lease' || lease.deadline > wallNow(runtime)
+  }
+
+  /**
+   * A lease from before a change of the partition's leader cannot be dated, so it looks new to each new process. If it has
+   * expired by its holder's clock, only a renewal proves that the holder lives.
+   */
+  #isKnownToBeLed({ lease }: RoleState): boolean {
+    if (!this.#isLeaseLive()) return false
+    const own = this.#me().ownRegistration
+    if (lease?.kind !== 'lease' || lease.deadline > wallNow(this.#services.runtime)) return true
+    return ageIsProven(lease, own) || (own !== undefined && lease.offset > own.offset)
   }
 
   /** Called in the tick in which records of the role were folded. */

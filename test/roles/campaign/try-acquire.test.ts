@@ -1,6 +1,7 @@
 /** One attempt of a process that has just started, as a job that is started every so often makes it. */
 import { expect, test } from 'vitest'
 import { clock, cluster, failure, newClient, useCluster } from '../../support/memory.js'
+import { killProcess, startProcess } from '../../support/memory-processes.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const role = 'nightly'
@@ -55,8 +56,8 @@ test.each(unanswered.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fau
 test.each([
   ['DescribeTransactions', 10_000],
   ['InitProducerId', 10_000],
-  // Each attempt to write the first lease lasts for a lease.
-  ['AddPartitionsToTxn', 70_000],
+  // An attempt to write the first lease lasts for a lease.
+  ['AddPartitionsToTxn', 35_000],
 ] as const)('waits for a coordinator that is loading at %s, for less than %d ms', async (api, longestMs) => {
   const client = newClient()
   cluster.rule({ api, times: 3 }, { do: 'answer', errorCode: 14 })
@@ -65,4 +66,81 @@ test.each([
   const startedAt = clock.monotonicNow()
   expect(await failure(client.tryAcquire('other'))).toMatchObject({ code: 'TRANSPORT' })
   expect(clock.monotonicNow() - startedAt).toBeLessThan(longestMs)
+})
+
+async function timedAttempt(): Promise<{ isLed: boolean; ms: number }> {
+  const startedAt = clock.monotonicNow()
+  const [isLed] = await attempt()
+  return { isLed, ms: clock.monotonicNow() - startedAt }
+}
+
+/** As after the restart of a broker, the age of earlier records is no longer known. */
+function changeLeaderEpoch(): void {
+  for (let partition = 0; partition < 16; partition++) cluster.moveLeader('__coordination_state', partition, 1)
+}
+
+const interruptions = ['Produce', 'InitProducerId', 'AddPartitionsToTxn', 'EndTxn'] as const
+
+test.each(interruptions.flatMap((api) => [0, 1_200_000].map((laterMs) => ({ api, laterMs }))))(
+  'has the role $laterMs ms after a rival died at $api, also after a change of the partition leader',
+  async ({ api, laterMs }) => {
+    await attempt()
+    const rival = startProcess('rival')
+    const rule = cluster.rule({ api }, { do: api === 'EndTxn' ? 'drop' : 'dropAnswer' })
+    void rival.client.tryAcquire(role).catch(() => undefined)
+    await clock.settle(rule.hit())
+    killProcess(rival)
+    changeLeaderEpoch()
+    await clock.advance(laterMs)
+    const { isLed, ms } = await timedAttempt()
+    expect(isLed).toBe(true)
+    expect(ms).toBeLessThan(8_000)
+    expect((await timedAttempt()).ms).toBeLessThan(500)
+  },
+)
+
+test('has the role of a dead holder whose lease it cannot date, after watching it for a lease', async () => {
+  const holder = startProcess('holder')
+  await clock.settle(holder.client.acquire(role))
+  killProcess(holder)
+  await clock.advance(600_000)
+  changeLeaderEpoch()
+  const { isLed, ms } = await timedAttempt()
+  expect(isLed).toBe(true)
+  expect(ms).toBeLessThan(31_000)
+})
+
+test.each([
+  { wallOffsetMs: 0, longestMs: 500 },
+  { wallOffsetMs: -3_600_000, longestMs: 10_500 },
+])('leaves a living holder alone whose lease it cannot date: %o', async ({ wallOffsetMs, longestMs }) => {
+  const holder = startProcess('holder', { wallOffsetMs })
+  const leadership = await clock.settle(holder.client.acquire(role))
+  changeLeaderEpoch()
+  const { isLed, ms } = await timedAttempt()
+  expect([isLed, leadership.signal.aborted]).toEqual([false, false])
+  expect(ms).toBeLessThan(longestMs)
+  await clock.settle(holder.client.close())
+})
+
+test('of ten callers at once, one gets the role, and the others are told at once', async () => {
+  await attempt()
+  const clients = Array.from({ length: 10 }, () => newClient())
+  const startedAt = clock.monotonicNow()
+  const results = await clock.settle(Promise.all(clients.map((client) => client.tryAcquire(role))))
+  expect(results.filter((leadership) => leadership?.signal.aborted === false)).toHaveLength(1)
+  expect(clock.monotonicNow() - startedAt).toBeLessThan(500)
+})
+
+test.each([
+  { api: 'AddPartitionsToTxn', fault: { do: 'answer', errorCode: 14 } },
+  { api: 'AddPartitionsToTxn', fault: { do: 'answer', errorCode: 90 } },
+  { api: 'EndTxn', fault: { do: 'delayAnswer', ms: 2_800 } },
+] as const)('rejects, and does not call the role taken, if each $api meets $fault', async ({ api, fault }) => {
+  await attempt()
+  const client = newClient({ leaseMs: 3_000 })
+  cluster.rule({ api, times: Number.POSITIVE_INFINITY }, fault)
+  const startedAt = clock.monotonicNow()
+  expect(await failure(client.tryAcquire(role))).toMatchObject({ code: 'TRANSPORT' })
+  expect(clock.monotonicNow() - startedAt).toBeLessThan(15_000)
 })

@@ -4,6 +4,7 @@ import { FailingCalls } from '../../../src/base/failing-calls.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { silentLogger } from '../../support/logger.js'
 import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
+import { startProcess } from '../../support/memory-processes.js'
 
 const ignore = (): void => undefined
 let client: CoordinationClient
@@ -79,4 +80,38 @@ test('a short run of failures is no problem, and a flood of subjects does not hi
     expect(calls.problem).toBe(second < 24 ? undefined : 'All long calls have failed for 10000 ms: broken')
     await clock.advance(1_000)
   }
+})
+
+test.each([
+  { sendsSucceed: true, healthy: [true, true, true] },
+  { sendsSucceed: false, healthy: [true, false, false] },
+])('a standby that was frozen as the leader is healthy, unless no term has a good send: %o', async (expected) => {
+  const frozen = startProcess('frozen', { leaseMs: 10_000 })
+  const record = { topic: 'orders', messages: [{ value: 'a' }] }
+  const stop = new AbortController()
+  const leading = frozen.client.lead(
+    'copier',
+    async (leadership) => {
+      if (expected.sendsSucceed) await leadership.send(record)
+      const sent = leadership.send(record)
+      frozen.process.stop()
+      await sent
+    },
+    { signal: stop.signal },
+  )
+  const healthy: boolean[] = []
+  for (let term = 0; term < 3; term++) {
+    await clock.advance(1_000)
+    const successor = await clock.settle(client.acquire('copier'))
+    await clock.advance(1_000)
+    frozen.process.continue()
+    await clock.advance(2_000)
+    expect(frozen.client.health().roles).toMatchObject([{ activity: 'standing-by' }])
+    healthy.push(frozen.client.health().isHealthy)
+    if (term === 2) stop.abort()
+    await clock.settle(successor.resign())
+  }
+  expect(healthy).toEqual(expected.healthy)
+  await clock.settle(leading)
+  await clock.settle(frozen.client.close())
 })
