@@ -80,6 +80,8 @@ export const computing: readonly string[] = [
   'test/system/health/callers.process.test.ts',
   'test/system/hostile-bytes/decoders.process.test.ts',
   'test/system/hostile-bytes/limits.process.test.ts',
+  'test/system/interruptions/command.process.test.ts',
+  'test/system/interruptions/fleet.process.test.ts',
   'test/system/leaks/leaks.process.test.ts',
   'test/system/model/election-model.process.test.ts',
   'test/system/model/mutations.process.test.ts',

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { MemoryLink } from '../../../src/testing/memory/connection.js'
 import type { ServingCluster } from '../../../src/testing/memory/served.js'
+import { isLongForm } from '../../support/form.js'
 import { silentLogger } from '../../support/logger.js'
 import { type ClusterSetup, clock, cluster, freshCluster, newClient, withOrders } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
@@ -124,32 +125,51 @@ async function runTrial(row: Row, setup: ClusterSetup, cut: Cut, successorId: st
   return tookMs
 }
 
+type Variant = readonly [kind: Cut['kind'], successorId: string]
+
+/** Every kind of cut with every successor. */
+const allVariants = (): readonly Variant[] => kinds.flatMap((kind) => successorIds.map((id) => [kind, id] as const))
+
+/**
+ * A third of the trials, except in the long form. The successors take turns, and a death before a request leaves much the
+ * same in Kafka as one after the request before.
+ */
+export function fewVariants(at: number): readonly Variant[] {
+  if (isLongForm) return allVariants()
+  return kinds.slice(1).map((kind, index) => [kind, successorIds[(at + index) % 2] ?? firstId])
+}
+
+type VariantsAt = (at: number) => readonly Variant[]
+
 /** Cuts request 1, 2, and so on, until the operation ends before the request to cut. */
-async function cutEverywhere(row: Row, setup: ClusterSetup): Promise<{ cuts: number; longestMs: number }> {
+async function cutEverywhere(
+  row: Row,
+  setup: ClusterSetup,
+  variantsAt: VariantsAt,
+): Promise<{ cuts: number; longestMs: number }> {
   let cuts = 0
   let longestMs = 0
   for (let at = 1; ; at++) {
-    for (const kind of kinds) {
-      for (const successorId of successorIds) {
-        const cut: Cut = { kind, at }
-        try {
-          longestMs = Math.max(longestMs, await runTrial(row, setup, cut, successorId))
-        } catch (cause) {
-          const what = cut.api === undefined ? 'is not cut' : `${kind} request ${at} (${cut.api})`
-          throw new Error(`The first process ${what}, and '${successorId}' follows: ${String(cause)}`, { cause })
-        }
-        if (cut.api !== undefined) cuts += 1
-        else if (successorId === successorIds.at(-1)) return { cuts, longestMs }
+    const before = cuts
+    for (const [kind, successorId] of variantsAt(at)) {
+      const cut: Cut = { kind, at }
+      try {
+        longestMs = Math.max(longestMs, await runTrial(row, setup, cut, successorId))
+      } catch (cause) {
+        const what = cut.api === undefined ? 'is not cut' : `${kind} request ${at} (${cut.api})`
+        throw new Error(`The first process ${what}, and '${successorId}' follows: ${String(cause)}`, { cause })
       }
+      if (cut.api !== undefined) cuts += 1
     }
+    if (cuts === before) return { cuts, longestMs }
   }
 }
 
 /** Declares one test for each row. `setup` overrides the rows' clusters. */
-export function testRows(rows: readonly Row[], setup: ClusterSetup = {}): void {
+export function testRows(rows: readonly Row[], setup: ClusterSetup = {}, variantsAt: VariantsAt = allVariants): void {
   for (const row of rows) {
     it(`${row.name}, within ${row.withinMs} ms`, async ({ annotate }) => {
-      const { cuts, longestMs } = await cutEverywhere(row, setup)
+      const { cuts, longestMs } = await cutEverywhere(row, setup, variantsAt)
       await annotate(`${cuts} cuts; the slowest successor took ${Math.ceil(longestMs)} ms`)
       expect(cuts).toBeGreaterThan(0)
     })
