@@ -186,6 +186,37 @@ const requestRows: readonly Row[] = [
 ]
 
 const entityRows: readonly Row[] = [
+  {
+    ...common,
+    name: 'an interrupted owner carries out a discard and an erasure wholly',
+    covers: ['mandate fleet discard', 'mandate fleet forget'],
+    trial: () => ({
+      async setUp(start) {
+        await withMember(start('earlier'), async (fleet, actor) => {
+          await sendToAlice(actor, fleet, ['unwanted', 'wanted'], 1_000)
+          await using bob = await opened(actor, fleet, 'bob')
+          await bob.update((state, turn) => {
+            state.entries.push('old')
+            turn.send(fleet.message('bob', 'never', { afterMs: 3_600_000 }))
+          })
+        })
+        const operator = start('operator')
+        const fleet = ledgersOf(operator)
+        await fleet.discard('alice', (await fleet.messages('alice')).messages[0]?.id ?? '')
+        await succeed(operator, () => forgetEntity('ledgers', 'bob', { ...flags, messages: true, waitMs: 1_000 }))
+        operator.kill()
+      },
+      async operation(actor) {
+        const fleet = await joined(actor)
+        await polled(actor, () => values().length > 0)
+        await actor.uncut(() => polled(actor, async () => (await fleet.messages('bob')).total === 0))
+      },
+      async judge(start) {
+        await runAnotherMember(start)
+        await expectEntries(start, { alice: ['wanted'] })
+      },
+    }),
+  },
   discardRow('mandate fleet discard', (actor, id) =>
     succeed(actor, () => discardMessage('ledgers', 'alice', id, flags)),
   ),

@@ -67,7 +67,7 @@ export const commandRows: readonly Row[] = [
           const strict = { createTopic: false }
           const leadership = await start('leader', strict).client.acquire('role')
           expect(leadership.term).toBeGreaterThan(20n)
-          await leadership.resign({ note: 'a note' })
+          await leadership.note('a note')
           await withMember(start('member', strict), async (fleet, actor) => {
             await add(actor, fleet, 'a')
             expect((await fleet.describe('alice')).term).toBeGreaterThan(20n)
@@ -138,7 +138,7 @@ export const commandRows: readonly Row[] = [
     trial: () => ({
       async setUp(start) {
         const { client } = start('earlier')
-        await (await client.acquire('role')).resign({ note: 'a note' })
+        await (await client.acquire('role')).note('a note')
         await client.close()
       },
       async operation(actor) {
