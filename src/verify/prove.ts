@@ -69,6 +69,8 @@ const cleanUpMs = 8_000
 /** How long a reader waits for a marker whose transaction has ended. */
 const markerPatienceMs = 5_000
 const rereadMs = 50
+/** How often a broker looks for transactions that have timed out, by default. */
+const abortIntervalMs = 10_000
 
 /** Chooses the names, which are random so that they are nobody else's. @throws `CONFIG`. */
 export function scratchNames({ runtime, settings }: Services, options: ProveOptions): ProofReport['scratch'] {
@@ -160,6 +162,7 @@ class Staging {
     const { offset: first } = await role.must(role.produce(old, 0, 'committed'))
     await role.must(role.commit(old))
     await this.#judge('append-time', () => this.#appendTime(first))
+    await this.#judge('aborted-unseen', () => this.#outwaitEarlierRun(first))
 
     await role.must(role.addPartition(old))
     const { offset: open } = await role.must(role.produce(old, 1, 'open'))
@@ -235,6 +238,15 @@ class Staging {
       return failed(`a record has no time of the broker, despite ${setting}`)
     }
     throw new OperatingFailure(`topic '${this.#topic.name}' is not known to have ${setting}`)
+  }
+
+  /** A killed run may have left a transaction open on a lent topic. The later proofs keep some of the time. */
+  async #outwaitEarlierRun(first: bigint): Promise<undefined> {
+    const abortedAt = this.#runtime.monotonicNow() + scratchTransactionTimeoutMs + abortIntervalMs
+    const patience = { expiresAt: Math.min(abortedAt, this.#deadline.expiresAt - markerPatienceMs) }
+    while (!isPast(this.#runtime, patience) && (await this.#role.readCommitted(first)).lastStableOffset < first) {
+      await pause(this.#runtime, rereadMs, this.#deadline)
+    }
   }
 
   /** Reads until `offset` is stable. If `mayStay`, also returns a view that is held back at exactly that offset. */

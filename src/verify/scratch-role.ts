@@ -31,7 +31,8 @@ export interface CommittedView {
   readonly lastStableOffset: bigint
 }
 
-export const scratchTransactionTimeoutMs = 30_000
+/** Short, so that the next run can outwait the transaction of a killed one within its default timeout. */
+export const scratchTransactionTimeoutMs = 15_000
 
 const noPair: ProducerPair = { producerId: -1n, producerEpoch: -1 }
 const fetchBytes = 128 * 1024

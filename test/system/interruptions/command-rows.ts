@@ -159,7 +159,7 @@ export const commandRows: readonly Row[] = [
     (more): Row => ({
       name: `doctor --prove passes on ${'scratchTopic' in more ? 'a given' : 'its own'} topic`,
       covers: ['mandate doctor'],
-      withinMs: takeoverMs,
+      withinMs: 30_000,
       trial() {
         let proofs: unknown
         return {
