@@ -1,7 +1,6 @@
 /** The rows of a member of a `Fleet`. The methods that operate a fleet from outside are in `command-fleet-rows.ts`. */
 import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
-import { PassThrough } from 'node:stream'
 import { expect } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { cluster, record, values, withOrders } from '../../support/memory.js'
@@ -310,6 +309,11 @@ const messageRows: readonly Row[] = [
   },
 ]
 
+function unconnectedRequest(): IncomingMessage {
+  const head = { method: 'GET', url: '/', httpVersionMajor: 1, headers: { upgrade: 'websocket' } }
+  return Object.assign(new IncomingMessage(new Socket()), head)
+}
+
 /** Members have no address, so nothing is relayed: a request is let in, or gets 503 while a dead member owns the entity. */
 function forwardRow(name: string, forward: (fleet: Ledgers, request: IncomingMessage) => Promise<boolean>): Row {
   return {
@@ -319,9 +323,7 @@ function forwardRow(name: string, forward: (fleet: Ledgers, request: IncomingMes
     trial: () => ({
       async operation(actor) {
         const fleet = await joined(actor, byEntity)
-        const request = (): IncomingMessage =>
-          Object.assign(new IncomingMessage(new Socket()), { method: 'GET', url: '/' })
-        await polled(actor, async () => !(await forward(fleet, request())))
+        await polled(actor, async () => !(await forward(fleet, unconnectedRequest())))
         if (actor.isFirst) return
         expect((await fleet.describe('alice')).owner).toBe(actor.memberId)
         await add(actor, fleet, 'a')
@@ -337,6 +339,6 @@ export const fleetRows: readonly Row[] = [
   ...messageRows,
   forwardRow('forward', (fleet, request) => fleet.forward('alice', request, new ServerResponse(request))),
   forwardRow('forwardUpgrade', (fleet, request) =>
-    fleet.forwardUpgrade('alice', request, new PassThrough(), Buffer.alloc(0)),
+    fleet.forwardUpgrade('alice', request, request.socket, Buffer.alloc(0)),
   ),
 ]
