@@ -1,5 +1,5 @@
 /** The rows of a member of a `Fleet`. The methods that operate a fleet from outside are in `command-fleet-rows.ts`. */
-import { IncomingMessage, ServerResponse } from 'node:http'
+import { createServer, IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
 import { expect } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
@@ -311,7 +311,7 @@ const messageRows: readonly Row[] = [
 
 function unconnectedRequest(): IncomingMessage {
   const head = { method: 'GET', url: '/', httpVersionMajor: 1, headers: { upgrade: 'websocket' } }
-  return Object.assign(new IncomingMessage(new Socket()), head)
+  return Object.assign(new IncomingMessage(Object.assign(new Socket(), { server: createServer() })), head)
 }
 
 /** Members have no address, so nothing is relayed: a request is let in, or gets 503 while a dead member owns the entity. */
