@@ -14,7 +14,7 @@ import { exportFleet } from '../../../src/fleet/backup/export.js'
 import { MemoryNetwork } from '../../../src/testing/memory-network.js'
 import { pause, values } from '../../support/memory.js'
 import { flags, mandate, succeed } from './command-line.js'
-import { serve } from './fleet-definition-rows.js'
+import { serveOn } from './fleet-definition-rows.js'
 import {
   add,
   byEntity,
@@ -297,7 +297,7 @@ const entityRows: readonly Row[] = [
       const network = new MemoryNetwork()
       const call = (): Promise<number> => callEntity(['ledgers', 'alice', 'add', '"a"'], { ...flags, id: 'id' })
       return {
-        setUp: (start) => serve(start('owner'), network),
+        setUp: (start) => serveOn(start('owner'), network),
         operation: async (actor) => expect(await succeed(actor, call, { network })).toMatchObject({ result: 1 }),
         judge: (start) => expectEntries(start, { alice: ['a'] }),
       }

@@ -19,7 +19,7 @@ import {
 import { entryOfInput, feedOptions, untilWritten, withInput, writeInput } from './fleet-rows.js'
 import type { Actor, Row } from './row.js'
 
-export const Ledgers = defineEntity({
+const Ledgers = defineEntity({
   name: 'ledgers',
   ...durable,
   methods: {
@@ -47,10 +47,13 @@ export const Ledgers = defineEntity({
 })
 
 /** By default each process has a network of its own. A successor then gets the dead member's port, as after a restart. */
-export function serve({ client }: Actor, network = new MemoryNetwork()): ReturnType<typeof Ledgers.serve> {
+function serve({ client }: Actor, network = new MemoryNetwork()): ReturnType<typeof Ledgers.serve> {
   network.attach(client)
   return Ledgers.serve({ client })
 }
+
+/** For the callers of other files, which need no types of the methods. */
+export const serveOn: (actor: Actor, network: MemoryNetwork) => Promise<unknown> = serve
 
 const served = (actor: Actor): ReturnType<typeof serve> => actor.uncut(() => serve(actor))
 const common = { options, withinMs: takeoverMs }

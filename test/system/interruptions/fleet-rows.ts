@@ -3,7 +3,7 @@ import { createServer, IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'
 import { expect } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
-import { cluster, record, values, withOrders } from '../../support/memory.js'
+import { type ClusterSetup, cluster, record, values, withOrders } from '../../support/memory.js'
 import {
   add,
   asOwner,
@@ -137,7 +137,7 @@ function placementRows(owner: string, more: LedgerOptions): readonly Row[] {
 }
 
 const inputs = ['1', '2', 'bad', '3']
-export const withInput = { ...withOrders, topics: ['orders', 'input', 'letters'] }
+export const withInput: ClusterSetup = { ...withOrders, topics: ['orders', 'input', 'letters'] }
 
 export async function writeInput(start: Start): Promise<void> {
   const { client } = start('producer')
