@@ -16,6 +16,8 @@ export const promises: readonly string[] = [
 export const gate: readonly string[] = [
   'test/system/sim/sim.process.test.ts',
   'test/system/model/election-model.process.test.ts',
+  // Each call of a client, interrupted at each request.
+  'test/system/interruptions/roles.process.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
   'test/system/terms/epochs.live.test.ts',
@@ -82,6 +84,8 @@ export const computing: readonly string[] = [
   'test/system/hostile-bytes/limits.process.test.ts',
   'test/system/interruptions/command.process.test.ts',
   'test/system/interruptions/fleet.process.test.ts',
+  'test/system/interruptions/roles-variants.process.test.ts',
+  'test/system/interruptions/roles.process.test.ts',
   'test/system/leaks/leaks.process.test.ts',
   'test/system/model/election-model.process.test.ts',
   'test/system/model/mutations.process.test.ts',

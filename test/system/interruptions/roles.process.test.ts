@@ -1,6 +1,6 @@
-/** The roles' part of the table. */
+/** The roles' part of the table, with as many variants as fit into the gate. */
 import { describe } from 'vitest'
-import { clientRows } from './client-rows.js'
-import { testRows } from './harness.js'
+import { fewVariants, testRows } from './harness.js'
+import { rolesPart } from './table.js'
 
-describe('an interrupted operation of a client', () => testRows(clientRows))
+describe('an interrupted operation', () => testRows(rolesPart, {}, fewVariants))
