@@ -16,7 +16,8 @@ export const promises: readonly string[] = [
 export const gate: readonly string[] = [
   'test/system/sim/sim.process.test.ts',
   'test/system/model/election-model.process.test.ts',
-  // Each call of a client, interrupted at each request.
+  // Each call of a client is interrupted at each request, and the table lacks no operation.
+  'test/system/interruptions/complete.process.test.ts',
   'test/system/interruptions/roles.process.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
@@ -83,6 +84,7 @@ export const computing: readonly string[] = [
   'test/system/hostile-bytes/decoders.process.test.ts',
   'test/system/hostile-bytes/limits.process.test.ts',
   'test/system/interruptions/command.process.test.ts',
+  'test/system/interruptions/complete.process.test.ts',
   'test/system/interruptions/fleet.process.test.ts',
   'test/system/interruptions/roles-variants.process.test.ts',
   'test/system/interruptions/roles.process.test.ts',

@@ -98,7 +98,7 @@ export const definitionRows: readonly Row[] = [
   {
     ...common,
     name: 'a postponed message and a timer run their methods once',
-    covers: ['EntityDefinition.message', 'EntityDefinition.timer', 'MethodTurn.postpone', 'MethodTurn.retryNow'],
+    covers: ['EntityDefinition.message', 'MethodTurn.postpone', 'MethodTurn.retryNow'],
     trial: () => ({
       async operation(actor) {
         const alice = (await served(actor)).get('alice')

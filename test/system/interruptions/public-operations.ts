@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import ts from 'typescript'
 import { programOf } from '../../../src/cli/program.js'
 import { entries } from '../../support/entries.js'
+import { typesOfUsers } from './read-only.js'
 
 /** The other entry points only observe, encode or imitate. */
 const writingEntries = ['mandate', 'mandate/leases', 'mandate/fleet', 'mandate/entities']
@@ -37,8 +38,7 @@ function publicMethods(): Iterable<readonly string[]> {
     const module = file && checker.getSymbolAtLocation(file)
     if (module === undefined) throw new Error(`${source} exports nothing`)
     for (const exported of checker.getExportsOfModule(module)) {
-      // The functions in options are the user's own.
-      if (exported.name.endsWith('Options')) continue
+      if (exported.name.endsWith('Options') || typesOfUsers.includes(exported.name)) continue
       const type = checker.getDeclaredTypeOfSymbol(exported)
       for (const member of checker.getPropertiesOfType(type)) {
         const declaration = member.declarations?.[0]

@@ -1,0 +1,38 @@
+/** The public operations that write nothing to Kafka, and so need no row. */
+
+const of = (owner: string, ...names: readonly string[]): readonly string[] => names.map((name) => `${owner}${name}`)
+
+export const readOnly: readonly string[] = [
+  ...of('CoordinationClient.', 'runs', 'describe', 'roles', 'history', 'watch', 'read', 'table', 'checkToken'),
+  ...of('CoordinationClient.', 'health', 'verify'),
+  ...of('Leadership.', 'remainingMs', 'table', 'lastNote'),
+  ...of('LeaseStore.', 'owners', 'members', 'health'),
+  ...of('Fleet.', 'messages', 'backlog', 'health', 'describe', 'history', 'entities', 'stored', 'members', 'plan'),
+  ...of('Fleet.', 'watch', 'leftovers'),
+  'Ownership.remainingMs',
+  'Shard.table',
+  'EntityTurn.timer',
+  'EntityDefinition.connect',
+  // These two only carry requests over HTTP. What the owner then writes has the rows of `Fleet.forward` and `Entities.get`.
+  'Fleet.fetch',
+  'ServedEntities.handler',
+  ...of('FencingToken.', 'supersedes', 'equals', 'toString'),
+  ...of('StaleTermGuard.', 'admit', 'admitTerm'),
+  ...of('mandate ', 'describe', 'roles', 'watch', 'read', 'check-token', 'console', 'dev-broker'),
+  ...of('mandate ', 'fleet', 'vectors', 'vectors check', 'vectors verify'),
+  ...of('mandate fleet ', 'show', 'list', 'messages', 'export', 'watch', 'plan', 'leftovers'),
+]
+
+/** Users implement the methods of these types, as they do those of options. */
+export const typesOfUsers: readonly string[] = [
+  'Codec',
+  'Decoders',
+  'Logger',
+  'RetryPolicy',
+  'ReversibleMigration',
+  'Runtime',
+  'StateCodec',
+  'TextLogger',
+  'Timer',
+  'TraceMessage',
+]
