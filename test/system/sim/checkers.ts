@@ -10,10 +10,11 @@ import { committedLeases, decided } from './raw-lease.js'
 import { leaseholderOf, queueAt, registeredBelow } from './raw-registration.js'
 import type { World } from './world.js'
 
-interface CommittedWrite {
+export interface CommittedWrite {
   readonly partition: number
   readonly offset: bigint
   readonly markerOffset: bigint
+  readonly key: string
   readonly value: string
   readonly role: string
   readonly term: bigint
@@ -52,17 +53,18 @@ function text(bytes: Uint8Array | null | undefined): string {
   return Buffer.from(bytes ?? []).toString()
 }
 
-function committedWrites({ setting, logs }: World): CommittedWrite[] {
+export function committedWrites({ setting, logs }: World): CommittedWrite[] {
   const writes: CommittedWrite[] = []
   for (let partition = 0; partition < setting.guardedPartitions; partition += 1) {
     for (const { batch, marker } of decided(logs.of(guardedTopic, partition))) {
       if (marker?.control !== 'commit') continue
-      for (const { offset, value, headers } of batch.records) {
+      for (const { offset, key, value, headers } of batch.records) {
         const header = new Map(headers)
         writes.push({
           partition,
           offset,
           markerOffset: marker.baseOffset,
+          key: text(key),
           value: text(value),
           role: text(header.get('mandate-role')),
           term: BigInt(text(header.get('mandate-term')) || '-1'),
@@ -189,7 +191,7 @@ function strayOffsets({ cluster, history }: World, writes: readonly CommittedWri
     : [`the group stands at ${place?.offset}, before that of ${later.id}, which was acknowledged`]
 }
 
-function leasesOf({ setting, history, logs }: World): readonly CommittedLease[] {
+export function leasesOf({ setting, history, logs }: World): readonly CommittedLease[] {
   const isMinted = (role: string, token: string): boolean =>
     history.minted.some((one) => one.role === role && one.token === token)
   return Array.from({ length: setting.coordinationPartitions }, (_, partition) =>

@@ -478,3 +478,30 @@ export const faults: readonly { readonly name: string; readonly weight: number; 
   { name: 'operator deposes', weight: 1, begin: depose },
   { name: 'role described', weight: 4, begin: describe },
 ]
+
+/** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
+export function scheduleFaults(world: World): readonly (() => void)[] {
+  const { setting, random, counts, clock } = world
+  const total = faults.reduce((sum, { weight }) => sum + weight, 0)
+  return Array.from({ length: setting.faults }, () => {
+    let drawn = random() * total
+    const fault = faults.find(({ weight }) => {
+      drawn -= weight
+      return drawn < 0
+    })
+    const at = 500 + random() * (setting.faultMs - 1_000)
+    const ms = random() < 0.5 ? random() * 1_500 : random() * 3 * setting.leaseMs
+    let end: (() => void) | undefined
+    const finish = (): void => {
+      const ending = end
+      end = undefined
+      ending?.()
+    }
+    clock.setTimer(at, () => {
+      end = fault?.begin(world, ms)
+      if (end !== undefined) counts.note(`fault: ${fault?.name}`)
+      clock.setTimer(ms, finish)
+    })
+    return finish
+  })
+}

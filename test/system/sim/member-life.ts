@@ -60,8 +60,10 @@ export class MemberLife {
   readonly memberId: string
   readonly roles: readonly string[]
   readonly bornAt: number
+  readonly client: CoordinationClient
+  /** Called with each request of this life, before it is on its way. */
+  onRequest: ((api: ApiName) => void) | undefined
   readonly #options: LifeOptions
-  readonly #client: CoordinationClient
   readonly #stop = new AbortController()
   readonly #leading = new Map<string, Leadership>()
   readonly #calls = new Map<object, string>()
@@ -76,7 +78,7 @@ export class MemberLife {
     this.roles = options.roles
     this.bornAt = options.clock.monotonicNow()
     const { process, network, cluster } = options
-    this.#client = new CoordinationClient({
+    this.client = new CoordinationClient({
       kafka: {
         connectCluster: () =>
           new ObservedConnection(new MemoryConnection({ cluster, network, runtime: process }), (request) => {
@@ -104,12 +106,18 @@ export class MemberLife {
     return leadership !== undefined && !leadership.signal.aborted ? leadership : undefined
   }
 
+  /** Aborts when the life is told to close. */
+  get signal(): AbortSignal {
+    return this.#stop.signal
+  }
+
   /** What was asked of the client and has not settled. */
   get unsettled(): readonly string[] {
     return [...this.#calls.values()]
   }
 
-  async #call<T>(name: string, called: Promise<T>): Promise<T> {
+  /** Lists the call as unsettled while it lasts. */
+  async call<T>(name: string, called: Promise<T>): Promise<T> {
     const call = {}
     this.#calls.set(call, name)
     try {
@@ -122,14 +130,14 @@ export class MemberLife {
   /** Stops as a process does that is told to: resigns. Resolves when the client is closed. */
   async close(): Promise<void> {
     this.#stop.abort(new Error('the life ends'))
-    await this.#client.close()
+    await this.client.close()
   }
 
   async describe(role: string): Promise<void> {
     const { clock, history, counts } = this.#options
     const from = clock.wallNow()
     try {
-      const status = await this.#call('describe', this.#client.describe(role))
+      const status = await this.call('describe', this.client.describe(role))
       history.descriptions.push({ role, from, to: clock.wallNow(), status, newest: this.#options.pairOf(role) })
       counts.note(`described: ${status.state}, ${status.authority}`)
     } catch (error) {
@@ -142,7 +150,7 @@ export class MemberLife {
     const { counts } = this.#options
     this.#isDeposing = true
     try {
-      await this.#call('depose', this.#client.depose(role))
+      await this.call('depose', this.client.depose(role))
       counts.note('state: deposed')
     } catch (error) {
       counts.note(`depose: ${codeOf(error)}`)
@@ -155,7 +163,7 @@ export class MemberLife {
   async watch(): Promise<void> {
     const { history, counts, clock } = this.#options
     try {
-      for await (const status of this.#client.watch(undefined, { signal: this.#stop.signal })) {
+      for await (const status of this.client.watch(undefined, { signal: this.#stop.signal })) {
         const told = history.watched.get(status.role) ?? []
         told.push({ at: clock.wallNow(), status })
         history.watched.set(status.role, told)
@@ -176,6 +184,7 @@ export class MemberLife {
   #noteRequest(request: ApiRequest<ApiName>): void {
     const { history, clock, memberId } = this.#options
     const life = this.process.name
+    this.onRequest?.(request.api)
     if (this.roles.length > 0) this.#options.onRequest(this, request.api)
     if (request.api !== 'InitProducerId') return
     const { transactionalId: role } = request
@@ -193,9 +202,9 @@ export class MemberLife {
     const { signal } = this.#stop
     try {
       while (!signal.aborted) {
-        await this.#call(
+        await this.call(
           'lead',
-          this.#client.lead(role, (leadership) => this.#work(leadership), { signal }),
+          this.client.lead(role, (leadership) => this.#work(leadership), { signal }),
         )
         if (!signal.aborted) await sleep(process, 10 + process.random() * 200, signal)
       }
@@ -210,8 +219,8 @@ export class MemberLife {
     }
   }
 
-  /** What a leader does, until its term ends or it has had enough. */
-  async #work(leadership: Leadership): Promise<void> {
+  /** Notes a handle that this life was given. */
+  noteTenure(leadership: Leadership): Tenure {
     const { history, counts, process, clock, memberId } = this.#options
     const { role, term } = leadership
     const token = leadership.token.toString()
@@ -221,6 +230,14 @@ export class MemberLife {
     counts.note('state: led')
     this.#options.onLed(this, role)
     history.tell(clock.monotonicNow(), `${process.name} leads ${role} term ${term} token ${token}`)
+    return tenure
+  }
+
+  /** What a leader does, until its term ends or it has had enough. */
+  async #work(leadership: Leadership): Promise<void> {
+    const { history, counts, process, clock } = this.#options
+    const { role, term } = leadership
+    const tenure = this.noteTenure(leadership)
     while (!leadership.signal.aborted) {
       const dice = process.random()
       if (dice < 0.04) {
@@ -247,7 +264,7 @@ export class MemberLife {
     const { guardedTopic: topic, guardedPartitions, groupId, process, nextOffset } = this.#options
     const anywhere = (): number => Math.floor(process.random() * guardedPartitions)
     if (dice < 0.45) {
-      await this.#attempt(leadership, 1, (value) =>
+      await this.attempt(leadership, 1, (value) =>
         leadership.send({ topic, messages: [{ partition: anywhere(), value }] }),
       )
     } else if (dice < 0.55) {
@@ -257,13 +274,13 @@ export class MemberLife {
     } else if (dice < 0.65) {
       await Promise.all(
         [0, 1, 2].map(() =>
-          this.#attempt(leadership, 1, (value) =>
+          this.attempt(leadership, 1, (value) =>
             leadership.send({ topic, messages: [{ partition: anywhere(), key: largeKey, value }] }),
           ),
         ),
       )
     } else if (dice < 0.8) {
-      await this.#attempt(leadership, 2, (value) =>
+      await this.attempt(leadership, 2, (value) =>
         leadership.transact(async (transaction) => {
           await transaction.send({ topic, messages: [{ partition: anywhere(), value }] })
           await sleep(process, process.random() * 300)
@@ -272,7 +289,7 @@ export class MemberLife {
       )
     } else if (dice < 0.88) {
       const offset = nextOffset()
-      await this.#attempt(
+      await this.attempt(
         leadership,
         1,
         (value) =>
@@ -286,14 +303,14 @@ export class MemberLife {
         BigInt(offset),
       )
     } else if (dice < 0.93) {
-      await this.#attempt(leadership, 1, (value) =>
+      await this.attempt(leadership, 1, (value) =>
         leadership.transact(async (transaction) => {
           await transaction.send({ topic, messages: [{ partition: anywhere(), value }] })
           throw new Error('the work changed its mind')
         }),
       )
     } else {
-      await this.#call('renew', leadership.renew()).catch(() => {})
+      await this.call('renew', leadership.renew()).catch(() => {})
     }
   }
 
@@ -302,7 +319,7 @@ export class MemberLife {
     const { guardedTopic: topic, guardedPartitions, groupId, process, nextOffset } = this.#options
     const anywhere = (): number => Math.floor(process.random() * guardedPartitions)
     const offset = nextOffset()
-    await this.#attempt(
+    await this.attempt(
       leadership,
       2,
       (value) =>
@@ -322,12 +339,13 @@ export class MemberLife {
     )
   }
 
-  async #attempt(
+  /** Makes a write of so many records, each with the value that `write` is given, and notes its outcome. */
+  async attempt(
     leadership: Leadership,
     records: number,
     write: (value: string) => Promise<unknown>,
     offset?: bigint,
-  ): Promise<void> {
+  ): Promise<Attempt> {
     const { history, process, clock, counts } = this.#options
     this.#attempts += 1
     const attempt: Attempt = {
@@ -344,7 +362,7 @@ export class MemberLife {
     history.attempts.push(attempt)
     const wasOver = leadership.signal.aborted
     try {
-      await this.#call(`write of ${attempt.id}`, write(attempt.id))
+      await this.call(`write of ${attempt.id}`, write(attempt.id))
       attempt.outcome = 'acked'
       if (wasOver) history.violations.push(`${attempt.id} was acknowledged under a term that had ended before`)
     } catch (error) {
@@ -353,6 +371,7 @@ export class MemberLife {
       counts.note(`write: ${attempt.error}`)
     }
     attempt.settledAt = clock.wallNow()
+    return attempt
   }
 
   /** An ended handle stays ended. */
@@ -361,7 +380,7 @@ export class MemberLife {
     const { role } = leadership
     if (this.#stop.signal.aborted) return
     if (leadership.remainingMs() !== 0) history.violations.push(`an ended leadership of '${role}' has time left`)
-    await this.#attempt(leadership, 1, (value) => leadership.send({ topic, messages: [{ partition: 0, value }] }))
+    await this.attempt(leadership, 1, (value) => leadership.send({ topic, messages: [{ partition: 0, value }] }))
   }
 }
 

@@ -5,9 +5,10 @@
  */
 import { violationsOf } from './checkers.js'
 import type { Counts } from './counts.js'
-import { faults } from './faults.js'
+import { scheduleFaults } from './faults.js'
+import { runJobStory } from './jobs/story.js'
 import { coordinationTopic, groupId } from './names.js'
-import { World } from './world.js'
+import { stepMs, World } from './world.js'
 
 export interface Verdict {
   readonly seed: number
@@ -18,9 +19,18 @@ export interface Verdict {
 
 /** After the last fault every role has a holder within this time: two leases, the noticing of a dead broker, the scan for timeouts. */
 const restMs = 30_000
-const stepMs = 500
 
+/** Each even seed goes on with a story of jobs. That story has a cluster and random numbers of its own, so it shifts nothing in the first. */
 export async function runSeed(seed: number): Promise<Verdict> {
+  const first = await runLeadStory(seed)
+  if (seed % 2 === 1) return first
+  const { violations, counts, story } = await runJobStory(seed)
+  // Kept apart, or this story would help the first to reach its minimums.
+  for (const [what, times] of counts.entries) first.counts.note(`jobs, ${what}`, times)
+  return { ...first, violations: [...first.violations, ...violations], story: [...first.story, ...story] }
+}
+
+async function runLeadStory(seed: number): Promise<Verdict> {
   const world = new World(seed)
   const { setting, clock, random, counts, history } = world
   world.tell(JSON.stringify(setting))
@@ -31,15 +41,8 @@ export async function runSeed(seed: number): Promise<Verdict> {
   void watcher.watch()
   const observer = world.bear('observer', [])
 
-  const endings = schedule(world)
-  const advance = async (ms: number): Promise<void> => {
-    for (let left = ms; left > 0; left -= stepMs) {
-      await clock.advance(Math.min(stepMs, left))
-      world.logs.gather()
-      world.expectOneHolder()
-    }
-  }
-  await advance(setting.faultMs)
+  const endings = scheduleFaults(world)
+  await world.advance(setting.faultMs)
   for (const end of endings) end()
   for (const port of world.ports) port.end()
   world.tell('the world is whole again')
@@ -48,7 +51,7 @@ export async function runSeed(seed: number): Promise<Verdict> {
   const restedAt = clock.monotonicNow()
   let rested: number | undefined
   while (rested === undefined && clock.monotonicNow() - restedAt < restMs) {
-    await advance(stepMs)
+    await world.advance(stepMs)
     if (setting.roles.every((role) => holdersOf(world, role).length === 1)) rested = clock.monotonicNow() - restedAt
   }
   if (rested === undefined) {
@@ -63,16 +66,16 @@ export async function runSeed(seed: number): Promise<Verdict> {
   }
   await checkWatch(world)
   for (const role of setting.roles) void observer.describe(role)
-  await advance(stepMs)
+  await world.advance(stepMs)
   const closing = Promise.all(world.living.map((life) => life.close()))
   let isClosed = false
   void closing.then(() => {
     isClosed = true
   })
-  for (let waited = 0; !isClosed && waited < restMs; waited += stepMs) await advance(stepMs)
+  for (let waited = 0; !isClosed && waited < restMs; waited += stepMs) await world.advance(stepMs)
   if (!isClosed) history.violations.push(`the clients are not closed after ${restMs} ms`)
   // The last transactions get their markers.
-  await advance(2_000)
+  await world.advance(2_000)
   for (const { process, unsettled } of world.living) {
     for (const call of unsettled) history.violations.push(`a ${call} of ${process.name} never settled`)
   }
@@ -97,7 +100,7 @@ export async function runSeed(seed: number): Promise<Verdict> {
         const holder = holdersOf(at, role)[0]?.leadership(role)
         isTrue =
           holder !== undefined && told?.token?.toString() === holder.token.toString() && told.term === holder.term
-        if (!isTrue) await advance(stepMs)
+        if (!isTrue) await world.advance(stepMs)
       }
       if (!isTrue) at.history.violations.push(`the watch of ${role} does not end on its holder`)
       const terms = (at.history.watched.get(role) ?? []).flatMap(({ status }) => status.term ?? [])
@@ -110,31 +113,4 @@ export async function runSeed(seed: number): Promise<Verdict> {
 
 function holdersOf(world: World, role: string) {
   return world.living.filter((life) => (life.leadership(role)?.remainingMs() ?? 0) > 0)
-}
-
-/** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
-function schedule(world: World): readonly (() => void)[] {
-  const { setting, random, counts, clock } = world
-  const total = faults.reduce((sum, { weight }) => sum + weight, 0)
-  return Array.from({ length: setting.faults }, () => {
-    let drawn = random() * total
-    const fault = faults.find(({ weight }) => {
-      drawn -= weight
-      return drawn < 0
-    })
-    const at = 500 + random() * (setting.faultMs - 1_000)
-    const ms = random() < 0.5 ? random() * 1_500 : random() * 3 * setting.leaseMs
-    let end: (() => void) | undefined
-    const finish = (): void => {
-      const ending = end
-      end = undefined
-      ending?.()
-    }
-    clock.setTimer(at, () => {
-      end = fault?.begin(world, ms)
-      if (end !== undefined) counts.note(`fault: ${fault?.name}`)
-      clock.setTimer(ms, finish)
-    })
-    return finish
-  })
 }

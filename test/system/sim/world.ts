@@ -27,11 +27,22 @@ import { SimulatedNetwork } from './simulated-network.js'
 /** How long a fault may keep a life from its first registration. */
 const longestStartMs = 10_000
 
+export const stepMs = 500
+
 const paces = {
   quick: { write: 0.4, marker: 0.6, complete: 0.4, replication: 0.8, load: 20 },
   slow: { write: 3, marker: 8, complete: 30, replication: 6, load: 400 },
   uneven: { write: 2, marker: 120, complete: 300, replication: 40, load: 1_500 },
 } as const
+
+/** How a world differs from the one whose members all call `lead`. */
+export interface Variant {
+  readonly setting?: Partial<Setting>
+  /** The choices for how far the brokers' clocks lie apart. */
+  readonly clockSpreadsMs?: readonly number[]
+  /** What a new process does. */
+  readonly begin?: (life: MemberLife) => void
+}
 
 export class World {
   readonly setting: Setting
@@ -46,12 +57,14 @@ export class World {
   readonly ports: PortMember[] = []
   readonly #awaited: { readonly api: ApiName; readonly sent: (life: MemberLife) => void }[] = []
   readonly #timedOut = new Set<string>()
+  readonly #begin: (life: MemberLife) => void
   #born = 0
   #offset = 0
 
-  constructor(seed: number) {
+  constructor(seed: number, variant: Variant = {}) {
+    this.#begin = variant.begin ?? ((life) => life.begin())
     this.random = seededRandom(seed)
-    this.setting = settingOf(seed, this.random)
+    this.setting = { ...settingOf(seed, this.random), ...variant.setting }
     const { brokers, transactionVersion, pace, deleteRetentionMs } = this.setting
     this.clock = new ManualClock({ seed: seed ^ 0x5bd1e995 })
     const { write, marker, complete, replication, load } = paces[pace]
@@ -71,7 +84,7 @@ export class World {
         timeoutScanMs: () => 1_000,
       },
     })
-    this.brokerClocks = new BrokerClocks(this.cluster, seed)
+    this.brokerClocks = new BrokerClocks(this.cluster, seed, variant.clockSpreadsMs)
     this.cluster.createTopic(coordinationTopic, {
       partitions: this.setting.coordinationPartitions,
       configs: {
@@ -113,6 +126,15 @@ export class World {
   /** Every broker hands out ids of a block of its own from now on, lower ones here and there than others. */
   async warmUp(): Promise<void> {
     for (let id = 0; id < 4 * this.setting.brokers; id += 1) await this.clock.settle(this.cluster.mint(`other-${id}`))
+  }
+
+  /** Lets time pass, and checks after each step that no role has two holders. */
+  async advance(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= stepMs) {
+      await this.clock.advance(Math.min(stepMs, left))
+      this.logs.gather()
+      this.expectOneHolder()
+    }
   }
 
   /** A new process with a client in it. */
@@ -164,7 +186,7 @@ export class World {
     })
     this.lives.push(life)
     this.tell(`${name} is born`)
-    life.begin()
+    this.#begin(life)
     return life
   }
 
