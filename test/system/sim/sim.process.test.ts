@@ -1,6 +1,8 @@
 /** The seeds that once failed, replays byte for byte, and a few seeds of every world. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { CoordinationClient } from '../../../src/index.js'
+import { Leadership } from '../../../src/roles/term/leadership.js'
 import { projectPath } from '../../support/project-root.js'
 import { mutants, patchOf, worldOf } from './bundle.js'
 import { Counts } from './counts.js'
@@ -49,6 +51,17 @@ describe('the simulation', () => {
     expect(patches.length).toBeGreaterThanOrEqual(12)
     const inRequests = patches.filter((patch) => /^\+\+\+ b\/src\/(kafka\/requests|topics\/read)\//m.test(patch))
     expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
+  })
+
+  test('has a minimum for each public method of the client and of a leadership', () => {
+    const methodsOf = (owner: string, prototype: object): string[] =>
+      Object.entries(Object.getOwnPropertyDescriptors(prototype))
+        .filter(([name, { value }]) => typeof value === 'function' && name !== 'constructor')
+        .map(([name]) => `${owner}.${name}`)
+    const methods = [...methodsOf('client', CoordinationClient.prototype), ...methodsOf('leadership', Leadership.prototype)]
+    // Each seed makes these calls, except `depose`, which has the minimum 'state: deposed'. `toJSON` only formats.
+    const uncounted = ['client.lead', 'client.watch', 'client.depose', 'leadership.remainingMs', 'leadership.toJSON']
+    expect(methods.filter((method) => !(`jobs, called: ${method}` in minimumsOfRoles))).toEqual(uncounted)
   })
 
   test('counts a state that never came as too rare', () => {

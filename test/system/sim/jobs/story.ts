@@ -148,7 +148,7 @@ async function runQuietSchedule({ world, history }: Stage): Promise<void> {
   }
 }
 
-/** One caller comes to a free role. A hindered one is killed, or meets a coordinator that refuses one kind of request. */
+/** One caller comes to a free role. A hindered one is killed or refused by the coordinator, and its clock may be wrong. */
 async function visitAlone(stage: Stage, isHindered: boolean): Promise<void> {
   const { world } = stage
   await world.clock.advance(vacancyMs)
@@ -164,6 +164,10 @@ async function visitAlone(stage: Stage, isHindered: boolean): Promise<void> {
       : undefined
   if (refusal !== undefined) world.counts.note('fault: a lone caller is refused')
   else if (isHindered) doom(world, life)
+  if (isHindered && world.random() < 0.25) {
+    life.process.stepWall(3_600_000)
+    world.counts.note('fault: a lone caller is an hour ahead')
+  }
   void visit(stage, life, { isAlone: true, isHindered })
   await until(world, 'a lone caller has not ended', () => life.process.isDead)
   refusal?.remove()
