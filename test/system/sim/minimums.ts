@@ -104,7 +104,7 @@ export const minimumsOfRoles: Minimums = {
   'jobs, fault: killed at Produce': 150,
   'jobs, fault: killed at EndTxn': 50,
   'jobs, job: begun by cron': 700,
-  'jobs, job: begun again by cron': 20,
+  'jobs, job: begun again by cron': 50,
   'jobs, job: begun by schedule': 800,
   'jobs, job: begun again by schedule': 20,
   'jobs, runOncePer: false': 150,

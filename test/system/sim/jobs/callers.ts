@@ -80,13 +80,24 @@ async function job(stage: Stage, life: MemberLife, leadership: Leadership, run: 
   world.tell(`${process.name} runs the job of ${run.dueAt}, attempt ${run.attempt}`)
   // No run may outlast the next due time while the checker expects each due time to run.
   if (stage.isCalm && plan.kind === 'schedule') return
+  if (stage.closesInJob === life) {
+    await life.close()
+    leadership.signal.throwIfAborted()
+  }
   await chores.doSome().catch((error: unknown) => {
     expectLawful(stage, life, error)
     throw error
   })
   const dice = process.random()
   if (dice < 0.1) throw jobFailure
-  if (dice < 0.25 && !stage.isCalm) await sleep(process, process.random() * 7_000, leadership.signal)
+  if (stage.isCalm) return
+  if (dice > 0.9 && plan.kind === 'schedule') {
+    world.kill(life)
+    world.bear(life.memberId)
+    // A killed process has no timers, so the job goes no further.
+    await sleep(process, 1)
+  }
+  if (dice < 0.25) await sleep(process, process.random() * 7_000, leadership.signal)
 }
 
 function patience({ process }: MemberLife): AbortSignal {

@@ -4,7 +4,7 @@ import type { DueRun } from '../../../../src/index.js'
 /** One short-lived process. */
 export interface Visit {
   readonly life: string
-  /** Whether no other process lives, and the last one ended so long ago that the role is free and the job is due. */
+  /** Whether no other process lives, the role is free, and the job is due. */
   readonly isAlone: boolean
   /** Whether the story kills it or refuses its requests. */
   readonly isHindered: boolean

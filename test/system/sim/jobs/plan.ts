@@ -1,4 +1,5 @@
 /** What a seed decides about its story of jobs, and what everything in that story is called. */
+import type { MemberLife } from '../member-life.js'
 import type { World } from '../world.js'
 import type { JobHistory } from './history.js'
 
@@ -30,6 +31,8 @@ export interface Stage {
   readonly plan: Plan
   readonly history: JobHistory
   isCalm: boolean
+  /** The process that is told to close in the middle of its job. */
+  closesInJob?: MemberLife
 }
 
 export function planOf(seed: number, random: () => number): Plan {

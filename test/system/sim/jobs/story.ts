@@ -56,6 +56,7 @@ export async function runJobStory(seed: number): Promise<Verdict> {
     if (round > 0 || world.random() < 0.5) await visitAlone(stage, true)
     await visitAlone(stage, false)
   }
+  if (plan.kind === 'cron' && plan.interrupted === 'run' && world.random() < 0.5) await interruptAndRepeat(stage)
   const auditor = world.bear('auditor')
   void audit(stage, auditor)
     .catch((error: unknown) => world.history.violations.push(`a call of the auditor rejected: ${error}`))
@@ -171,6 +172,18 @@ async function visitAlone(stage: Stage, isHindered: boolean): Promise<void> {
   void visit(stage, life, { isAlone: true, isHindered })
   await until(world, 'a lone caller has not ended', () => life.process.isDead)
   refusal?.remove()
+}
+
+/** One caller closes its client during the job. The next one comes at once, and the job is still due for it. */
+async function interruptAndRepeat(stage: Stage): Promise<void> {
+  const { world } = stage
+  await world.clock.advance(vacancyMs)
+  for (const isFirst of [true, false]) {
+    const life = bearCaller(stage)
+    if (isFirst) stage.closesInJob = life
+    void visit(stage, life, { isAlone: true, isHindered: false })
+    await until(world, 'a lone caller has not ended', () => life.process.isDead)
+  }
 }
 
 /** Lets time pass until `isDone`. After `restMs` it notes the violation, and kills all processes so that the story can go on. */
