@@ -137,6 +137,11 @@ export function expiryOf(
   return undefined
 }
 
+/** Wall time at which the lease expires by its holder's clock or by the broker's, whichever is earlier: either may be ahead. */
+export function wallExpiryOf({ deadline, appendTime, lengthMs }: CountedLease): number {
+  return Math.min(Number(deadline), Number(appendTime ?? deadline) + lengthMs)
+}
+
 function believedTerm(
   read: Extract<LeaseRead, { kind: 'lease' }>,
   run: CountedLease | undefined,

@@ -7,7 +7,7 @@ import { retriableError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
-import { expiryOf } from '../../election/lease-entry.js'
+import { expiryOf, wallExpiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { ageIsProven, type Receipt } from '../../election/receipt.js'
 import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
@@ -308,18 +308,18 @@ export class Campaign {
     }
     const expiry = expiryOf(lease, undefined, this.#policy.leaseMs)
     if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
-    // A lease that expired by its holder's clock may be long dead. Register, because only that can date it.
-    return lease.kind !== 'lease' || lease.deadline > wallNow(runtime)
+    // A lease that expired by the wall clocks may be long dead. Register, because only that can date it.
+    return lease.kind !== 'lease' || wallExpiryOf(lease) > wallNow(runtime)
   }
 
   /**
    * A lease from before a change of the partition's leader cannot be dated, so it looks new to each new process. If it has
-   * expired by its holder's clock, only a renewal proves that the holder lives.
+   * expired by the wall clocks, only a renewal proves that the holder lives.
    */
   #isKnownToBeLed({ lease }: RoleState): boolean {
     if (!this.#isLeaseLive()) return false
     const own = this.#me().ownRegistration
-    if (lease?.kind !== 'lease' || lease.deadline > wallNow(this.#services.runtime)) return true
+    if (lease?.kind !== 'lease' || wallExpiryOf(lease) > wallNow(this.#services.runtime)) return true
     return ageIsProven(lease, own) || (own !== undefined && lease.offset > own.offset)
   }
 

@@ -144,3 +144,26 @@ test.each([
   expect(await failure(client.tryAcquire(role))).toMatchObject({ code: 'TRANSPORT' })
   expect(clock.monotonicNow() - startedAt).toBeLessThan(15_000)
 })
+
+test.each([false, true])(
+  'has the role of a dead holder whose clock was ahead; new partition leader: %s',
+  async (isMoved) => {
+    const holder = startProcess('holder', { wallOffsetMs: 3_600_000 })
+    await clock.settle(holder.client.acquire(role))
+    expect(await attempt()).toEqual([false, 0])
+    killProcess(holder)
+    await clock.advance(31_000)
+    if (isMoved) changeLeaderEpoch()
+    expect(await attempt()).toEqual([true, 0])
+  },
+)
+
+test("leaves a living holder alone at once although the broker's clock is behind", async () => {
+  cluster.setBrokerClock(1, -3_600_000)
+  const holder = startProcess('holder')
+  const leadership = await clock.settle(holder.client.acquire(role))
+  const { isLed, ms } = await timedAttempt()
+  expect([isLed, leadership.signal.aborted]).toEqual([false, false])
+  expect(ms).toBeLessThan(500)
+  await clock.settle(holder.client.close())
+})

@@ -58,7 +58,10 @@ describe('the simulation', () => {
       Object.entries(Object.getOwnPropertyDescriptors(prototype))
         .filter(([name, { value }]) => typeof value === 'function' && name !== 'constructor')
         .map(([name]) => `${owner}.${name}`)
-    const methods = [...methodsOf('client', CoordinationClient.prototype), ...methodsOf('leadership', Leadership.prototype)]
+    const methods = [
+      ...methodsOf('client', CoordinationClient.prototype),
+      ...methodsOf('leadership', Leadership.prototype),
+    ]
     // Each seed makes these calls, except `depose`, which has the minimum 'state: deposed'. `toJSON` only formats.
     const uncounted = ['client.lead', 'client.watch', 'client.depose', 'leadership.remainingMs', 'leadership.toJSON']
     expect(methods.filter((method) => !(`jobs, called: ${method}` in minimumsOfRoles))).toEqual(uncounted)
