@@ -92,6 +92,8 @@ test.each(interruptions.flatMap((api) => [0, 1_200_000].map((laterMs) => ({ api,
     killProcess(rival)
     changeLeaderEpoch()
     await clock.advance(laterMs)
+    // A winner removes a dead member from the queue only after more than a stagger, so its challenge must take time.
+    cluster.rule({ api: 'InitProducerId' }, { do: 'delay', ms: 1 })
     const { isLed, ms } = await timedAttempt()
     expect(isLed).toBe(true)
     expect(ms).toBeLessThan(8_000)

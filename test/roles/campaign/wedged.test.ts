@@ -108,7 +108,7 @@ async function campaignOf(state: { current: string }) {
   const opening = services.log({ expiresAt: runtime.monotonicNow() + 10_000 })
   await nextTurn()
   const abort = new AbortController()
-  const health = { failed: () => undefined, succeeded: () => undefined }
+  const health = { failed: () => undefined, succeeded: () => undefined, waits: () => undefined }
   const campaign = new Campaign(services, await opening, role, settings.policy, abort.signal, health)
   return { runtime, connection, warnings, campaign, abort, close: () => services.close() }
 }
