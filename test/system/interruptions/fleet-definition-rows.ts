@@ -33,10 +33,10 @@ const Ledgers = defineEntity({
     },
     plan(_state: Ledger, _input: undefined, turn: MethodTurn): void {
       turn.send(Ledgers.message('alice').wait())
-      turn.setTimer('wake', Ledgers.timer.wake(), { afterMs: 500 })
+      turn.setTimer('ring', Ledgers.timer.add('rung'), { afterMs: 500 })
     },
     wait(state: Ledger, _input: undefined, turn: MethodTurn): void {
-      if (state.entries.length === 0) turn.postpone({ afterMs: 300 })
+      if (!state.entries.includes('woken')) turn.postpone({ afterMs: 300 })
       else enter(state, 'waited', turn)
     },
     wake(state: Ledger, _input: undefined, turn: MethodTurn): void {
@@ -109,7 +109,10 @@ export const definitionRows: readonly Row[] = [
       async judge(start) {
         await serve(start('third'))
         await pause(leaseMs)
-        await expectEntries(start, { alice: ['woken', 'waited', 'woken'] })
+        // The timer counts from its turn, and the message from its append, so a late commit swaps them.
+        expect(values().toSorted()).toEqual(['rung', 'waited', 'woken'])
+        expect(values().indexOf('waited')).toBeGreaterThan(values().indexOf('woken'))
+        await expectEntries(start, { alice: values() })
       },
     }),
   },
