@@ -138,8 +138,9 @@ export function expiryOf(
 }
 
 /** Wall time at which the lease expires by its holder's clock or by the broker's, whichever is earlier: either may be ahead. */
-export function wallExpiryOf({ deadline, appendTime, lengthMs }: CountedLease): number {
-  return Math.min(Number(deadline), Number(appendTime ?? deadline) + lengthMs)
+export function wallExpiryOf(entry: CountedLease | UnreadableLease, ownLeaseMs: number): number {
+  if (entry.kind === 'unreadable') return Number(entry.appendTime ?? 0) + ownLeaseMs
+  return Math.min(Number(entry.deadline), Number(entry.appendTime ?? entry.deadline) + entry.lengthMs)
 }
 
 function believedTerm(

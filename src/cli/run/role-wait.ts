@@ -16,7 +16,7 @@ export interface RoleWait {
   readonly role: string
   /** After this time the wait ends without the role; 0 does not wait for a holder; undefined waits without end. */
   readonly waitMs: number | undefined
-  /** How long dead members in front can keep a free role from this one. */
+  /** How long `whenFree` tries again while holders come and go. */
   readonly leaseMs: number
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal
@@ -41,7 +41,6 @@ const longestSilenceMs = 11_000
 const hopelessSilenceMs = 6_000
 /** An attempt to lead that gets no answer fails after the longer of a lease and 5 s, and is then repeated. */
 const recentProblemMs = 40_000
-/** A living member in front takes a free role in much less. */
 const tryAgainMs = 250
 
 /** @throws the reason of `signal`; a `CommandError` with 4 if another member holds the role, with 6 if that is not known. */
@@ -66,8 +65,8 @@ export async function waitForRole(runtime: Runtime, client: WaitingClient, wait:
 }
 
 /**
- * Repeats `take`, which gives undefined if it could not lead the role, unless another member holds the role. Dead members
- * in front of this one only delay it. Throws as `waitForRole`.
+ * Calls `take`, which gives undefined if another member leads the role. Repeats it if that member is gone before the cluster
+ * can name it. Throws as `waitForRole`.
  */
 export async function whenFree<T>(
   runtime: Runtime,

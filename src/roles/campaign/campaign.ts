@@ -309,18 +309,18 @@ export class Campaign {
     const expiry = expiryOf(lease, undefined, this.#policy.leaseMs)
     if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
     // A lease that expired by the wall clocks may be long dead. Register, because only that can date it.
-    return lease.kind !== 'lease' || wallExpiryOf(lease) > wallNow(runtime)
+    return wallExpiryOf(lease, this.#policy.leaseMs) > wallNow(runtime)
   }
 
   /**
-   * A lease from before a change of the partition's leader cannot be dated, so it looks new to each new process. If it has
+   * A lease that is unreadable, or from before a change of the partition's leader, looks new to each new process. If it has
    * expired by the wall clocks, only a renewal proves that the holder lives.
    */
   #isKnownToBeLed({ lease }: RoleState): boolean {
-    if (!this.#isLeaseLive()) return false
+    if (lease === undefined || lease.kind === 'tombstone' || !this.#isLeaseLive()) return false
     const own = this.#me().ownRegistration
-    if (lease?.kind !== 'lease' || wallExpiryOf(lease) > wallNow(this.#services.runtime)) return true
-    return ageIsProven(lease, own) || (own !== undefined && lease.offset > own.offset)
+    if (wallExpiryOf(lease, this.#policy.leaseMs) > wallNow(this.#services.runtime)) return true
+    return (lease.kind === 'lease' && ageIsProven(lease, own)) || (own !== undefined && lease.offset > own.offset)
   }
 
   /** Called in the tick in which records of the role were folded. */

@@ -1,5 +1,8 @@
 /** One attempt of a process that has just started, as a job that is started every so often makes it. */
 import { expect, test } from 'vitest'
+import { encodeKey } from '../../../src/format/key.js'
+import { parseRole, rolePartition } from '../../../src/index.js'
+import { termOf } from '../../../src/roles/term/leadership.js'
 import { clock, cluster, failure, newClient, useCluster } from '../../support/memory.js'
 import { killProcess, startProcess } from '../../support/memory-processes.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
@@ -168,4 +171,38 @@ test("leaves a living holder alone at once although the broker's clock is behind
   expect([isLed, leadership.signal.aborted]).toEqual([false, false])
   expect(ms).toBeLessThan(500)
   await clock.settle(holder.client.close())
+})
+
+test('rejects, and does not call the role taken, if a loading coordinator has opened the transaction', async () => {
+  await attempt()
+  const client = newClient()
+  // The open transaction times out. That bumps the epoch, which looks like the mint of a rival.
+  cluster.rule({ api: 'AddPartitionsToTxn' }, { do: 'cutAnswer' })
+  cluster.rule({ api: 'AddPartitionsToTxn', times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 14 })
+  expect(await failure(client.tryAcquire(role))).toMatchObject({ code: 'TRANSPORT' })
+})
+
+test('leaves a fresh unreadable lease alone, and has the role once nobody has renewed it for a lease', async () => {
+  const holder = startProcess('holder')
+  const { producer } = termOf(await clock.settle(holder.client.acquire(role)))
+  const records = [
+    {
+      key: encodeKey({ kind: 'lease', role: parseRole(role) }),
+      value: Buffer.from([0xff]),
+      headers: [],
+      timestamp: 0n,
+    },
+  ]
+  const target = { topic: '__coordination_state', partition: rolePartition(parseRole(role), 16), records }
+  await clock.settle(producer.runTransaction((transaction, deadline) => transaction.send([target], deadline)))
+  killProcess(holder)
+  expect(await clock.settle(newClient().describe(role))).toMatchObject({ state: 'unreadable' })
+  const early = await timedAttempt()
+  expect([early.isLed, early.ms < 500]).toEqual([false, true])
+  await clock.advance(600_000)
+  const late = await timedAttempt()
+  expect(late.isLed).toBe(true)
+  expect(late.ms).toBeGreaterThanOrEqual(30_000)
+  // The dead holder's registration is in the queue, and costs a stagger.
+  expect(late.ms).toBeLessThan(36_000)
 })
