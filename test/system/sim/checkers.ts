@@ -3,7 +3,7 @@
  * decoders of the frozen format.
  */
 import { compareIncarnations } from '../../../src/format/headers.js'
-import type { Attempt, History, SentMint } from './history.js'
+import type { Attempt, History, SentMint, Tenure } from './history.js'
 import { coordinationTopic, groupId, guardedTopic } from './names.js'
 import type { CommittedLease } from './raw-lease.js'
 import { committedLeases, decided } from './raw-lease.js'
@@ -137,20 +137,27 @@ function unorderedTerms(writes: readonly CommittedWrite[]): string[] {
   })
 }
 
-/** No two process lives, and no two handles, ever lead under one token; terms rise from handle to handle. */
-function sharedTokens({ tenures }: History): string[] {
+/**
+ * No two process lives, and no two handles, ever lead under one token. Terms rise in the order of the mints, because a
+ * frozen process may get its handle after its successor.
+ */
+function sharedTokens({ tenures, minted }: History): string[] {
+  const mintOf = ({ role, token }: Tenure): number =>
+    minted.findIndex((one) => one.role === role && one.token === token)
   const seen = new Map<string, string>()
   const newest = new Map<string, bigint>()
-  return tenures.flatMap(({ role, token, term, life }) => {
-    const found: string[] = []
-    const other = seen.get(`${role} ${token}`)
-    if (other !== undefined) found.push(`${life} and ${other} both led ${role} under ${token}`)
-    seen.set(`${role} ${token}`, life)
-    const before = newest.get(role) ?? -1n
-    if (term <= before) found.push(`${life} leads ${role} in term ${term}, after a term ${before}`)
-    newest.set(role, term > before ? term : before)
-    return found
-  })
+  return tenures
+    .toSorted((a, b) => mintOf(a) - mintOf(b))
+    .flatMap(({ role, token, term, life }) => {
+      const found: string[] = []
+      const other = seen.get(`${role} ${token}`)
+      if (other !== undefined) found.push(`${life} and ${other} both led ${role} under ${token}`)
+      seen.set(`${role} ${token}`, life)
+      const before = newest.get(role) ?? -1n
+      if (term <= before) found.push(`${life} leads ${role} in term ${term}, after a term ${before}`)
+      newest.set(role, term > before ? term : before)
+      return found
+    })
 }
 
 function lostOrTornWrites({ attempts }: History, writes: readonly CommittedWrite[]): string[] {
