@@ -4,6 +4,7 @@
  * A code is stable and the thing to branch on; messages are for people and may change. No file may throw another error class
  * to a caller for an operating error; a broken invariant throws a plain `Error`.
  */
+import { describeThrown } from './thrown.js'
 
 /** The `code` of a `CoordinationError`. Later versions may add codes. */
 export type ErrorCode = keyof ErrorDetails
@@ -283,13 +284,9 @@ export function overloadError(message: string): CoordinationErrorOf<'TRANSPORT'>
   return coordinationError('TRANSPORT', message, { retriable: true, overloaded: true })
 }
 
-/** The message of a thrown value, which need not be an `Error`. */
+/** The message of a thrown value without its reason. For what users' code has thrown, show `thrownText`. */
 export function thrownMessage(thrown: unknown): string {
-  try {
-    return String(thrown instanceof Error ? thrown.message : thrown)
-  } catch {
-    return 'no Error was thrown'
-  }
+  return describeThrown(thrown).error
 }
 
 /** Whether `error` is a `CoordinationError`. It works across two copies of the package, where `instanceof` does not. */

@@ -1,0 +1,113 @@
+/** Turns whatever was thrown into bounded text without credentials. Reads only `message`, `code`, `name`, `cause` and `errors`. */
+
+export interface Failure {
+  /** The message of what was thrown. If that is empty, the reason or the error's name. */
+  readonly error: string
+  /** The codes, and the messages of `cause` and `errors`. Absent if they add nothing to the message. */
+  readonly reason?: string | undefined
+}
+
+const maxTextLength = 4_000
+const maxErrors = 10
+/** Hiding a shorter credential would garble ordinary words, and so give it away. */
+const minCredentialLength = 6
+const maxCredentialsOfKind = 200
+/** A password may hold `@` or `/`. Digits that end the host are a port. */
+const urlPassword = /(:\/\/[^\s/:[]*:)(?:[^\s/"]*|(?!\d+[/?#"])[^\s@]{0,999})@/g
+const privateKey = /(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?=-----END|$)/gs
+
+/** Kept for the whole process, because an error of one client may be reported by another. */
+const credentials = new Map<string, readonly string[]>()
+
+/** Keeps the values out of all later texts. Each kind keeps its newest, so that rotating tokens displace no password. */
+export function hideCredentials(kind: string, ...values: readonly unknown[]): void {
+  const forms = values
+    .filter((value): value is string => typeof value === 'string' && value.length >= minCredentialLength)
+    .flatMap((value) => [JSON.stringify(value).slice(1, -1), encodeURIComponent(Buffer.from(value).toString()), value])
+  credentials.set(kind, [...new Set([...forms, ...(credentials.get(kind) ?? [])])].slice(0, maxCredentialsOfKind))
+}
+
+/** Never throws. */
+export function describeThrown(thrown: unknown): Failure {
+  const errors = [...errorsIn(thrown, new Set())]
+  const messages = errors.map((one, index) => safeText(ownMessageOf(one, index > 0)))
+  const [message = ''] = messages
+  const parts: string[] = []
+  for (const [index, one] of errors.entries()) {
+    const [text, code, said] = [messages[index]?.trim() ?? '', codeOf(one), [message, ...parts].join()]
+    const isNewCode = ![said, ...messages].some((known) => known.includes(code))
+    const part = [isNewCode && code, !said.includes(text) && text].filter(Boolean).join(': ')
+    if (part !== '') parts.push(part)
+  }
+  const reason = parts.join('; ').slice(0, maxTextLength)
+  const name = fieldOf(thrown, 'name')
+  const error =
+    message || reason || (typeof name === 'string' && safeText(name)) || 'a value without a message was thrown'
+  return reason === '' ? { error } : { error, reason }
+}
+
+/** Both parts for people, as in `fetch failed (connect ECONNREFUSED 10.0.0.7:443)`. */
+export function failureText({ error, reason }: Failure): string {
+  return reason === undefined || reason === error ? error : `${error} (${reason})`
+}
+
+export function thrownText(thrown: unknown): string {
+  return failureText(describeThrown(thrown))
+}
+
+/** For logs: the stack, and below it the reason. */
+export function thrownStack(thrown: unknown): string {
+  const [stack, failure] = [fieldOf(thrown, 'stack'), describeThrown(thrown)]
+  if (typeof stack !== 'string') return failureText(failure)
+  return safeText(stack) + (failure.reason === undefined ? '' : `\n  reason: ${failure.reason}`)
+}
+
+/** Undefined if a getter or a proxy throws. */
+export function fieldOf(value: unknown, name: PropertyKey): unknown {
+  return orUndefined(() => Object(value)[name])
+}
+
+function errorsIn(thrown: unknown, found: Set<unknown>): Set<unknown> {
+  if (found.size >= maxErrors || found.has(thrown)) return found
+  found.add(thrown)
+  const errors = fieldOf(thrown, 'errors')
+  const listed = orUndefined(() => (Array.isArray(errors) ? [...errors.slice(0, maxErrors)] : [])) ?? []
+  for (const cause of [fieldOf(thrown, 'cause'), ...listed]) if (cause != null) errorsIn(cause, found)
+  return found
+}
+
+/** The text of a cause that is a list, a buffer or a URL would be its data. */
+function ownMessageOf(thrown: unknown, isCause: boolean): string {
+  const message = fieldOf(thrown, 'message')
+  if (typeof message === 'string') return message
+  if (isCause && Object(thrown) === thrown) return ''
+  const text = orUndefined(() => String(message ?? thrown)) ?? ''
+  return text.startsWith('[object ') ? '' : text
+}
+
+/** The library's messages say what their code means, and the number of a `DOMException` means nothing. */
+function codeOf(error: unknown): string {
+  if (fieldOf(error, 'name') === 'CoordinationError' || fieldOf(error, Symbol.toStringTag) === 'DOMException') return ''
+  const code = fieldOf(error, 'code')
+  return typeof code === 'string' ? safeText(code) : typeof code === 'number' ? `code ${code}` : ''
+}
+
+/** Hides before it cuts, so that the cut leaves no part of a credential. The longest goes first, because it may hold another. */
+function safeText(text: string): string {
+  return [...credentials.values()]
+    .flat()
+    .sort((one, next) => next.length - one.length)
+    .reduce((rest, credential) => rest.replaceAll(credential, '***'), text)
+    .replace(privateKey, '$1***')
+    .slice(0, 2 * maxTextLength)
+    .replace(urlPassword, '$1***@')
+    .slice(0, maxTextLength)
+}
+
+function orUndefined<Value>(read: () => Value): Value | undefined {
+  try {
+    return read()
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,86 @@
+import { runInNewContext } from 'node:vm'
+import { describe, expect, it } from 'vitest'
+import { describeThrown, hideCredentials, thrownStack, thrownText } from '../../src/base/thrown.js'
+
+const fail = (): never => {
+  throw new Error('not readable')
+}
+const coded = (message: string, code: unknown): Error => Object.assign(new Error(message), { code })
+const noMessage = 'a value without a message was thrown'
+
+function cycle(): Error {
+  const outer = new Error('outer')
+  outer.cause = new AggregateError([outer], 'inner', { cause: outer })
+  return outer
+}
+
+function revoked(): object {
+  const { proxy, revoke } = Proxy.revocable({}, {})
+  revoke()
+  return proxy
+}
+
+describe('describeThrown', () => {
+  it.each<[string, () => unknown, string, string?]>([
+    ['an error', () => new Error(' boom\n'), ' boom\n'],
+    ['a string', () => 'boom', 'boom'],
+    ['undefined', () => undefined, 'undefined'],
+    ['a symbol', () => Symbol('boom'), 'Symbol(boom)'],
+    ['a code and a message', () => ({ code: 'E_QUOTA', message: 'too many' }), 'too many', 'E_QUOTA'],
+    ['only a code', () => ({ code: 14 }), 'code 14', 'code 14'],
+    ['other fields', () => ({ body: 'private' }), noMessage],
+    ['an empty message', () => new RangeError(''), 'RangeError'],
+    ['an empty string', () => '', noMessage],
+    ['no prototype', () => Object.create(null), noMessage],
+    ['a cause', () => new Error('a', { cause: coded('closed', 'E_SOCKET') }), 'a', 'E_SOCKET: closed'],
+    ['a cause that the message quotes', () => new Error('a: closed', { cause: new Error('closed') }), 'a: closed'],
+    ['a cause with other fields', () => new Error('a', { cause: { message: 'b', token: 'private' } }), 'a', 'b'],
+    ['a list as a cause', () => new Error('a', { cause: ['private'] }), 'a'],
+    ['bytes as a cause', () => new Error('a', { cause: Buffer.from('private') }), 'a'],
+    ['errors', () => new AggregateError([new Error('x'), 'y']), 'x; y', 'x; y'],
+    ['a cycle', cycle, 'outer', 'inner'],
+    ['another realm', () => runInNewContext('new Error("a", { cause: new Error("b") })'), 'a', 'b'],
+    ['a getter that throws', () => Object.defineProperty(new Error('a'), 'cause', { get: fail }), 'a'],
+    ['a proxy that throws', () => new Proxy({}, { get: fail, has: fail, getPrototypeOf: fail }), noMessage],
+    ['a revoked proxy', revoked, noMessage],
+    ['a revoked proxy as errors', () => ({ message: 'a', errors: revoked() }), 'a'],
+    ['a timeout', () => new DOMException('late', 'TimeoutError'), 'late'],
+  ])('describes %s', (_name, thrown, error, reason) => {
+    expect(describeThrown(thrown())).toStrictEqual(reason === undefined ? { error } : { error, reason })
+    expect(thrownStack(thrown())).toContain(reason ?? error.trim())
+  })
+
+  it('bounds huge texts and endless causes', () => {
+    const endless = (depth: number): object => ({
+      message: `${depth}://a:`.repeat(100_000),
+      get cause() {
+        return endless(depth + 1)
+      },
+    })
+    const { error, reason } = describeThrown(endless(0))
+    expect([error.length, reason?.length]).toEqual([4_000, 4_000])
+  })
+
+  it.each([
+    ['postgres://app:pw@db/x and redis://:pw@cache', 'postgres://app:***@db/x and redis://:***@cache'],
+    ['https://me@corp:p@ss@host/a@b', 'https://me@corp:***@host/a@b'],
+    ['https://app:p/w#d@host', 'https://app:***@host'],
+    ['https://app:1234@host', 'https://app:***@host'],
+    ['http://host:8080/users/a@b.c http://[::1]:80/a@b', 'http://host:8080/users/a@b.c http://[::1]:80/a@b'],
+    ['{"url":"http://host:80","to":"a@b"}', '{"url":"http://host:80","to":"a@b"}'],
+    ['-----BEGIN EC PRIVATE KEY-----\nMIIE\n-----END', '-----BEGIN EC PRIVATE KEY-----***-----END'],
+  ])('shows %j as %j', (text, shown) => {
+    expect(thrownText(new Error(text))).toBe(shown)
+    expect(thrownText(new Error('!', { cause: text }))).toBe(`! (${shown})`)
+    expect(thrownStack(new Error(text))).toContain(`Error: ${shown}\n`)
+  })
+
+  it('hides a credential in its usual encodings and at the cut, however many tokens follow it', () => {
+    const password = 'pa"ss word/1'
+    hideCredentials('password', password)
+    for (let count = 0; count < 1_000; count++) hideCredentials('token', `token-${count}`)
+    const text = `${password} ${JSON.stringify(password)} ${encodeURIComponent(password)} token-999`
+    expect(thrownText(text)).toBe('*** "***" *** ***')
+    expect(thrownText('x'.repeat(3_995) + password)).toBe(`${'x'.repeat(3_995)}***`)
+  })
+})
