@@ -14,23 +14,23 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is unhealthy in {{ $labels.role }}. Its health() names the problem."
+          summary: "{{ $labels.instance }} is unhealthy in {{ $labels.role }}. Its client's health() gives the reason."
       - alert: MandateFleetUnhealthy
         expr: mandate_fleet_healthy == 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is unhealthy in {{ $labels.fleet }}. The fleet's health() names the problem."
+          summary: "{{ $labels.instance }} is unhealthy in {{ $labels.fleet }}. The fleet's health() gives the reason."
       - alert: MandateLeaderFlapping
         expr: sum by (cluster, namespace, job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.role }} keeps losing its leader. Check the reasons of the losses."
+          summary: "{{ $labels.role }} keeps losing its leader. See the reason label of mandate_losses_total."
       - alert: MandateRenewalsLate
         expr: increase(mandate_late_renewals_total[15m]) > 2.5
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} renews {{ $labels.role }} late. Look for a blocked event loop or slow brokers."
+          summary: "{{ $labels.instance }} renews its lease on {{ $labels.role }} late. Look for a blocked event loop or slow brokers."
       - alert: MandateWritesFailing
         # The outcome "error" is a transaction that the application rolled back by throwing.
         expr: >
@@ -39,30 +39,30 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "More than 5% of the writes of {{ $labels.role }} fail. Check their outcomes."
+          summary: "More than 5% of the writes of {{ $labels.role }} fail. See the outcome label of mandate_guarded_writes_total."
       - alert: MandateCommitUnknown
         expr: sum by (cluster, namespace, job, role) (increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "A commit of {{ $labels.role }} was not answered. Its records may or may not be in the topic."
+          summary: "A commit of {{ $labels.role }} got no response. Check whether its records are in the topic before you write them again."
       - alert: MandateRunOverdue
         expr: mandate_run_overdue > 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "A run of {{ $labels.role }} in {{ $labels.instance }} holds up later runs. If it hangs, restart that process."
+          summary: "A run of {{ $labels.role }} in {{ $labels.instance }} is delaying later runs. If it hangs, restart that process."
       - alert: MandateEntityUnserved
         expr: mandate_fleet_oldest_unserved_seconds > 30
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "An entity of {{ $labels.fleet }} waits for {{ $labels.instance }}. The fleet's health() names it."
+          summary: "An entity of {{ $labels.fleet }} has been unavailable for over 30 s. The fleet's health() in {{ $labels.instance }} names it."
       - alert: MandateMemberStranded
         expr: mandate_fleet_stranded > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has too much load, and no member of {{ $labels.fleet }} can take any. Add members."
+          summary: "{{ $labels.instance }} is overloaded, and no other member of {{ $labels.fleet }} can take over work. Add members."
       - alert: MandateShardHeldUp
         expr: sum by (cluster, namespace, job, fleet, reason) (mandate_shard_readers_waiting) > 0
         for: 5m
@@ -86,7 +86,7 @@ groups:
         expr: sum by (cluster, namespace, job, fleet, topic) (increase(mandate_feed_dead_letters_total[10m]) > 0 or (mandate_feed_dead_letters_total > 0 unless mandate_feed_dead_letters_total offset 10m))
         labels: { severity: warning }
         annotations:
-          summary: "The feed of {{ $labels.topic }} makes dead letters. Read their header mandate-error."
+          summary: "The feed of {{ $labels.topic }} is writing dead letters. Their mandate-error header gives the reason."
       - alert: MandatePausedBacklog
         expr: max by (cluster, namespace, job, fleet, entity) (mandate_fleet_paused_backlog)
         for: 2m

@@ -47,7 +47,7 @@ export function wholeNumber(placeholder: string, help: string): Flag<number> {
 export function oneOf<const Word extends string>(words: readonly Word[], help: string): Flag<Word> {
   const parse = (value: string): Word => {
     const word = words.find((one) => one === value)
-    if (word === undefined) throw new InvalidArgumentError(`Wanted ${words.join(' or ')}.`)
+    if (word === undefined) throw new InvalidArgumentError(`Expected ${words.join(' or ')}.`)
     return word
   }
   return { placeholder: `<${words.join('|')}>`, help, parse }
@@ -60,7 +60,7 @@ export function duration(help: string): Flag<number> {
   const parse = (value: string): number => {
     const [, count = '0', unit = ''] = /^(\d{1,7})([smhd])$/.exec(value) ?? []
     const ms = Number(count) * (unitMs[unit] ?? 0)
-    if (ms === 0) throw new InvalidArgumentError('Wanted a whole number from 1 with s, m, h or d, such as 90m.')
+    if (ms === 0) throw new InvalidArgumentError('Expected a positive integer with the unit s, m, h or d, such as 90m.')
     return ms
   }
   return { placeholder: '<period>', help, parse }
@@ -77,7 +77,7 @@ export function startOfReading(help: string): Flag<StartOfReading> {
     const ms = parseTime(value)
     // `Date` takes 30 February for a day in March.
     if (ms >= 0 && dateOf(parseTime(day)).getUTCDate() === Number(day.slice(-2))) return dateOf(ms)
-    throw new InvalidArgumentError('Wanted earliest, latest, ms since 1970, or a time such as 2026-01-31T08:00Z.')
+    throw new InvalidArgumentError('Expected earliest, latest, ms since 1970, or a time such as 2026-01-31T08:00Z.')
   }
   return { placeholder: '<start>', help, parse }
 }
@@ -98,7 +98,6 @@ export function addFlags<Flags extends object>(command: Command, table: FlagTabl
 }
 
 function parseWholeNumber(value: string): number {
-  if (!/^\d{1,9}$/.test(value))
-    throw new InvalidArgumentError(`Wanted a whole number and not ${JSON.stringify(value)}.`)
+  if (!/^\d{1,9}$/.test(value)) throw new InvalidArgumentError(`Expected a whole number, got ${JSON.stringify(value)}.`)
   return Number(value)
 }

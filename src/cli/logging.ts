@@ -14,7 +14,7 @@ const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
 /** A logger that writes the entries of `level` and of the levels above it. */
 export function openLogger(level: string): PinoLogger {
   if (!logLevels.some((known) => known === level)) {
-    throw usageError(`--log-level is ${JSON.stringify(level)}, wanted ${logLevels.join(', ')}`)
+    throw usageError(`--log-level is ${JSON.stringify(level)}, expected one of ${logLevels.join(', ')}`)
   }
   const secrets = ['sasl', 'ssl', 'password', 'passphrase', 'key'].flatMap((name) => [name, `*.${name}`])
   // Names of roles and members may hold control characters that JSON does not escape, and that would steer a terminal.

@@ -45,11 +45,11 @@ import type { WatchFlags } from './subcommands/watch.js'
 
 const clusterFlags: FlagTable<ClusterFlags> = {
   brokers: {
-    ...text('<list>', 'host:port, several with commas (default: $KAFKA_BROKERS, $KAFKA_BOOTSTRAP_SERVERS)'),
+    ...text('<list>', 'comma-separated host:port list (default: $KAFKA_BROKERS, $KAFKA_BOOTSTRAP_SERVERS)'),
     letter: 'b',
   },
   config: text('<file>', 'properties file with the setting names of Java clients or librdkafka'),
-  clientId: text('<id>', 'the client.id in the logs of brokers (default: mandate)'),
+  clientId: text('<id>', 'the client.id that brokers log (default: mandate)'),
   topic: text('<name>', 'the coordination topic (default: __coordination_state)'),
   logLevel: { ...text('<level>', 'debug, info, warn, error or silent'), byDefault: 'warn' },
 }
@@ -62,21 +62,21 @@ function timeoutMs(byDefault: number): FlagWithDefault<number> {
 
 const deleteRetentionMs = wholeNumber(
   '<ms>',
-  'delete.retention.ms of new topics: how long a broker may be away (default and least: 3600000)',
+  'delete.retention.ms of new topics: how long a broker may be offline (default and minimum: 3600000)',
 )
 
 const runFlags: FlagTable<RunFlags> = {
   memberId: text('<id>', 'the id of this process in the election (default: host, process id and random digits)'),
   leaseMs: wholeNumber('<ms>', 'how long standbys wait after each renewal before a takeover (default: 30000)'),
-  graceMs: wholeNumber('<ms>', 'how long the command has between TERM and KILL (default: a sixth of the lease)'),
+  graceMs: wholeNumber('<ms>', 'time between SIGTERM and SIGKILL for the command (default: a sixth of the lease)'),
   waitMs: wholeNumber('<ms>', 'give up after waiting this long for the role; 0 = one attempt (default: wait)'),
-  restart: given('after a lost term, wait for the role again and restart the command'),
+  restart: given('after losing the role, wait for the role again and restart the command'),
   deleteRetentionMs,
   ...jobFlags,
   ...clusterFlags,
 }
 
-const waitForOutcome = wholeNumber('<ms>', "how long to wait for the owner's outcome (default: 5000)")
+const waitForOutcome = wholeNumber('<ms>', "how long to wait for the owner's result (default: 5000)")
 
 const describeFlags: FlagTable<DescribeFlags> = {
   waitMs: wholeNumber(
@@ -93,7 +93,7 @@ const readFlags: FlagTable<ReadFlags> = {
     ...startOfReading('earliest, latest, a time such as 2026-01-31T08:00Z, or ms since 1970'),
     byDefault: 'earliest',
   },
-  follow: given('wait for further records, and do not stop at the end'),
+  follow: given('keep waiting for new records at the end of the topic'),
   partition: wholeNumber('<number>', 'read only this partition (default: all)'),
   limit: wholeNumber('<count>', 'stop after this many records'),
   ...clusterFlags,
@@ -111,7 +111,7 @@ const initFlags: FlagTable<InitFlags> = {
   replicationFactor: wholeNumber('<count>', 'replication factor of new topics (default: 3, or the number of brokers)'),
   deleteRetentionMs,
   fleet: given('create the fleet topic too'),
-  notes: given('create the notes topic too'),
+  notes: given('create the notes topic too, for checkpoints and job runs'),
   durable: texts('<fleet>', 'create the state topic of this fleet too, and the fleet topic; may be repeated'),
   statePartitions: wholeNumber(
     '<count>',
@@ -129,15 +129,15 @@ const initFlags: FlagTable<InitFlags> = {
 
 const consoleFlags: FlagTable<ConsoleFlags> = {
   host: { ...text('<address>', 'address to listen on'), byDefault: '127.0.0.1' },
-  port: { ...wholeNumber('<number>', 'port to listen on; 0 takes a free one'), byDefault: 7467 },
-  allowHost: text('<names>', 'host names that browsers may use for it, such as that of a proxy; several with commas'),
+  port: { ...wholeNumber('<number>', 'port to listen on; 0 picks a free port'), byDefault: 7467 },
+  allowHost: text('<names>', "comma-separated host names to accept in the Host header, such as a proxy's"),
   ...clusterFlags,
 }
 
 const devBrokerFlags: FlagTable<DevBrokerFlags> = {
   topic: texts('<name>', 'create this topic, with one partition or as NAME:PARTITIONS; may be repeated'),
   port: {
-    ...wholeNumber('<port>', "the first broker's port, the others' follow it; 0 = free ones"),
+    ...wholeNumber('<port>', 'port of the first broker; the others use the next ports; 0 picks free ports'),
     byDefault: 9_092,
   },
   brokers: { ...wholeNumber('<count>', 'how many brokers'), byDefault: 1 },
@@ -184,11 +184,11 @@ export function programOf(
   ended: (status: ExitStatus) => void,
 ): Command {
   const program = new Command('mandate')
-    .description('Leadership of roles on Kafka: run a command while you lead, see who leads, end a term.')
+    .description('Leader election on Kafka: run a command while leader, see who leads, force a failover.')
     .version(version)
     .exitOverride()
     .configureOutput({ writeOut: writeOutput, writeErr: (message) => writeError(printableLines(message)) })
-    .showHelpAfterError('(mandate --help, or mandate SUBCOMMAND --help, says more)')
+    .showHelpAfterError('(for usage, run mandate --help or mandate SUBCOMMAND --help)')
     .addHelpText('after', '\nExample:\n  mandate run orders --brokers localhost:9092 -- node worker.js')
 
   function add<Flags extends object>(parent: Command, name: string, subcommand: Subcommand<Flags>): Command {
@@ -207,7 +207,7 @@ export function programOf(
   add<RunFlags>(program, 'run', {
     summary: 'run a command while this process leads a role',
     description:
-      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets TERM and then KILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. MANDATE_TERM is the rising number to give to a database; tokens have no order. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
+      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets SIGTERM and then SIGKILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. To fence a database, use MANDATE_TERM, which increases with each leader; tokens are not ordered. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
     operands: { '<role>': 'the role to lead' },
     flags: runFlags,
     example: 'mandate run nightly-report --wait-ms 0 -- node report.js --all',
@@ -219,7 +219,7 @@ export function programOf(
   add<DescribeFlags>(program, 'describe', {
     summary: 'show who holds roles, and who waits',
     description: 'Shows who holds the named roles, or all of them. Exits with 3 if a named role is not held.',
-    operands: { '[role...]': 'roles; none for all' },
+    operands: { '[role...]': 'roles (default: all)' },
     flags: describeFlags,
     example: 'mandate describe orders -o json',
     act: async (roles, flags) => (await import('./subcommands/describe.js')).describe(roles, flags),
@@ -236,7 +236,7 @@ export function programOf(
   add<WatchFlags>(program, 'watch', {
     summary: 'print each change of holder, state or term',
     description: 'Prints the state of the named roles, or of all of them, and then each change.',
-    operands: { '[role...]': 'roles; none for all' },
+    operands: { '[role...]': 'roles (default: all)' },
     flags: { ...clusterFlags, output },
     example: 'mandate watch orders -o ndjson',
     act: async (roles, flags) => (await import('./subcommands/watch.js')).watch(roles, flags),
@@ -252,7 +252,7 @@ export function programOf(
   })
 
   add<CheckTokenFlags>(program, 'check-token', {
-    summary: 'ask whether a token is the newest of a role',
+    summary: "check whether a token is a role's current one",
     description: "Exits with 0 if the broker says that the token is the role's newest, else with 3.",
     operands: { '<role>': 'the role', '<token>': 'producer id and epoch, such as 4242:7' },
     flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
@@ -262,9 +262,9 @@ export function programOf(
   })
 
   add<ClusterFlags>(program, 'forget', {
-    summary: 'remove the note and the runs of a role',
+    summary: 'remove the note (checkpoint) and run history of a role',
     description:
-      'Removes the note and the runs of a role that is no longer used. Exits with 4 if a member holds it. It erases no entity: `mandate fleet forget` does that.',
+      'Removes the note (checkpoint) and run history of a role that is no longer used. Exits with 4 if a member holds it. To erase an entity, use `mandate fleet forget`.',
     operands: { '<role>': 'the role' },
     flags: clusterFlags,
     example: 'mandate forget nightly-report',
@@ -290,15 +290,15 @@ export function programOf(
     description: 'Shows the members, or the owner of an entity. Exits with 3 if no live member serves it.',
     operands: {
       '<fleet>': 'the name of the fleet',
-      '[entity]': 'an entity, or /NAME/NUMBER for a part of a feed() or lead()',
+      '[entity]': 'an entity, or /NAME/NUMBER for a shard of a feed() or lead()',
     },
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
     act: async ([name = '', entity], flags) => (await import('./subcommands/fleet.js')).showFleet(name, entity, flags),
   })
   add<FleetShowFlags>(fleet, 'list', {
-    summary: 'name the fleets, with their members and stuck entities',
-    description: 'Lists each fleet that has a member or stored state. Members report their figures every 5 s.',
+    summary: 'list the fleets, with their members and stuck entities',
+    description: 'Lists each fleet that has a member or stored state. Members report their counts every 5 s.',
     flags: fleetFlags,
     example: 'mandate fleet list',
     act: async (_, flags) => (await import('./subcommands/fleet-list.js')).listFleets(flags),
@@ -307,10 +307,10 @@ export function programOf(
     summary: 'print the state of an entity or of all, or replace one',
     description:
       'Prints the newest committed state of an entity, and exits with 3 if it has none. Without an entity it prints a line for each stored one, and --timeout-ms limits each wait for Kafka.',
-    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for all' },
+    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity (default: all)' },
     flags: {
       prefix: text('<text>', 'only entities whose names begin with this text'),
-      set: text('<file>', 'replace the state by the JSON in this file'),
+      set: text('<file>', 'replace the state with the JSON in this file'),
       digest: text('<digest>', 'with --set: the digest of the state that you have read'),
       dryRun: given('with --set: only show the difference'),
       waitMs: waitForOutcome,
@@ -347,16 +347,16 @@ export function programOf(
     summary: 'list the pending messages of an entity, or the most overdue of the fleet',
     description:
       'Lists up to 100 pending messages of an entity, the earliest due first. Without an entity it lists the first message of each of the 100 entities that are most overdue. --timeout-ms limits each wait for Kafka.',
-    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity; none for the whole fleet' },
+    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity (default: the whole fleet)' },
     flags: fleetFlags,
     example: 'mandate fleet messages accounts acme',
     act: async ([name = '', entity], flags) =>
       (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
   })
   add<RetryFlags>(fleet, 'retry', {
-    summary: "end the pause of an entity's first message",
+    summary: "run an entity's failed or postponed message now",
     description:
-      "Asks an entity's owner to run its first message now, whether that has failed or was postponed. A message that has ended a process stays held.",
+      "Asks an entity's owner to run its first message now, whether that has failed or was postponed. A poison message (one that crashed a process) stays blocked.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
     flags: { waitMs: waitForOutcome, ...fleetFlags },
     example: 'mandate fleet retry webhooks acme',
@@ -366,7 +366,7 @@ export function programOf(
   add<DiscardFlags>(fleet, 'discard', {
     summary: 'delete a pending message, or all that are due',
     description:
-      "Asks an entity's owner to delete a message without processing it, and says whether it was discarded or had been processed. What its sender has committed stays. Exits with 2 if the message is not pending.",
+      "Asks an entity's owner to delete a message without processing it, and says whether it was discarded or had been processed. The sender's commit is not undone. Exits with 2 if the message is not pending.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '[id]': 'the id from fleet messages' },
     flags: {
       all: given('all messages and timers of the entity that are due now'),
@@ -380,10 +380,10 @@ export function programOf(
   add<ExportFlags>(fleet, 'export', {
     summary: "write a backup of a fleet's stored state to standard output",
     description:
-      'Writes all states, ids, pending messages and timers. Without --live it fails if the fleet is written to meanwhile. --timeout-ms limits each wait for Kafka.',
+      'Writes all states, idempotency keys, pending messages and timers. Without --live it fails if the fleet is written to meanwhile. --timeout-ms limits each wait for Kafka.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: {
-      live: given('accept writes during the export; the backup is then no snapshot'),
+      live: given('accept writes during the export; the backup is then not a consistent snapshot'),
       ...clusterFlags,
       timeoutMs: timeoutMs(120_000),
     },
@@ -409,7 +409,7 @@ export function programOf(
   add<ForgetFlags>(fleet, 'forget', {
     summary: 'erase a stored entity',
     description:
-      "Asks an entity's owner to delete its state, its ids and its named timers, and says whether it did. The request lapses after a minute.",
+      "Asks an entity's owner to delete its state, idempotency keys and named timers, and says whether it did. The request expires after a minute.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
     flags: { messages: given('also delete its pending messages'), waitMs: waitForOutcome, ...fleetFlags },
     example: 'mandate fleet forget accounts acme --messages',
@@ -419,7 +419,7 @@ export function programOf(
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',
     description: 'Prints the state of the named entities, or of all that have an owner, and then each change.',
-    operands: { '<fleet>': 'the name of the fleet', '[entity...]': 'entities; none for all' },
+    operands: { '<fleet>': 'the name of the fleet', '[entity...]': 'entities (default: all)' },
     flags: { ...clusterFlags, output },
     example: 'mandate fleet watch tenants -o ndjson',
     act: async ([name = '', ...entities], flags) =>
@@ -430,8 +430,8 @@ export function programOf(
     description: 'Asks a member to hand over its entities and other work, and to take no more until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id" },
     flags: {
-      cancel: given('cancel the drain, or lift the decommission of an id that was not a member'),
-      forGood: given('decommission the id, even of a dead member, until fleet prune --bars'),
+      cancel: given('cancel the drain, or undo the decommission of an id that was not a member'),
+      forGood: given('decommission the member id, even a dead one: it cannot join until fleet prune --bars'),
       keepServing: given('let the member keep serving until another can take its work'),
       waitMs: waitUntilDone,
       ...fleetFlags,
@@ -477,22 +477,22 @@ export function programOf(
   })
   const contains = text('<text>', 'only names that contain this text')
   add<LeftoversFlags>(fleet, 'leftovers', {
-    summary: 'list what dead members and vacant entities have left',
+    summary: 'list orphaned records of dead members and unowned entities',
     description:
-      'Lists dead members, their registrations, vacant entities, notes and decommissioned ids. It changes nothing.',
+      'Lists dead members, their registrations, unowned entities, notes (checkpoints) and decommissioned ids. It changes nothing.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: { contains, ...fleetFlags },
     example: 'mandate fleet leftovers tenants',
     act: async ([name = ''], flags) => (await import('./subcommands/fleet-leftovers.js')).showLeftovers(name, flags),
   })
   add<PruneFlags>(fleet, 'prune', {
-    summary: 'remove the leftovers',
+    summary: 'remove the orphaned records that fleet leftovers lists',
     description:
       'Removes what `fleet leftovers` lists. Notes and decommissioned ids stay unless you pass --notes or --bars.',
     operands: { '<fleet>': 'the name of the fleet' },
     flags: {
       contains,
-      notes: given('also remove the notes of vacant entities'),
+      notes: given('also remove the notes (checkpoints) of unowned entities'),
       bars: given('also let decommissioned ids join again'),
       ...fleetFlags,
       timeoutMs: timeoutMs(120_000),
@@ -513,10 +513,10 @@ export function programOf(
   add<DoctorFlags>(program, 'doctor', {
     summary: 'check the cluster',
     description:
-      'Prints which settings of the cluster are not as this program needs them, and how to fix them. Exits with 11 for errors or failed proofs, 10 for warnings or proofs that could not be tried.',
+      'Checks the settings of the cluster, and prints each problem with its fix. Exits with 11 for errors or failed --prove tests, 10 for warnings or tests that could not run.',
     flags: {
-      prove: given('test fencing on a scratch role and topic, in place of the checks'),
-      scratchPrefix: text('<text>', 'what the scratch names begin with, for prefixed ACLs'),
+      prove: given('test fencing on a scratch role and topic, instead of checking settings'),
+      scratchPrefix: text('<text>', 'prefix of the scratch role and topic, for prefixed ACLs'),
       scratchTopic: text('<name>', 'an empty topic to use and keep (default: one is created and deleted)'),
       ...clusterFlags,
       output,
@@ -527,7 +527,7 @@ export function programOf(
   })
 
   add<ConsoleFlags>(program, 'console', {
-    summary: 'serve a local page of who leads',
+    summary: 'serve a local web page that shows who leads',
     description:
       'Serves a read-only page of all roles, live, and prints its address. It has no authentication, so keep it on the loopback address.',
     flags: consoleFlags,
@@ -536,9 +536,9 @@ export function programOf(
   })
 
   add<DevBrokerFlags>(program, 'dev-broker', {
-    summary: 'serve a Kafka for development, in memory',
+    summary: 'run an in-memory Kafka broker for development',
     description:
-      "Serves Kafka's protocol on 127.0.0.1 from memory, for development without a Kafka: it keeps nothing and has no passwords. Prints KAFKA_BROKERS=... when clients can connect.",
+      "Serves Kafka's protocol on 127.0.0.1 from memory, for development. It persists nothing and has no authentication. Prints KAFKA_BROKERS=... when clients can connect.",
     flags: devBrokerFlags,
     example: 'mandate dev-broker --topic hellos --topic orders:12',
     act: async (_, flags) => (await import('./subcommands/dev-broker.js')).openDevBroker(flags),
@@ -548,8 +548,8 @@ export function programOf(
     summary: 'print the golden vectors of the format, or compare others with them',
     description: 'Prints the golden vectors of the coordination format. Needs no cluster.',
     flags: {
-      fleet: given("print those of the fleet's format"),
-      notes: given('print those of notes and runs, as JSON'),
+      fleet: given('print the vectors of the fleet format'),
+      notes: given('print the vectors of notes and job runs, as JSON'),
     },
     example: 'mandate vectors > vectors.tsv',
     act: async (_, flags) => (await import('./subcommands/vectors.js')).printVectors(flags),
@@ -560,7 +560,7 @@ export function programOf(
       '[command...]': 'reads the vectors and prints them recomputed (default: check this library against every set)',
     },
     flags: {
-      fleet: given("check those of the fleet's format"),
+      fleet: given('check the vectors of the fleet format'),
       partial: given('check only the vectors that it prints'),
       timeoutMs: timeoutMs(60_000),
     },
@@ -573,7 +573,7 @@ export function programOf(
     .showHelpAfterError('(the command goes after --, as in: mandate vectors check -- ./port --vectors)')
   add<VerifyVectorsFlags>(vectors, 'verify', {
     description: 'Compares the vectors that another implementation printed with these, and prints the differences.',
-    operands: { '<file>': 'what it printed; - for standard input' },
+    operands: { '<file>': "the other implementation's output; - for standard input" },
     flags: { partial: given('check only the vectors that it printed') },
     example: './port-vectors | mandate vectors verify -',
     act: async ([file = ''], flags) => (await import('./subcommands/vectors.js')).verifyVectors(file, flags),

@@ -108,7 +108,7 @@ async function checkTopic(
     if (!isTopic || error.setting !== 'existence' || createTopic) throw error
     throw new CommandError(
       exitCodes.unfit,
-      `There is no topic '${error.topic}', so nobody has led a role yet; mandate init makes it, and so does the first mandate run`,
+      `There is no topic '${error.topic}', so nobody has led a role yet; check --topic, or create it with mandate init or the first mandate run`,
       { cause: error },
     )
   }

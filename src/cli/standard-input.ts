@@ -88,7 +88,7 @@ async function* textOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
     }
   } catch (cause) {
     const isOfGzip = String(Object(cause).code).startsWith('Z_')
-    throw new UnreadableText(`${isOfGzip ? 'its gzip is cut or damaged: ' : ''}${thrownMessage(cause)}`, { cause })
+    throw new UnreadableText(`${isOfGzip ? 'its gzip data is corrupt: ' : ''}${thrownMessage(cause)}`, { cause })
   }
   yield decoder?.decode() ?? ''
 }

@@ -18,10 +18,10 @@ export async function readStateFile(file: string): Promise<object> {
   try {
     state = JSON.parse(text)
   } catch (error) {
-    throw refusal(`is no JSON: ${thrownMessage(error)}; JSON allows no comment and no trailing comma`)
+    throw refusal(`is not valid JSON: ${thrownMessage(error)}; JSON allows no comment and no trailing comma`)
   }
   const advice = 'save only the state, as `mandate fleet state FLEET ENTITY | jq -r .state` prints it'
-  if (typeof state !== 'object' || state === null) throw refusal(`holds no object or list; ${advice}`)
+  if (typeof state !== 'object' || state === null) throw refusal(`does not contain a JSON object or array; ${advice}`)
   if (['schemaVersion', 'fleet', 'entity', 'state'].every((field) => field in state))
     throw refusal(`holds the whole output of fleet state; ${advice}`)
   const rounded = text

@@ -230,12 +230,12 @@ export class CoordinationLog {
     )
     if (former === undefined) return
     const { topic } = this.#follower
-    const before = former.partitions === undefined ? 'another count' : `${former.partitions} partitions`
+    const before = former.partitions === undefined ? 'a different count' : `${former.partitions} partitions`
     const wanted = former.partitions === undefined ? 'the count that it had before' : String(former.partitions)
     this.#endForTopic(
       coordinationError(
         'TOPIC',
-        `Topic '${topic}' has ${this.partitions} partitions, but '${former.role}' lies in partition ${partition}, where it was written with ${before}; roles would look vacant and terms would begin again, so stop every member and name a new topic`,
+        `Topic '${topic}' has ${this.partitions} partitions, but role '${former.role}' was written to partition ${partition} when it had ${before}. After such a change, roles would look free and term numbers would restart. Stop every process, and set the topic option to a new topic`,
         { topic, setting: 'partitions', found: String(this.partitions), wanted },
       ),
     )

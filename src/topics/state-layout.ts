@@ -26,7 +26,7 @@ import { retryRequest } from '../kafka/requests/retry.js'
 import { codecError } from '../kafka/requests/topic.js'
 import { importEnd } from './import-end.js'
 
-export const stateRunbook = 'the runbook is in docs/operations/runbooks.md#a-state-topic-is-refused'
+export const stateRunbook = 'see docs/operations/runbooks.md#a-state-topic-is-refused'
 const keyOfPartitions = utf8(partitionsKey)
 const keyOfPlacement = utf8(placementKey)
 const keyOfImport = utf8(importKey)
@@ -122,7 +122,7 @@ export async function countForMessages(cluster: Cluster, found: FoundTopic, dead
   const layout = await readLayout(cluster, found, deadline, within)
   if (layout === undefined) throw unjoinedError(topic)
   if (layout.isByPartition) return layout.partitions
-  const message = `A message was not sent, because the state in topic '${topic}' is owned by entity. Only a fleet that is owned by partition takes messages; see docs/operations/backup.md#copy-a-fleet`
+  const message = `A message was not sent, because the state in topic '${topic}' is owned by entity. Only a fleet with placement: 'partition' receives messages; to copy the state to one, see docs/operations/backup.md#copy-a-fleet`
   throw coordinationError('TOPIC', message, { topic, setting: 'placement', found: 'entity', wanted: 'partition' })
 }
 
@@ -180,7 +180,7 @@ function otherPlacementError(topic: string, stored: StateLayout, isUnused: boole
     ? ['entity', "set placement: 'partition'", 'without']
     : ['partition', "remove placement: 'partition' and durable.receive, which implies it", 'with']
   const wayOut = isUnused
-    ? `as it holds no state yet, stop its members, delete it, and let a member create it again, or \`mandate init\` ${flag} --placement partition`
+    ? `since the topic has no state yet, stop the fleet, delete the topic, and recreate it by starting a member or running \`mandate init\` ${flag} --placement partition`
     : 'copy the state to a new fleet as in docs/guides/durable.md#change-the-way-of-owning'
   const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${change}, or ${wayOut}`
   return coordinationError('TOPIC', message, { topic, setting: 'placement', found, wanted })
@@ -190,7 +190,7 @@ function unfitForDefinitionError(topic: string, isUnused: boolean): Error {
   const wayOut = isUnused
     ? 'as it holds no state yet, delete it, and let serve() create it again, or create it as in docs/operations/topics.md'
     : 'give the definition another name, and copy the state as in docs/operations/backup.md#copy-a-fleet'
-  const message = `The topic '${topic}' was created for another kind of fleet, so a definition cannot use it; ${wayOut}`
+  const message = `The topic '${topic}' was created for another kind of fleet, so defineEntity cannot use it; ${wayOut}`
   return coordinationError('TOPIC', message, { topic, setting: 'placement', found: 'entity', wanted: 'partition' })
 }
 
@@ -210,14 +210,14 @@ function unfinishedImportError(topic: string): Error {
 }
 
 function noCountError(topic: string): Error {
-  const message = `Topic '${topic}' has records, but none with the key '${partitionsKey}' in partition 0, so state may have been deleted or placed otherwise; ${stateRunbook}`
+  const message = `Topic '${topic}' has records, but none with the key '${partitionsKey}' in partition 0, so state may have been deleted or partitioned differently; ${stateRunbook}`
   return coordinationError('TOPIC', message, { topic, setting: partitionsKey, found: 'missing', wanted: 'present' })
 }
 
 function otherCountError(topic: string, partitionCount: number, stored: number): Error {
   const remedy =
     stored < partitionCount ? `set the option partitions to ${stored}, which leaves the others unused` : stateRunbook
-  const message = `Topic '${topic}' has ${partitionCount} partitions, but its state was written to ${stored}; ${remedy}`
+  const message = `Topic '${topic}' has ${partitionCount} partitions, but had ${stored} when its state was written; ${remedy}`
   const details = { topic, setting: 'partitions', found: String(partitionCount), wanted: String(stored) }
   return coordinationError('TOPIC', message, details)
 }

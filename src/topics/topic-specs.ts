@@ -43,13 +43,13 @@ export function stateTopicSpec(
     ...(partitions === defaultStatePartitions(isByPartition) ? [] : [`--state-partitions ${partitions}`]),
     ...(settings.topic === defaultTopic ? [] : [`--topic ${settings.topic}`]),
   ].join(' ')
-  const remedies = { missing: `create it by \`${command}\``, misfit: stateRunbook }
+  const remedies = { missing: `create it with \`${command}\``, misfit: stateRunbook }
   return { ...spec, partitionsAreFixed: false, needsSettings: true, growth: stateGrowthSettings, remedies }
 }
 
 /** For a server that accepts the setting and ignores it, which only its records show. */
 export function noBrokerTimeError(topic: string): CoordinationError {
-  const message = `Records of topic '${topic}' lack the broker's time; set message.timestamp.type = LogAppendTime`
+  const message = `Records of topic '${topic}' have no broker timestamp; set message.timestamp.type = LogAppendTime`
   return coordinationError('TOPIC', message, { topic })
 }
 

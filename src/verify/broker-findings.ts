@@ -63,8 +63,8 @@ function unreachable(node: Node, reason: string): Judgement {
     code: 'broker-unreachable',
     severity: 'error',
     found: `no answer from ${addressOf(node)}: ${reason}`,
-    wanted: 'an answer from every broker that the cluster names',
-    remedy: 'see that the broker runs, and that this process can reach the address that it advertises',
+    wanted: "a response from every broker in the cluster's metadata",
+    remedy: 'check that the broker is running, and that this process can reach the address that it advertises',
     broker: node.id,
   }
 }
@@ -78,15 +78,15 @@ function judgeVersions(
     const { api, apiKey, isOptional } = versions
     const range = apis.find((candidate) => candidate.apiKey === apiKey)
     if (commonVersion(versions, range) !== undefined) return []
-    const served = range === undefined ? 'not at all' : `in ${describeVersions(range)}`
+    const served = range === undefined ? 'not supported' : `supported in ${describeVersions(range)}`
     return [
       {
         code: 'api-unsupported',
         severity: isOptional ? 'info' : 'error',
-        found: `${api} is served ${served}`,
+        found: `${api} is ${served}`,
         wanted: `${api} in ${describeVersions(versions)}`,
         remedy: isOptional
-          ? 'nothing: only checks need it; docs/operations/cluster.md#missing-requests names them'
+          ? 'nothing: only some checks need it; see docs/operations/cluster.md#missing-requests'
           : versionRemedy(versions, range),
         broker: node.id,
       },

@@ -105,36 +105,36 @@ export interface VerifyFinding {
 export type Judgement = Omit<VerifyFinding, 'why'> & { readonly why?: string }
 
 const whys: Readonly<Record<VerifyCode, string>> = {
-  'broker-unreachable': 'roles that it coordinates, or whose partition it leads, cannot be led from here',
-  'api-unsupported': 'roles cannot be led without it, or not be checked wholly',
-  'transaction-version': 'a late write can leave a transaction open, which stops committed readers',
-  'transaction-log': 'it holds the epochs by which a deposed leader is refused',
+  'broker-unreachable': 'this process cannot lead roles whose coordinator or partition is on that broker',
+  'api-unsupported': 'leader election, or one of these checks, needs that API',
+  'transaction-version': 'a late write can leave a transaction open, which blocks read_committed consumers',
+  'transaction-log': 'it stores the producer epochs that fence a former leader',
   'transaction-timeout': 'the broker refuses every takeover',
-  'topic-missing': 'no role can be led without it',
-  'topic-setting': 'leases and registrations get lost, cannot be read, or take long to read',
+  'topic-missing': 'leader election needs this topic',
+  'topic-setting': 'the records of leaders and standbys can be lost, unreadable or slow to read',
   'topic-replication': 'its roles depend on too few brokers',
-  'partition-unavailable': 'its roles cannot change hands, or not after one more loss',
+  'partition-unavailable': 'roles on this partition cannot fail over, now or after one more broker fails',
   'partition-count': 'members look for a role on different partitions, and depose each other',
-  placement: 'the two ways of owning do not fence each other, so an entity could have two owners',
-  'permission-missing': 'roles cannot be followed or led without it',
-  'write-held-widely': 'whoever may write there can delay a role, or keep it from being led',
-  clock: 'nothing is fenced by clocks, but what they show misleads and some waits grow',
-  'hanging-transaction': 'until it has ended nobody can take the role over, or read on behind it',
-  'foreign-record': 'somebody writes there who is no member, and could do worse',
-  'unreadable-record': 'what it was to say counts for nothing',
-  'dead-registration': 'whoever waits behind it waits longer after a crash',
-  'epoch-near-exhaustion': 'tokens soon begin anew under another producer id',
-  'id-near-expiry': 'the coordinator will forget the id, and tokens begin anew',
-  'short-lease': 'a crash of the coordinating broker lasts longer than that',
+  placement: 'members with different placement options do not fence each other, so an entity could have two owners',
+  'permission-missing': 'a client needs this permission to observe or lead roles',
+  'write-held-widely': 'any principal that can write to the topic can delay or block an election',
+  clock: 'fencing does not depend on clocks, but clock skew makes reported times wrong and some waits longer',
+  'hanging-transaction': 'until the transaction ends, nobody can take over the role or read past it',
+  'foreign-record': 'another program writes to this topic, and could disrupt elections',
+  'unreadable-record': 'the record is ignored',
+  'dead-registration': 'standbys queued behind a dead process take over later after a crash',
+  'epoch-near-exhaustion': 'tokens will soon restart with a new producer id',
+  'id-near-expiry': 'the transactional id will expire, and tokens will restart with a new producer id',
+  'short-lease': "the lease expires before Kafka recovers from a crash of the coordinator's broker",
   'member-address': 'requests for its entities reach another process, or none',
   'stamp-clash': 'a guard that reads the records of both compares their terms, and drops valid records as stale',
-  'stopped-message': 'the replica may also have brought back forgotten entities, which nothing stops',
+  'stopped-message': 'the replica may also have brought back deleted entities, and the library cannot detect those',
   'stuck-message': 'the later messages of that entity wait until it is processed or discarded',
   'topic-size': 'a starting process reads it',
-  'slow-start': 'a process that starts has to read all of it before its first call ends',
+  'slow-start': 'a starting process must read all of it before its first call completes',
   'marker-run':
     'the Java port ends its read at 1 MiB of markers in a row: it then finds no holder, and its standby deposes a healthy leader',
-  'not-checked': 'what is there may be as wanted or not',
+  'not-checked': 'a problem here would go unnoticed',
 }
 
 const severities: readonly VerifySeverity[] = ['error', 'warning', 'info']
@@ -176,17 +176,17 @@ export function notChecked(
 ): Judgement {
   const remedy = (): string => {
     if (asked.kind === 'forbidden') {
-      return `grant ${asked.operation} on ${asked.resource} to this principal, or check as one that has it`
+      return `grant ${asked.operation} on ${asked.resource} to this principal, or run the check as a principal that has it`
     }
     if (asked.kind === 'unsupported') return "upgrade the brokers, or check it with the cluster's own tools"
     if (asked.kind === 'refused') return "check it with the cluster's own tools"
-    return 'check again; if it stays so, inspect the brokers'
+    return 'run the check again; if it still fails, inspect the brokers'
   }
   return {
     code: 'not-checked',
     severity: 'info',
     found: `${what} could not be checked: ${asked.reason}`,
-    wanted: 'an answer',
+    wanted: 'a response',
     remedy: remedy(),
     ...where,
   }

@@ -93,14 +93,14 @@ function sizeOf(partitions: readonly PartitionSize[]): VerifySize | undefined {
 
 function figures({ kind, ownedBy }: GrowthFacts, size: VerifySize): Judgement {
   const ofState =
-    ownedBy === 'partition' ? 'partition 0 and those that it takes, so all if it is alone' : 'up to the whole topic'
+    ownedBy === 'partition' ? 'partition 0 and those that it owns, so all if it is alone' : 'up to the whole topic'
   const { largestPartition: largest, accuracy } = size
   return {
     code: 'topic-size',
     severity: 'info',
     found: `${sizeText(size, accuracy)}; the largest partition, ${largest.partition}, has ${sizeText(largest, accuracy)}`,
     why: `a starting process reads ${kind === 'state' ? ofState : 'each partition that it needs'}`,
-    wanted: `what is stored, and the markers of ${retention} and half an hour more`,
+    wanted: `the live records, plus transaction markers no older than ${retention} plus 30 minutes`,
     remedy: `nothing, unless another finding names this topic; see ${manual}`,
     size,
     ...(ownedBy !== undefined && { ownedBy }),
@@ -191,10 +191,10 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly SettingChange[]): 
   const remedies = [
     remedy,
     uncleaned &&
-      `${hasWrongSettings ? 'If that does not help, see' : 'See'} that the brokers' log cleaner runs (log.cleaner.enable, log-cleaner.log, the metric uncleanable-partitions-count), and that no open transaction holds it back.`,
+      `${hasWrongSettings ? 'If that does not help, check' : 'Check'} that the brokers' log cleaner runs (log.cleaner.enable, log-cleaner.log, the metric uncleanable-partitions-count), and that no open transaction holds it back.`,
     !uncleaned &&
       !hasWrongSettings &&
-      `If ${retention} was lowered lately, wait until the old one has passed. Else commit less often: each commit leaves ${shortestMarkerBytes} bytes in each partition that it wrote to.`,
+      `If ${retention} was lowered lately, wait until the old one has passed. Otherwise commit less often: each commit leaves ${shortestMarkerBytes} bytes in each partition that it wrote to.`,
     !uncleaned && retentionTrade(facts),
   ]
   return [
@@ -202,7 +202,7 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly SettingChange[]): 
       code: 'slow-start',
       severity: hasWrongSettings || uncleaned ? 'warning' : 'info',
       found: found.filter(Boolean).join('; '),
-      wanted: `what is stored, and less than ${bytesText(tooManyBytes)} of markers`,
+      wanted: `the live records, plus less than ${bytesText(tooManyBytes)} of markers`,
       remedy: remedies.filter(Boolean).join(' '),
       ...(worst.partition !== undefined && { partition: worst.partition }),
       ...(command !== undefined && { command }),
@@ -230,7 +230,7 @@ function judgeMarkerRun(partitions: readonly PartitionSize[]): readonly Judgemen
       severity: 'warning',
       found: `${worst.accuracy === 'exact' ? '' : 'at least '}${bytesText(runBytes)} of transaction markers in a row${others}`,
       wanted: `well below ${bytesText(javaPartitionBytes)}, the default max.partition.fetch.bytes of Java's consumer`,
-      remedy: `Nothing, if the Java port does not read this topic. Else give its consumer ${consumer.map((setting) => `${setting}=${fetchBytes}`).join(' and ')}. No size helps if a whole segment has only markers. A ${retention} of an hour makes that unlikely, but ${priceOfShorter}; see docs/reference/ports.md#runs-of-markers`,
+      remedy: `Nothing, if the Java port does not read this topic. Otherwise give its consumer ${consumer.map((setting) => `${setting}=${fetchBytes}`).join(' and ')}. No size helps if a whole segment has only markers. A ${retention} of an hour makes that unlikely, but ${priceOfShorter}; see docs/reference/ports.md#runs-of-markers`,
       partition,
     },
   ]
@@ -245,11 +245,11 @@ function cure({ check, broker }: GrowthFacts, changes: readonly SettingChange[])
   const sentences = [
     'Run the command, with --command-config FILE if the cluster needs TLS or a login.',
     changes.some(({ setting, wanted }) => setting === 'segment.ms' && wanted < fallbackSegmentMs) &&
-      `If the cluster refuses that segment.ms, take ${fallbackSegmentMs}.`,
+      `If the cluster refuses that segment.ms, use ${fallbackSegmentMs}.`,
     changes.some(({ setting }) => setting === maxLag) &&
-      `If the cluster refuses that ${maxLag}, take the lowest value that it accepts.`,
+      `If the cluster refuses that ${maxLag}, use the lowest value that it accepts.`,
     changes.length > 1 &&
-      'It changes one setting at a time, so a setting that the cluster refuses does not cost the others.',
+      'It changes one setting at a time, so a setting that the cluster refuses does not block the others.',
     changes.some(({ setting }) => setting === retention)
       ? `Then restart the processes that use the topic, because they read ${retention} only at their start.`
       : 'No process needs a restart.',

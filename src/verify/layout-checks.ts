@@ -64,7 +64,7 @@ export async function newestLayoutFindings(
   const { problem: reason } = await scanPartition(cluster, { topic, partition: 0 }, take, patient)
   if (reason !== undefined) {
     const finding = notChecked(`whether '${partitionsKey}' was overwritten`, { kind: 'unanswered', reason }, { topic })
-    return [{ ...finding, remedy: 'nothing, if a member can join: each checks it then' }]
+    return [{ ...finding, remedy: 'nothing, if members can join: each checks this when it joins' }]
   }
   try {
     const hasPlacement = (newest.get(placementKey)?.value ?? null) !== null

@@ -132,10 +132,10 @@ export class LogReading {
       return {
         code: 'partition-count',
         severity: 'error',
-        found: `${records}, of a role whose place is partition ${reason} of ${this.#partitions}`,
+        found: `${records}, of a role that belongs in partition ${reason} of ${this.#partitions}`,
         wanted: 'every record of a role in its one partition',
         remedy:
-          'the topic was given partitions, or another program places keys otherwise: stop all members, and begin with a new topic whose count never changes',
+          'stop all members, and switch to a new topic whose partition count never changes: partitions were added to this one, or another program partitions keys differently',
         ...where,
       }
     }
@@ -144,8 +144,8 @@ export class LogReading {
       code: kind,
       severity: 'warning',
       found: `${records}: ${reason}`,
-      wanted: isForeign ? 'leases written by those who lead, in transactions' : 'the frozen format',
-      remedy: 'it counts for nothing; find out who writes to the topic, and take WRITE from whoever is no member',
+      wanted: isForeign ? 'only leases that leaders wrote in transactions' : "records in mandate's format",
+      remedy: 'such records are ignored; find out who writes to the topic, and revoke WRITE from non-members',
       ...where,
     }
   }
@@ -172,8 +172,8 @@ function judgeScan(scan: PartitionScan, { topic, now }: LogContext): readonly Ju
       code: 'unreadable-record',
       severity: 'warning',
       found: `${undecodable.length === 1 ? 'a batch' : `${undecodable.length} batches`}, the first at offset ${first.offset}: ${first.reason}`,
-      wanted: 'batches in message format 2 that hold what their headers say',
-      remedy: 'find out who writes to the topic, and take WRITE from whoever is no member',
+      wanted: 'well-formed batches in message format 2',
+      remedy: 'find out who writes to the topic, and revoke WRITE from non-members',
       ...where,
     })
   }
@@ -183,7 +183,7 @@ function judgeScan(scan: PartitionScan, { topic, now }: LogContext): readonly Ju
       severity: 'warning',
       found: `append times went back by ${widestStepBack.ms} ms at offset ${widestStepBack.offset}`,
       wanted: 'brokers whose clocks agree and never step',
-      remedy: 'see to the time synchronisation of the brokers: a standby may wait a lease longer than needed',
+      remedy: "synchronise the brokers' clocks (NTP): a standby may wait a lease longer than needed",
       ...where,
     })
   }
@@ -194,7 +194,7 @@ function judgeScan(scan: PartitionScan, { topic, now }: LogContext): readonly Ju
       severity: 'warning',
       found: `the broker's clock is at least ${aheadMs} ms ahead of this process's`,
       wanted: `less than ${greatestClockDifferenceMs} ms`,
-      remedy: 'see to the time synchronisation of this machine and of the brokers',
+      remedy: 'synchronise the clocks of this machine and the brokers (NTP)',
       ...where,
     })
   }
@@ -222,8 +222,7 @@ function judgeLease({ role, lease }: RoleState, { topic }: LogContext): readonly
       severity: 'warning',
       found: `the clock of ${lease.member} is ${Math.abs(differenceMs)} ms ${differenceMs > 0 ? 'ahead of' : 'behind'} the broker's`,
       wanted: `less than ${greatestClockDifferenceMs} ms`,
-      remedy:
-        'see to the time synchronisation of that machine; no write depends on it, but the times that it reports mislead',
+      remedy: "synchronise that machine's clock (NTP); no write depends on it, but the times that it reports are wrong",
       topic,
       role,
     })
@@ -266,10 +265,10 @@ function judgeRegistrations(state: RoleState, { topic, now, policy }: LogContext
     {
       code: 'dead-registration',
       severity: waiting.length > 0 ? 'warning' : 'info',
-      found: `${dead.length} registered (${names.join(', ')}${dead.length > names.length ? ', ...' : ''}), the first at offset ${first.offset}, and nobody leads since ${Math.round((now - since(first)) / 1_000)} s`,
+      found: `${dead.length} registered (${names.join(', ')}${dead.length > names.length ? ', ...' : ''}), the first at offset ${first.offset}, and no leader for ${Math.round((now - since(first)) / 1_000)} s`,
       wanted: 'a leader, or no registration',
       remedy:
-        'see whether those processes run: if not, start one, and it sweeps them; if so, the role may be wedged or they are cut off',
+        'if those processes are dead, start a new one, which removes their registrations; if they are running, they cannot reach Kafka or the role is stuck (WEDGED)',
       topic,
       role,
     },
@@ -294,8 +293,8 @@ function judgeId(
       code: 'epoch-near-exhaustion',
       severity: 'info',
       found: `producer id ${producerId} is in epoch ${producerEpoch} of 32767`,
-      wanted: 'nothing: the coordinator goes on with another producer id',
-      remedy: 'find out why the role changed hands so often; order terms, never tokens',
+      wanted: 'nothing: the coordinator continues with a new producer id',
+      remedy: 'find out why the leader changed so often; to order leaders, compare terms, never tokens',
       role,
     })
   }
@@ -304,9 +303,9 @@ function judgeId(
     findings.push({
       code: 'id-near-expiry',
       severity: 'info',
-      found: `unused since ${Math.round((now - lastUse) / 1_000)} s`,
+      found: `unused for ${Math.round((now - lastUse) / 1_000)} s`,
       wanted: `use within transactional.id.expiration.ms = ${idExpirationMs}`,
-      remedy: 'nothing: the next leader gets another producer id, and terms go on rising',
+      remedy: 'nothing: the next leader gets another producer id, and terms keep increasing',
       role,
     })
   }

@@ -50,7 +50,7 @@ function judgeAddresses(members: Members): readonly Judgement[] {
     code: 'member-address',
     severity: 'warning',
     found,
-    wanted: 'an address of its own for each member, which the other machines reach',
+    wanted: 'a unique address for each member, reachable from the other machines',
     remedy: "set the fleet's option `address` from the IP address of the pod or host",
   }))
 }
@@ -83,6 +83,6 @@ function judgeWays(members: Members): readonly Judgement[] {
       found: `'${member}' claims single entities, but the others own them by partition`,
       why: 'it starts entities that the owners of their partitions serve too, and gateways of release 0.3.0 send it requests',
       wanted: "placement: 'partition' and durable in every member that joins",
-      remedy: 'stop that member, or give it the release and the options of the others',
+      remedy: 'stop that member, or run it with the same release and options as the others',
     }))
 }

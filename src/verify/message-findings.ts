@@ -53,7 +53,7 @@ function ofStopped({ fleet, member, report: { stopped } }: Reported): readonly J
       code: 'stopped-message',
       severity: 'warning',
       found: `in the fleet '${fleet}', '${member}' has read from a stale replica. ${stoppedText(stopped)}`,
-      wanted: 'no message that comes back',
+      wanted: 'no deleted message that reappears',
       remedy: `repair the replica; see ${staleReplicaRunbook}`,
     },
   ]

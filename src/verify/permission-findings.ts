@@ -20,7 +20,7 @@ export function judgeRowWriters(
       ? {
           ...finding,
           wanted: `WRITE on topic '${topic}' for members and operators only`,
-          remedy: `see that nobody else has it: whoever may write there can forge ${forged}`,
+          remedy: `check that nobody else has it: whoever may write there can forge ${forged}`,
         }
       : finding,
   )
@@ -40,9 +40,9 @@ function judgeOwnPermissions({ topic, authorizedOperations }: MetadataTopic): re
       topic,
     })
   }
-  if (!may(operations.read)) report('READ', 'error', 'grant it: nothing can be followed without it')
+  if (!may(operations.read)) report('READ', 'error', 'grant it: every client must read this topic')
   if (!may(operations.write)) {
-    report('WRITE', 'warning', 'grant it if this principal is to lead; one that only observes needs none')
+    report('WRITE', 'warning', 'grant it if this principal should lead; an observer does not need it')
   }
   return findings
 }
@@ -57,14 +57,14 @@ function judgeWriters(topic: string, acls: Asked<readonly AclBinding[]>): readon
   )
   const principals = [...new Set(writing.map(({ principal }) => principal))].sort()
   if (principals.length === 0) {
-    const found = 'no ACL names a writer: super users alone may write, or everybody'
-    return [writers('info', topic, found, 'see that allow.everyone.if.no.acl.found is not true on the brokers')]
+    const found = 'no ACL grants WRITE: either only super users may write, or everybody'
+    return [writers('info', topic, found, 'check that allow.everyone.if.no.acl.found is not true on the brokers')]
   }
   const everybody = principals.find((principal) => principal.endsWith(':*'))
   if (everybody !== undefined) {
     return [writers('warning', topic, `${everybody} may write`, 'remove that ACL and grant WRITE to members only')]
   }
-  return [writers('info', topic, `${principals.join(', ')} may write`, 'see that all of them are members')]
+  return [writers('info', topic, `${principals.join(', ')} may write`, 'check that all of them are members')]
 }
 
 function writers(severity: VerifySeverity, topic: string, found: string, remedy: string): Judgement {
@@ -73,7 +73,7 @@ function writers(severity: VerifySeverity, topic: string, found: string, remedy:
     severity,
     found,
     wanted: 'WRITE on the coordination topic for members only',
-    remedy: `${remedy}: whoever may write there can wedge every role`,
+    remedy: `${remedy}: whoever may write there can block every election`,
     topic,
   }
 }
@@ -92,10 +92,10 @@ export function judgeRolePermissions(
       role,
     })
     if (describe.kind === 'forbidden') {
-      return [missing('DESCRIBE', 'warning', 'grant it, or WRITE to lead: nobody can tell without it who leads')]
+      return [missing('DESCRIBE', 'warning', 'grant it (or WRITE, to lead): without it a client cannot tell who leads')]
     }
     if (write.kind === 'answered' && !write.value) {
-      return [missing('WRITE', 'warning', 'grant it if this principal is to lead; one that only observes needs none')]
+      return [missing('WRITE', 'warning', 'grant it if this principal should lead; an observer does not need it')]
     }
     const unasked = [describe, write].find(({ kind }) => kind !== 'answered' && kind !== 'absent')
     if (unasked === undefined || unasked.kind === 'answered') return []

@@ -23,7 +23,7 @@ const claims = {
   'fenced-add-partitions': "a deposed writer's AddPartitionsToTxn is refused",
   'fenced-commit': "a deposed writer's EndTxn is refused",
   'aborted-unseen': 'its open transaction is aborted, and no read_committed reader sees it',
-  'conditional-mint': 'a conditional mint succeeds only with the current epoch',
+  'conditional-mint': 'a conditional epoch bump (InitProducerId) succeeds only with the current epoch',
   'append-time': 'the broker sets append times',
 } as const
 
@@ -150,7 +150,7 @@ class Staging {
     return (Object.keys(claims) as ProofCode[]).map((code) => ({
       code,
       claim: claims[code],
-      ...(this.#verdicts.get(code) ?? { verdict: 'untried', found: 'it was not reached' }),
+      ...(this.#verdicts.get(code) ?? { verdict: 'untried', found: 'the test ended before this step' }),
     }))
   }
 
@@ -221,10 +221,10 @@ class Staging {
     if (sealed === undefined) return failed('the current epoch was refused')
     if (isSame(sealed, own)) return failed('the epoch did not rise')
     const repeated = await mint(own)
-    if (repeated !== undefined && !isSame(repeated, sealed)) return failed('a repetition raised the epoch again')
+    if (repeated !== undefined && !isSame(repeated, sealed)) return failed('a retry raised the epoch again')
     const { pair: rival } = await role.must(role.mint())
-    if ((await mint(sealed)) !== undefined) return failed("the old epoch was accepted after a rival's mint")
-    if ((await mint(rival)) === undefined) return failed('a refused mint deposed the holder')
+    if ((await mint(sealed)) !== undefined) return failed('the old epoch was accepted after another producer bumped it')
+    if ((await mint(rival)) === undefined) return failed('a refused epoch bump fenced the leader')
     return passed('the current epoch was raised once, and an old one was refused')
   }
 
@@ -235,7 +235,7 @@ class Staging {
     }
     const setting = 'message.timestamp.type=LogAppendTime'
     if (logAppendTime || (await this.#topic.wantsAppendTime(this.#deadline))) {
-      return failed(`a record has no time of the broker, despite ${setting}`)
+      return failed(`a record has no broker timestamp, despite ${setting}`)
     }
     throw new OperatingFailure(`topic '${this.#topic.name}' is not known to have ${setting}`)
   }

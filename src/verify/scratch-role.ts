@@ -155,7 +155,7 @@ export class ScratchRole {
         const answer = await this.#cluster.connection.request(node, 'work', request, options)
         checkCode(this.#cluster, this.#place, 'Fetch', answer.errorCode)
         const found = answer.topics[0]?.partitions[0]
-        if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+        if (found === undefined) throw new OperatingFailure('the Fetch response does not include the partition')
         checkCode(this.#cluster, this.#place, 'Fetch', found.errorCode)
         return found
       }),

@@ -30,7 +30,7 @@ export class StampClashes {
       .map(([role, entity]) => ({
         code: 'stamp-clash',
         severity: 'warning',
-        found: `the role '${role}' has the same stamp as ${entity}`,
+        found: `the role '${role}' writes the same role header on its records as ${entity}`,
         wanted: 'no role that is named FLEET/ENTITY',
         remedy: 'rename the role, or let the role and the entity write to different topics with a guard for each',
         role,

@@ -19,11 +19,11 @@ import { openTransactions } from './transaction-checks.js'
 const whys: Partial<Record<VerifyCode, string>> = {
   'topic-setting': 'members refuse the topic, or the state of entities gets lost or takes long to load',
   'topic-replication': 'the state of entities depends on too few brokers',
-  'partition-unavailable': 'its entities cannot be changed, or not after one more loss',
+  'partition-unavailable': 'entities on this partition cannot commit, now or after one more broker fails',
   'partition-count': 'members would not find the state of entities, so they refuse the topic',
   'permission-missing': 'a member cannot join its fleet without it',
   'write-held-widely': 'whoever may write there can change or delete the state of entities',
-  'hanging-transaction': 'until it has ended its entities cannot be loaded, and committed readers stop',
+  'hanging-transaction': 'until it ends, its entities cannot load, and read_committed consumers are blocked',
 }
 
 function explainedForState(finding: Judgement): Judgement {

@@ -12,7 +12,7 @@ import type { TopicCheck } from './topic-findings.js'
 /** The topic as the cluster's answer has it. */
 export function topicIn({ topics }: ApiResponse<'Metadata'>, name: string): Asked<MetadataTopic> {
   const topic = topics.find((candidate) => candidate.topic === name)
-  if (topic === undefined) return { kind: 'unanswered', reason: 'the answer did not name it' }
+  if (topic === undefined) return { kind: 'unanswered', reason: 'the Metadata response does not include it' }
   const disposition = dispositionOf('Metadata', topic.errorCode)
   if (disposition === 'ok') return { kind: 'answered', value: topic }
   const reason = `Metadata answered ${kafkaErrorName(topic.errorCode)}`

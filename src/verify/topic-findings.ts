@@ -47,7 +47,7 @@ export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Jud
       severity: 'error',
       found: `${partitions.length} partitions`,
       wanted: `${wanted.partitions}, as the client's partitions option says`,
-      remedy: 'leave the option out, or name another topic; never change the count of this one',
+      remedy: "omit the option, or use another topic; never change this topic's partition count",
       topic: name,
     })
   }
@@ -76,7 +76,7 @@ export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): r
       severity: 'error',
       found: `${partitions.length} partitions`,
       wanted: `${count}, as every topic of ${of} has`,
-      remedy: `stop ${users}, delete the topic, and create it anew by \`mandate init ${flag}\``,
+      remedy: `stop ${users}, delete the topic, and recreate it with \`mandate init ${flag}\``,
       topic: name,
     })
   }
@@ -117,7 +117,7 @@ function judgeStateSettings(topic: string, settings: Asked<Configs>): readonly J
     return [{ code: 'permission-missing', severity: 'warning', found, wanted, remedy, topic }]
   }
   const remedy = 'use a cluster that serves it: members refuse a state topic whose settings they cannot read'
-  return [{ code: 'topic-setting', severity: 'error', found, wanted: 'an answer to DescribeConfigs', remedy, topic }]
+  return [{ code: 'topic-setting', severity: 'error', found, wanted: 'a response to DescribeConfigs', remedy, topic }]
 }
 
 function missing(topic: string, { create, partitions }: TopicWanted): Judgement {
@@ -127,8 +127,8 @@ function missing(topic: string, { create, partitions }: TopicWanted): Judgement 
     found: 'the coordination topic does not exist',
     wanted: `a topic of ${partitions} partitions with cleanup.policy=compact`,
     remedy: create
-      ? 'nothing: the first call that needs it makes it'
-      : 'create it by `mandate init` or `prepareTopic`, or leave it to the first member that may (`createTopic`, and `mandate run`)',
+      ? 'nothing: it is created on first use'
+      : 'create it with `mandate init` or `prepareTopic`, or start a client that creates it (option `createTopic`, or `mandate run`)',
     topic,
   }
 }
@@ -139,7 +139,7 @@ function forbiddenTopic(topic: string, reason: string): Judgement {
     severity: 'error',
     found: `Describe on topic '${topic}' is not allowed: ${reason}`,
     wanted: `READ on Topic '${topic}', and WRITE to lead`,
-    remedy: 'grant them to this principal; where they are granted, the topic does not exist',
+    remedy: 'grant them to this principal; if it already has them, the topic does not exist',
     topic,
   }
 }
@@ -164,14 +164,14 @@ const topicRules: readonly SettingRule[] = [
     isFine: oneOf('compact'),
     severity: 'error',
     wanted: 'compact',
-    because: 'leases and registrations would be deleted while they count',
+    because: 'leases and registrations would be deleted while still in use',
   },
   {
     setting: 'unclean.leader.election.enable',
     isFine: oneOf('false'),
     severity: 'error',
     wanted: 'false',
-    because: 'a lost tail of the log takes back what was acknowledged',
+    because: 'an unclean election can lose acknowledged writes',
   },
   {
     setting: 'compression.type',
@@ -185,21 +185,21 @@ const topicRules: readonly SettingRule[] = [
     isFine: (value) => value !== 'producer',
     severity: 'warning',
     wanted: 'uncompressed',
-    because: 'a member stops at what a port compresses with a codec that the member has not installed',
+    because: 'a client in another language could write with a codec that this one lacks, and cannot read past',
   },
   {
     setting: 'message.timestamp.type',
     isFine: oneOf('LogAppendTime'),
     severity: 'warning',
     wanted: 'LogAppendTime',
-    because: 'a process that starts after a crash waits a whole lease',
+    because: 'a process started after a crash waits a full lease to take over',
   },
   {
     setting: 'max.message.bytes',
     isFine: atLeast(largestBatchBytes),
     severity: 'warning',
     wanted: `at least ${largestBatchBytes}`,
-    because: 'batches up to that size are made',
+    because: 'the library writes batches up to that size',
   },
 ]
 
@@ -276,7 +276,7 @@ export function judgeTransactionLog(check: TopicCheck, replicasToMake: number | 
       severity: 'error',
       found: 'unclean.leader.election.enable = true',
       wanted: 'unclean.leader.election.enable = false',
-      remedy: 'change the setting: a lost tail takes epochs back, and with them the fence',
+      remedy: 'change the setting: an unclean election can roll back producer epochs, which breaks fencing',
       topic: name,
     },
   ]
@@ -294,7 +294,7 @@ function judgeReplication(
   const replicas = minOf(partitions.map((partition) => partition.replicas.length))
   const minimum = settings.kind === 'answered' ? numberOf(settings.value, 'min.insync.replicas') : undefined
   if (replicas < 3) {
-    const consequence = replicas === 1 ? 'every stop of its broker stops the roles' : 'a stop of one broker risks them'
+    const consequence = replicas === 1 ? 'roles fail when its broker stops' : 'roles may fail if a broker stops'
     const means = brokerCount < 3 ? 'run at least three brokers and' : ''
     report('warning', `replication ${replicas}`, wantedReplication, `${means} raise it: ${consequence}`.trim())
   }
@@ -302,10 +302,10 @@ function judgeReplication(
     const remedy = `lower it: nothing can be written`
     report('error', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'one less than the replicas', remedy)
   } else if (minimum !== undefined && replicas >= 3 && minimum < 2) {
-    const remedy = 'raise it: what one broker alone acknowledged is lost with its disk'
+    const remedy = 'raise it: a write that only one broker has is lost if its disk fails'
     report('warning', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'min.insync.replicas = 2', remedy)
   } else if (minimum !== undefined && replicas > 1 && minimum === replicas) {
-    const remedy = 'lower it: the stop of one broker stops all writes'
+    const remedy = 'lower it: losing one broker blocks all writes'
     report('warning', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'one less than the replicas', remedy)
   }
   // A minimum that no partition can meet has its own finding above, and needs none for each partition.
@@ -319,7 +319,7 @@ function judgeReplication(
 function returnRemedy(absent: readonly number[], retentionMs: number | undefined): string {
   if (absent.length === 0 || retentionMs === Number.POSITIVE_INFINITY) return bringBack
   const brokers = absent.map((id) => `broker ${id}`).join(' and ')
-  return `find out since when ${brokers} ${absent.length === 1 ? 'is' : 'are'} out of sync, which Kafka does not tell this check. A replica may be out of sync for ${allowanceText(retentionMs)}. Within that time, ${bringBack}. After it, an old copy can bring deleted records back, so follow ${staleReplicaRunbook}`
+  return `find out since when ${brokers} ${absent.length === 1 ? 'is' : 'are'} out of sync, which this check cannot see. A replica may be out of sync for ${allowanceText(retentionMs)}. Within that time, ${bringBack}. After it, an old copy can bring deleted records back, so follow ${staleReplicaRunbook}`
 }
 
 function judgeAvailability(

@@ -23,11 +23,11 @@ export function judgeTransactions(
       {
         code: 'hanging-transaction',
         severity: 'error',
-        found: `${state} since ${Math.round(ageMs / 1_000)} s, with ${partitions.join(', ') || 'no partition'}`,
-        wanted: `an end within its timeout of ${timeoutMs} ms`,
+        found: `${state} for ${Math.round(ageMs / 1_000)} s, with ${partitions.join(', ') || 'no partition'}`,
+        wanted: `a commit or abort within its timeout of ${timeoutMs} ms`,
         remedy: isFinishing
           ? 'its markers cannot be written: bring those partitions back, or follow the runbook of WEDGED in docs/operations/runbooks.md#wedged'
-          : 'see the log of its coordinator, which should have aborted it',
+          : 'check the log of its transaction coordinator, which should have aborted it',
         role: transactionalId,
       },
     ]
@@ -52,8 +52,8 @@ export function judgeProducers(
           code: 'hanging-transaction',
           severity: 'error',
           found: `producer ${producerId}:${producerEpoch} left a transaction open at offset ${transactionStart}, ${Math.round(ageMs / 1_000)} s ago`,
-          wanted: `an end within the longest timeout of ${limitMs - timeoutSlackMs} ms`,
-          remedy: `compaction and committed readers stop there: kafka-transactions.sh abort --topic ${topic} --partition ${partition} --start-offset ${transactionStart}`,
+          wanted: `a commit or abort within the longest timeout of ${limitMs - timeoutSlackMs} ms`,
+          remedy: `abort it, because it blocks compaction and read_committed consumers: kafka-transactions.sh abort --topic ${topic} --partition ${partition} --start-offset ${transactionStart}`,
           topic,
           partition,
         },

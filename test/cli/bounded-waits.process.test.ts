@@ -23,7 +23,7 @@ test('run --once-per gives up on a notes topic that does not answer, and frees t
   expect(await mandate(['run', 'job', ...flags, '--', 'echo', 'ran'])).toMatchObject({
     code: 6,
     stdout: '',
-    stderr: expect.stringContaining('the notes topic did not answer within --wait-ms'),
+    stderr: expect.stringContaining('the notes topic could not be read within --wait-ms'),
   })
   expect(await client.describe('job')).toMatchObject({ state: 'vacant' })
 })

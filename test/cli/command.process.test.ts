@@ -58,7 +58,7 @@ describe('a command', () => {
     checkCommand(script)
     await expect(Command.start(script, [], {}).ended).rejects.toMatchObject({
       exitCode: 127,
-      message: expect.stringContaining('what its first line names to run it is not there'),
+      message: expect.stringContaining('the interpreter in its #! line'),
     })
   })
 

@@ -81,8 +81,8 @@ describe('a table', () => {
 })
 
 test.each([
-  ['failed', 'failed; began late: due during the run before'],
-  ['skipped', 'skipped: due during the run before'],
+  ['failed', 'failed; began late: the previous run was still going'],
+  ['skipped', 'skipped: the previous run was still going'],
 ] as const)('tells what a missed due time means for a %s run', (outcome, words) => {
   expect(runsBlock([{ dueAt: 0, attempt: 1, outcome, reason: 'overlap' }])).toContain(words)
 })

@@ -191,7 +191,7 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
       isCurrent ? undefined : answer({ ...request, errorCode: 0, producerEpoch: request.producerEpoch + 1 }),
     ),
     'conditional-mint',
-    "after a rival's mint",
+    'after another producer bumped it',
   ],
   [
     'raises the epoch at a mint that it refuses',
@@ -199,7 +199,7 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
       isCurrent ? undefined : serve({ ...request, ...plain }).then(() => answer(refusalOf(request, 90))),
     ),
     'conditional-mint',
-    'deposed the holder',
+    'fenced the leader',
   ],
   [
     'ignores message.timestamp.type',
@@ -208,13 +208,13 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
       return serve({ ...request, configs: new Map([...request.configs, ['message.timestamp.type', 'CreateTime']]) })
     },
     'append-time',
-    'no time of the broker',
+    'no broker timestamp',
   ],
   [
     "marks the producer's time as its own",
     fetches(({ batches }) => ({ batches: batches.map((batch) => ({ ...batch, maxTimestamp: batch.baseTimestamp })) })),
     'append-time',
-    'no time of the broker',
+    'no broker timestamp',
   ],
 ]
 

@@ -99,7 +99,7 @@ test('an outage of the partition is told of while another member holds the role'
   expect(told).toHaveLength(1)
   cluster.resumeBroker(1)
   await clock.advance(60_000)
-  expect(told).toEqual([expect.anything(), 'The cluster answers again. Still waiting for the role "orders"'])
+  expect(told).toEqual([expect.anything(), 'The cluster is reachable again. Still waiting for the role "orders"'])
   stop.abort(new Error('enough'))
   await expect(clock.settle(waiting)).rejects.toThrow('enough')
 })

@@ -29,7 +29,7 @@ test('a resignation that nobody confirms is explained, and ends with the lease',
   running.process.kill('SIGTERM')
   const { code, stderr } = await running.finished
   expect(code).toBe(7)
-  expect(stderr).toContain('No broker has confirmed yet that the role "orders" is given up')
+  expect(stderr).toContain('No broker has confirmed yet that the role "orders" is released')
 })
 
 test('waits for a Kafka that starts after it, with --wait-ms', async () => {
@@ -53,7 +53,7 @@ test('ends with 6 where nobody can lead', async () => {
   }
   const { code, stderr } = await mandate(['run', 'orders', '-b', brokers, '--wait-ms', '100', '--', 'true'])
   expect(code).toBe(6)
-  expect(stderr).toContain('Nobody can say whether the role "orders" is free')
+  expect(stderr).toContain('Cannot tell whether the role "orders" is free')
 })
 
 test('prints nothing with --log-level silent, but what is wrong with a flag', async () => {

@@ -162,7 +162,7 @@ describe('standard error that nobody empties', () => {
     await once(cat, 'close')
     const kept = text.split('\n').filter((line) => /^x{99}$/.test(line)).length
     expect(kept).toBeGreaterThan(2_500)
-    expect(text).toContain(`and ${5_000 - kept} messages were left out\n`)
+    expect(text).toContain(`: ${5_000 - kept} messages were dropped, because nothing was reading standard error\n`)
   })
 })
 

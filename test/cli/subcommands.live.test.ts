@@ -269,7 +269,7 @@ describeOnClusters('the verbs', (cluster) => {
     // The role was resigned, and the records that lengthen the topic belong to no role.
     expect(documentOf(await mandate(['roles', ...patient]))).toMatchObject({ roles: [] })
     const text = await mandate(['init', ...own, '-o', 'table'])
-    expect(text.stdout).toContain('is there, with 2 partitions')
+    expect(text.stdout).toContain('is ready, with 2 partitions')
     expect(await mandate(['init', ...own, '--min-offset', '20000000'])).toMatchObject({ code: 2, stdout: '' })
     expect(await mandate(['init', ...own, '--min-offset', '-1'])).toMatchObject({ code: 2, stdout: '' })
   })

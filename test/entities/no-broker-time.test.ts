@@ -8,7 +8,7 @@ import { write } from '../support/input-topic.js'
 import { clock, durationOf, failure, until } from '../support/memory.js'
 import { Account, connected, processOf, script, served, useAccounts } from './accounts.js'
 
-const text = "lack the broker's time; set message.timestamp.type = LogAppendTime"
+const text = 'have no broker timestamp; set message.timestamp.type = LogAppendTime'
 const refusal = { code: 'TOPIC', message: expect.stringContaining(text) }
 let isIgnored: (topic: string) => boolean
 

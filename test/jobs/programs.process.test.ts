@@ -34,7 +34,7 @@ describeWithChromium('the console', () => {
 
 test.each([
   [['--cron', '0 25 * * *'], '"0 25 * * *"'],
-  [['--cron', '@daily', '--once-per', '1h'], 'leave out --once-per'],
+  [['--cron', '@daily', '--once-per', '1h'], 'cannot be combined with --once-per'],
   [['--once-per', '60'], 'such as 90m'],
   [['--missed', 'skip'], 'need --cron'],
   [['--clock-set-back', 'run'], 'needs --cron or --once-per'],

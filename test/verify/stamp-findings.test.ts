@@ -21,7 +21,11 @@ async function clashesWith(roles: readonly string[]): Promise<readonly VerifyFin
 test('each role that is named like an entity gets a warning', async () => {
   await serve('a', ['x', 'y/z', 'alone'])
   expect(await clashesWith(['f/x', 'f/y/z', 'f/other', 'g/x', 'x'])).toMatchObject([
-    { severity: 'warning', role: 'f/x', found: "the role 'f/x' has the same stamp as the entity 'x' of the fleet 'f'" },
+    {
+      severity: 'warning',
+      role: 'f/x',
+      found: "the role 'f/x' writes the same role header on its records as the entity 'x' of the fleet 'f'",
+    },
     { severity: 'warning', role: 'f/y/z' },
   ])
 })

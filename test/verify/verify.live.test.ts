@@ -442,10 +442,10 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
         .sort(),
     ).toEqual(
       [
-        'grant DescribeConfigs on the cluster to this principal, or check as one that has it',
-        'grant Describe on the cluster to this principal, or check as one that has it',
-        `grant DescribeConfigs on topic '${topic}' to this principal, or check as one that has it`,
-        "grant Describe on topic '__transaction_state' to this principal, or check as one that has it",
+        'grant DescribeConfigs on the cluster to this principal, or run the check as a principal that has it',
+        'grant Describe on the cluster to this principal, or run the check as a principal that has it',
+        `grant DescribeConfigs on topic '${topic}' to this principal, or run the check as a principal that has it`,
+        "grant Describe on topic '__transaction_state' to this principal, or run the check as a principal that has it",
       ].sort(),
     )
     await leader.close()

@@ -71,11 +71,11 @@ describe('brokers', () => {
       [broker({}), { node: { id: 2, host: '::1', port: 9092 }, versions: silent, settings: silent }],
       ['error broker-unreachable: no answer from [::1]:9092: timeout'],
     ],
-    ['without a request', [broker({ without: 'EndTxn' })], ['error api-unsupported: EndTxn is served not at all']],
+    ['without a request', [broker({ without: 'EndTxn' })], ['error api-unsupported: EndTxn is not supported']],
     [
       "without a check's request",
       [broker({ without: 'DescribeProducers' })],
-      ['info api-unsupported: DescribeProducers is served not at all'],
+      ['info api-unsupported: DescribeProducers is not supported'],
     ],
     ['on version 0', [broker({ level: 0 })], ['info transaction-version: transaction.version = 0']],
     ['on version 1', [broker({ level: 1 })], ['info transaction-version: transaction.version = 1']],
@@ -126,7 +126,7 @@ describe('brokers', () => {
     })
     const findings = judgeBrokers([broker({ versions })], sentVersions, 30_000)
     expect(findings).toMatchObject([
-      { found: 'EndTxn is served in versions 5 to 6', wanted: 'EndTxn in versions 3 to 4' },
+      { found: 'EndTxn is supported in versions 5 to 6', wanted: 'EndTxn in versions 3 to 4' },
     ])
   })
 
@@ -298,7 +298,7 @@ describe('permissions', () => {
       'nobody by name',
       mayDo(3, 4),
       answered([allow('User:m', 3)]),
-      ['info write-held-widely: no ACL names a writer: super users alone may write, or everybody'],
+      ['info write-held-widely: no ACL grants WRITE: either only super users may write, or everybody'],
     ],
     [
       'no authorizer',
@@ -444,7 +444,7 @@ describe('records', () => {
     const place = rolePartition(parseRole(role), 64)
     expect(place).not.toBe(0)
     expect(judged([lease(4n), lease(6n)], {}, [scan()], 64)).toEqual([
-      `error partition-count: 2 records, the first at offset 4, of a role whose place is partition ${place} of 64`,
+      `error partition-count: 2 records, the first at offset 4, of a role that belongs in partition ${place} of 64`,
     ])
   })
 
@@ -466,7 +466,7 @@ describe('records', () => {
     const patienceMs = 3 * policy.leaseMs + policy.staggerMs
     expect(judged([registered(patienceMs)])).toEqual([])
     expect(judged([registered(patienceMs + 1)])).toEqual([
-      'warning dead-registration: 1 registered (m), the first at offset 0, and nobody leads since 95 s',
+      'warning dead-registration: 1 registered (m), the first at offset 0, and no leader for 95 s',
     ])
     // Somebody leads, or it cannot be told.
     expect(judged([registered(10_000_000), lease(1n)])).toEqual([])
@@ -478,7 +478,7 @@ describe('records', () => {
     const own = settledRecord(0n, registrationRecord(role, 'hand'), { appendTime: BigInt(now - 10_000_000) })
     const findings = judged([own, crashed])
     expect(findings.filter((line) => line.includes('dead-registration'))).toEqual([
-      'info dead-registration: 1 registered (hand), the first at offset 0, and nobody leads since 9970 s',
+      'info dead-registration: 1 registered (hand), the first at offset 0, and no leader for 9970 s',
     ])
   })
 
@@ -492,7 +492,7 @@ describe('records', () => {
         line.includes('id-near-expiry'),
       )
     expect(unused(75_000)).toEqual([])
-    expect(unused(75_001)).toEqual(['info id-near-expiry: unused since 75 s'])
+    expect(unused(75_001)).toEqual(['info id-near-expiry: unused for 75 s'])
   })
 
   test('and clocks', () => {
@@ -548,7 +548,7 @@ describe('findings', () => {
     ])
     expect(ordered.at(-1)?.found).toBe('19; and 5 more like it')
     expect(orderedFindings(many.slice(0, 20))).toMatchObject(many.slice(0, 20))
-    expect(ordered[1]?.why).toContain('nothing is fenced by clocks')
+    expect(ordered[1]?.why).toContain('fencing does not depend on clocks')
   })
 
   test('say what would have let a question be answered', () => {

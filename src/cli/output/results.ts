@@ -39,7 +39,7 @@ export interface Output {
 export function openOutput(asked: string | undefined, forPrograms: 'json' | 'ndjson'): Output {
   const format = formatOf(asked, forPrograms)
   if (forPrograms === 'ndjson' && format === 'json') {
-    throw usageError('-o json is one document, and this output is a stream; use -o ndjson, one document a line')
+    throw usageError('-o json cannot print a stream; use -o ndjson, which prints one document per line')
   }
   const write = (text: string): void => writeOutput(`${text}\n`)
   return {
@@ -82,7 +82,7 @@ export function tableText({ columns, rows }: TextTable): string {
 
 function formatOf(asked: string | undefined, forPrograms: OutputFormat): OutputFormat {
   if (asked === 'table' || asked === 'json' || asked === 'ndjson') return asked
-  if (asked !== undefined) throw usageError(`-o is ${JSON.stringify(asked)}, wanted table, json or ndjson`)
+  if (asked !== undefined) throw usageError(`-o is ${JSON.stringify(asked)}, expected table, json or ndjson`)
   return process.stdout.isTTY ? 'table' : forPrograms
 }
 

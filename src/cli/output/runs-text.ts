@@ -5,8 +5,8 @@ import { localTime, nothing } from './status-text.js'
 
 const missWords = {
   'no-leader': 'nobody led at the due time',
-  overlap: 'due during the run before',
-  late: 'the leader was held up',
+  overlap: 'the previous run was still going',
+  late: 'the leader was delayed',
 }
 
 /** A table to append to the block of the role; empty without runs. */

@@ -94,5 +94,5 @@ function wrote(bytes: Buffer, count: number): void {
   if (queued.length > 0 || droppedMessages === 0) return
   const messages = droppedMessages
   droppedMessages = 0
-  writeError(`mandate: nobody read standard error for a while, and ${messages} messages were left out\n`)
+  writeError(`mandate: ${messages} messages were dropped, because nothing was reading standard error\n`)
 }

@@ -91,7 +91,7 @@ export function checkCommand(name: string, path: string = process.env.PATH ?? de
   if (files.length === 0) {
     throw new CommandError(
       exitCodes.notFound,
-      `${JSON.stringify(name)} is not there; give a file, or a command of PATH`,
+      `${JSON.stringify(name)} was not found; give the path of a file, or a command on the PATH`,
     )
   }
   if (!files.some(isExecutable)) throw startError(name, { code: 'EACCES' })
@@ -122,9 +122,9 @@ function startError(
   if (code === 'ENOENT') {
     return new CommandError(
       exitCodes.notFound,
-      `${JSON.stringify(name)} cannot be started: it is gone, or what its first line names to run it is not there, or this folder is gone`,
+      `${JSON.stringify(name)} cannot be started; check that the file, the interpreter in its #! line and the working directory exist`,
     )
   }
-  if (code === 'EACCES') return new CommandError(exitCodes.notExecutable, `${JSON.stringify(name)} may not be executed`)
+  if (code === 'EACCES') return new CommandError(exitCodes.notExecutable, `${JSON.stringify(name)} is not executable`)
   return new CommandError(exitCodes.notExecutable, `${JSON.stringify(name)} cannot be started: ${message ?? code}`)
 }

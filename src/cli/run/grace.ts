@@ -24,6 +24,6 @@ export function graceOf(graceMs: number | undefined, { leaseMs }: Pick<LeasePoli
   if (leaseMs >= leastLeaseMs) return { onLossMs: graceMs, onRequestMs: graceMs }
   const longer = leastLeaseMs > longestLeaseMs ? '' : `--lease-ms ${leastLeaseMs} or more, or `
   throw usageError(
-    `--grace-ms ${graceMs} is above half of the lease (${leaseMs} ms): the command would be told to end before a late renewal could come; take ${longer}--grace-ms ${Math.floor(leaseMs / 2)} or less`,
+    `--grace-ms ${graceMs} is more than half of the lease (${leaseMs} ms), so one late renewal would stop the command; use ${longer}--grace-ms ${Math.floor(leaseMs / 2)} or less`,
   )
 }

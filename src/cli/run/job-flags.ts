@@ -14,8 +14,8 @@ export interface JobFlags {
 export const jobFlags: FlagTable<JobFlags> = {
   cron: text('<expression>', "keep the role and run the command at each due time, such as '0 3 * * *'"),
   timeZone: text('<name>', 'the time zone of --cron, such as Europe/Berlin (default: UTC)'),
-  missed: oneOf(['run', 'skip'], 'whether one run makes up for missed due times (default: run)'),
-  oncePer: duration('exit with 12 if a run began in the last nine tenths of this period, such as 90s, 15m, 1h or 7d'),
+  missed: oneOf(['run', 'skip'], 'whether to run once to catch up on missed due times (default: run)'),
+  oncePer: duration('run once per period: exit with 12 if a run began within 90% of it; such as 90s, 15m, 1h or 7d'),
   interrupted: oneOf(['run', 'skip'], 'whether an interrupted run is retried (default: run)'),
   clockSetBack: oneOf(['wait', 'run'], "what to do if the broker's clock is behind the last run (default: wait)"),
 }

@@ -26,7 +26,7 @@ export async function checkJobFlags(flags: JobFlags & { readonly waitMs?: number
   const { cron, timeZone, missed, oncePer, interrupted, clockSetBack, waitMs } = flags
   if (cron !== undefined) {
     if ((oncePer ?? waitMs) !== undefined)
-      throw usageError('--cron runs until it is ended; leave out --once-per and --wait-ms')
+      throw usageError('--cron cannot be combined with --once-per or --wait-ms, because it runs until stopped')
     await parseCron(cron, timeZone)
   } else if ((timeZone ?? missed) !== undefined) throw usageError('--time-zone and --missed need --cron')
   else if (interrupted !== undefined && oncePer === undefined)
@@ -76,11 +76,11 @@ export async function runUnlessDone(
 ): Promise<CommandEnd> {
   const cutOff = new AbortController()
   const { signal, unlink } = linkedSignal([job.endRequested, cutOff.signal])
-  const failure = new Error('The command failed, or was cut off')
+  const failure = new Error('The command failed or was interrupted')
   let end: CommandEnd = { status: exitCodes.alreadyRun, ending: undefined }
   const late = new AbortController()
   const giveUp = (): void => {
-    const message = `Nobody can say whether the job of ${JSON.stringify(leadership.role)} has run in this period: the notes topic did not answer within --wait-ms. mandate doctor checks the cluster`
+    const message = `Cannot tell whether the job ${JSON.stringify(leadership.role)} has run in this period: its history in the notes topic could not be read within --wait-ms. Raise --wait-ms, or run mandate doctor to check the cluster`
     cutOff.abort(new CommandError(exitCodes.unreachable, message))
     late.abort(cutOff.signal.reason)
   }

@@ -110,8 +110,8 @@ async function explainDelay(
         const obstacle = await obstacleOf(client, role, signal)
         const problem = obstacle.kind === 'held' ? undefined : obstacle.problem
         if (problem !== undefined && !hasReportedProblem)
-          printMessage(`${waiting}: ${problem}. mandate doctor checks the cluster`)
-        if (problem === undefined && hasReportedProblem) printMessage(`The cluster answers again. ${waiting}`)
+          printMessage(`${waiting}: ${problem}. Run mandate doctor to check the cluster`)
+        if (problem === undefined && hasReportedProblem) printMessage(`The cluster is reachable again. ${waiting}`)
         hasReportedProblem = problem !== undefined
       }
       await sleep(runtime, pollIntervalMs, signal)
@@ -158,13 +158,13 @@ function refusalOf({ role, waitMs }: RoleWait, obstacle: WaitReason): CommandErr
       return new CommandError(exitCodes.timedOut, `The ${name} ${refusal}: ${obstacle.holder} holds it`)
     }
     case 'free': {
-      const problem = obstacle.problem ?? 'its turn had not come'
+      const problem = obstacle.problem ?? 'it was still waiting for its turn; raise --wait-ms'
       return new CommandError(
         exitCodes.unreachable,
         `Nobody holds the ${name}, but this member could not take it in time: ${problem}`,
       )
     }
     case 'unknown':
-      return new CommandError(exitCodes.unreachable, `Nobody can say whether the ${name} is free: ${obstacle.problem}`)
+      return new CommandError(exitCodes.unreachable, `Cannot tell whether the ${name} is free: ${obstacle.problem}`)
   }
 }

@@ -18,7 +18,7 @@ export async function depose(role: string, flags: DeposeFlags): Promise<number> 
   const output = openOutput(flags.output, 'json')
   const mayAsk = process.stdin.isTTY && errorIsTerminal
   if (flags.yes !== true && !mayAsk) {
-    throw usageError('depose asks before it ends a term, and there is no terminal to ask on; give --yes')
+    throw usageError('depose needs confirmation, but there is no terminal to ask on; pass --yes')
   }
   return await withSession(flags, { client: { createTopic: false }, roles: [role] }, async ({ client }) => {
     const ask = { timeoutMs: flags.timeoutMs }

@@ -21,7 +21,7 @@ const stalledReaderMs = 1_000
 export async function openDevBroker(flags: DevBrokerFlags): Promise<number> {
   const { port, brokers, transactionVersion } = flags
   if (transactionVersion !== 0 && transactionVersion !== 2) {
-    throw usageError(`--transaction-version is ${transactionVersion}: give 0 or 2`)
+    throw usageError(`--transaction-version is ${transactionVersion}, expected 0 or 2`)
   }
   const topics = (flags.topic ?? []).map(parseTopic)
   const { endRequested } = Signals.take()
@@ -37,7 +37,7 @@ export async function openDevBroker(flags: DevBrokerFlags): Promise<number> {
   await errorWritten(stalledReaderMs)
   writeOutput(`KAFKA_BROKERS=${devBroker.bootstrap.join(',')}\n`)
   // A shell that starts it by `npm run` knows the process of npm alone, whose end does not end this one.
-  printMessage(`The dev broker is process ${process.pid}. End it by Ctrl-C, or by: kill ${process.pid}`)
+  printMessage(`The dev broker is process ${process.pid}. Stop it with Ctrl-C, or with: kill ${process.pid}`)
   if (!endRequested.aborted) await new Promise<void>((resolve) => whenAborted(endRequested, resolve))
   await devBroker.close()
   return exitCodes.ok

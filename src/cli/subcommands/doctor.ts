@@ -51,7 +51,7 @@ function reportText(findings: readonly VerifyFinding[]): string {
     return [[topic, ...cells]]
   })
   const columns = ['TOPIC', 'SIZE', 'MARKERS', 'LARGEST PARTITION', 'ITS MARKERS']
-  const sizes = `A start reads single partitions, but up to all of a state topic:\n${tableText({ columns, rows })}`
+  const sizes = `Topic sizes (a starting process reads only the partitions it needs, which can be all of a state topic):\n${tableText({ columns, rows })}`
   const ways = findings
     .filter(({ ownedBy }) => ownedBy === 'partition')
     .map(({ topic, why }) => `'${topic}' is owned by partition: ${why}.`)

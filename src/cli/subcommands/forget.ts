@@ -12,7 +12,7 @@ import { printMessage } from '../output/print-message.js'
 import { whenFree } from '../run/role-wait.js'
 import { type ClusterFlags, withSession } from '../session.js'
 
-const entityHint = 'This command erases no entity; for that, use mandate fleet forget FLEET ENTITY'
+const entityHint = 'This command does not erase entities; for that, use mandate fleet forget FLEET ENTITY'
 
 /** Ends with 4 if a member holds the role, and with 2 if nothing was removed and the name reads as `FLEET/ENTITY`. */
 export async function forget(role: string, flags: ClusterFlags): Promise<number> {
@@ -30,17 +30,17 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
     })
     const name = JSON.stringify(role)
     if (outcome === 'removed') {
-      printMessage(`The note and the runs of ${name} are removed`)
+      printMessage(`Removed the note (checkpoint) and run history of ${name}`)
       return exitCodes.ok
     }
     const [, fleet] = /^([^/]+)\/(.+)$/s.exec(role) ?? []
     if (fleet !== undefined && (await isFleet(client, fleet))) {
       throw usageError(
-        `Nothing was erased: ${name} is no role with a note or runs, and this command erases no entity. Use mandate fleet forget ${fleet} ENTITY, or call fleet.forget(ENTITY) in its owner if the fleet stores no state`,
+        `Nothing was erased: ${name} is not a role with a note (checkpoint) or run history, and this command does not erase entities. Use mandate fleet forget ${fleet} ENTITY, or call fleet.forget(ENTITY) in its owner if the fleet stores no state`,
       )
     }
     const reason = outcome === 'nothing' ? 'There was nothing to remove:' : 'There is no notes topic, so'
-    printMessage(`${reason} ${name} has no note and no runs. ${entityHint}`)
+    printMessage(`${reason} ${name} has no note (checkpoint) or run history. ${entityHint}`)
     return exitCodes.ok
   })
 }

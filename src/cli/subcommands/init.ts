@@ -27,7 +27,7 @@ export async function init(flags: InitFlags): Promise<number> {
   if (placement !== undefined && durable === undefined) throw usageError('--placement needs --durable FLEET')
   const topicOptions = { partitions, replicationFactor, deleteRetentionMs }
   return await withSession(flags, { client: { createTopic: true, ...topicOptions } }, async ({ client }) => {
-    let written = 'making the topic'
+    let written = 'creating the topic'
     const stop = showProgress(() => written)
     const prepared = await client
       .prepareTopic({
@@ -39,7 +39,7 @@ export async function init(flags: InitFlags): Promise<number> {
         placement,
         ...(aboveTerm === undefined ? {} : { aboveTerm }),
         onProgress: ({ writtenRecords, wantedRecords }) => {
-          written = `lengthening the partitions: ${writtenRecords} of ${wantedRecords} records`
+          written = `padding the partitions: ${writtenRecords} of ${wantedRecords} records`
         },
       })
       .finally(stop)
@@ -49,7 +49,7 @@ export async function init(flags: InitFlags): Promise<number> {
     const withStates = stateTopics
       .map(
         (state) =>
-          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions, owned by ${state.ownedBy}.${state.ownedBy === 'entity' ? ' A definition of defineEntity cannot use it: that needs --placement partition.' : ''}`,
+          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions, owned by ${state.ownedBy}.${state.ownedBy === 'entity' ? ' defineEntity cannot use it: that needs --placement partition.' : ''}`,
       )
       .join('')
     const scope = fleetTopic !== undefined ? '' : ' That holds for roles only: for fleets, run this again with --fleet.'
@@ -57,7 +57,7 @@ export async function init(flags: InitFlags): Promise<number> {
       aboveTerm === undefined ? '' : ` Every later term is above ${aboveTerm} (${paddingRecords} records).${scope}`
     output.print({
       document: prepared,
-      text: `Topic '${topic}' is there, with ${count} partitions and the settings that it needs.${withFleet}${withNotes}${withStates}${padded}`,
+      text: `Topic '${topic}' is ready, with ${count} partitions and the required settings.${withFleet}${withNotes}${withStates}${padded}`,
     })
     return exitCodes.ok
   })
@@ -65,6 +65,7 @@ export async function init(flags: InitFlags): Promise<number> {
 
 function minOffsetOf(text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined
-  if (!/^\d{1,19}$/.test(text)) throw usageError(`--min-offset is ${JSON.stringify(text)}, wanted a term, such as 4711`)
+  if (!/^\d{1,19}$/.test(text))
+    throw usageError(`--min-offset is ${JSON.stringify(text)}, expected a term such as 4711`)
   return BigInt(text)
 }

@@ -15,7 +15,7 @@ export async function runProofs({ client }: Session, options: ProveOptions, outp
   const signal = Signals.take().endRequested
   // A second signal ends the process at once, so the names are told before the clean-up.
   whenAborted(signal, () => printMessage(`Cleaning up role '${scratch.role}' and topic '${scratch.topic}'`))
-  const stop = showProgress(() => `proving on topic ${scratch.topic}`)
+  const stop = showProgress(() => `testing fencing on topic ${scratch.topic}`)
   const report = await prove(services, scratch, options, signal).finally(stop)
   const { proofs, leftovers } = report
   output.print({ document: report, lines: [...proofs, ...leftovers], text: reportText(report) })

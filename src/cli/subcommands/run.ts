@@ -46,7 +46,7 @@ const longestMarginMs = 2_000
 /** Ends like the command, or with a code of `exitCodes` if the role was not free or was lost. */
 export async function run(role: string, words: readonly string[], flags: RunFlags): Promise<ExitStatus> {
   const [name, ...rest] = words
-  if (name === undefined) throw usageError('run needs a command behind --, as in: mandate run orders -- node worker.js')
+  if (name === undefined) throw usageError('run needs a command after --, as in: mandate run orders -- node worker.js')
   checkCommand(name)
   await checkJobFlags(flags)
   const { memberId, leaseMs, cron, oncePer, clockSetBack, interrupted = 'run' } = flags
@@ -105,7 +105,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
           if (end.ending === undefined) return ofCommand(end.status)
           const { error } = end.ending
           printMessage(
-            `The role ${JSON.stringify(role)} was lost: ${error?.message ?? 'it could not be renewed in time'}`,
+            `The role ${JSON.stringify(role)} was lost: ${error?.message ?? 'its lease could not be renewed in time'}`,
           )
           if (flags.restart !== true || endRequested.aborted) return exitCodes.lost
           if (error !== undefined && isPermanent(error)) throw error
@@ -164,7 +164,7 @@ async function runUnder(
 async function resign(leadership: Leadership): Promise<void> {
   const slow = systemRuntime.setTimer(slowAfterMs, () =>
     printMessage(
-      `No broker has confirmed yet that the role ${JSON.stringify(leadership.role)} is given up; waiting for that`,
+      `No broker has confirmed yet that the role ${JSON.stringify(leadership.role)} is released; still waiting`,
     ),
   )
   try {

@@ -60,7 +60,7 @@ export function listOffset(
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
     if (found !== undefined) checkCode(cluster, place, 'ListOffsets', found.errorCode)
     if (found === undefined || (found.offset < 0n && typeof at === 'string'))
-      throw new OperatingFailure('ListOffsets answered no offset')
+      throw new OperatingFailure('the ListOffsets response has no offset')
     return found.offset
   })
 }
@@ -134,7 +134,7 @@ async function localStartOf(
   const partitions = [{ partition, currentLeaderEpoch, at: 'earliest-local' }] as const
   const answer = await cluster.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
   const found = answer.partitions.find((candidate) => candidate.partition === partition)
-  if (found === undefined) throw new OperatingFailure('ListOffsets answered no offset')
+  if (found === undefined) throw new OperatingFailure('the ListOffsets response has no offset')
   if (dispositionOf('ListOffsets', found.errorCode) === 'permanent') return undefined
   checkCode(cluster, place, 'ListOffsets', found.errorCode)
   return answer.ignoresTiers === true || found.offset < 0n ? undefined : found.offset
@@ -156,7 +156,7 @@ async function fetchOnce(
   checkCode(cluster, place, 'Fetch', answer.errorCode)
   const found = answer.partitions.find((candidate) => candidate.partition === partition)
   // A broker leaves the partitions out while this client is over its quota.
-  if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+  if (found === undefined) throw new OperatingFailure('the Fetch response does not include the partition')
   return found
 }
 

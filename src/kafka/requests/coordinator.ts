@@ -102,9 +102,9 @@ export class Coordinators {
         lastFailure = error
       }
       if (isPast(this.#runtime, deadline)) {
-        const code = lastErrorCode === undefined ? '' : `, last answer ${kafkaErrorName(lastErrorCode)}`
+        const code = lastErrorCode === undefined ? '' : `, last error ${kafkaErrorName(lastErrorCode)}`
         throw new Unanswered(
-          `No coordinator of ${key.keyType} '${key.key}' was found in time${code}`,
+          `Timed out finding the coordinator of ${key.keyType} '${key.key}'${code}; check that the brokers are up and reachable`,
           { answerLost: false, mayBeApplied: false, lastErrorCode },
           lastFailure,
         )
@@ -239,7 +239,7 @@ export class Coordinators {
       try {
         if (isPast(this.#runtime, deadline)) {
           throw new Unanswered(
-            `${request.api} for ${attempted.resource} came too late to be sent`,
+            `${request.api} for ${attempted.resource} timed out before it could be sent; check that the brokers are up and reachable`,
             { answerLost, mayBeApplied, lastErrorCode },
             lastFailure,
           )
@@ -286,9 +286,9 @@ export class Coordinators {
         delayMs = backoffMs(this.#runtime, attempt)
       }
       if (isPast(this.#runtime, deadline)) {
-        const code = lastErrorCode === undefined ? '' : `, last answer ${kafkaErrorName(lastErrorCode)}`
+        const code = lastErrorCode === undefined ? '' : `, last error ${kafkaErrorName(lastErrorCode)}`
         throw new Unanswered(
-          `${request.api} for ${attempted.resource} was not answered in time${code}`,
+          `${request.api} for ${attempted.resource} timed out${code}; check that the brokers are up and reachable`,
           { answerLost, mayBeApplied, lastErrorCode },
           lastFailure,
         )

@@ -95,7 +95,7 @@ export function waitWithin<T>(runtime: Runtime, deadline: Deadline, late: () => 
 /** The answer, unless the deadline comes first. The request keeps its own deadline: others share its channel. */
 export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, deadline: Deadline): Promise<T> {
   answer.catch(() => undefined)
-  const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('it was not answered in time'))
+  const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('the request timed out'))
   answer.then(wait.resolve, wait.reject)
   return await wait.ended
 }

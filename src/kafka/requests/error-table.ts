@@ -301,7 +301,7 @@ export function refusalError(api: ApiName, code: number, attempted: Attempted): 
   if (authorizationCodes.has(code)) {
     return coordinationError(
       'UNAUTHORIZED',
-      `${attempted.operation} on ${attempted.resource} is not allowed: ${answer}; grant it to this client's principal`,
+      `${attempted.operation} on ${attempted.resource} is not allowed: ${answer}; grant that permission (ACL) to this client's principal`,
       { ...attempted, kafkaCode: code },
     )
   }

@@ -44,7 +44,7 @@ export async function isDisplaced(
   deadline: Deadline,
 ): Promise<boolean> {
   const next = await nextBatchAt(cluster, place, lastOffset, deadline)
-  if (next.kind === 'withheld') throw new OperatingFailure(`Fetch gave no batch for offset ${lastOffset}`)
+  if (next.kind === 'withheld') throw new OperatingFailure(`Fetch returned no batch for offset ${lastOffset}`)
   if (next.kind !== 'found' || next.batch.baseOffset > lastOffset) return false
   const found = next.batch
   // Compaction keeps the last offset and the producer of a batch, but may remove its newest record.

@@ -30,7 +30,7 @@ export function raiseEpoch(
   const check = (error: unknown): void => {
     if (!(error instanceof LookupFailure)) throw error
   }
-  const notRaised = (cause?: unknown): Error => new LookupFailure(`The epoch of '${id}' was not raised in time`, cause)
+  const notRaised = (cause?: unknown): Error => new LookupFailure(`Timed out fencing producer '${id}'`, cause)
   let outcome: MintOutcome | undefined
   return retry(runtime, deadline, { check }, async () => {
     const turn = await minting.takeTurn(id, 'seal', deadline)

@@ -139,7 +139,7 @@ export class Minting {
       turn: waitWithin(
         this.#cluster.runtime,
         deadline,
-        () => new LookupFailure('No turn on the coordinator came in time', undefined),
+        () => new LookupFailure('Timed out behind other requests to the transaction coordinator; try again', undefined),
       ),
       prepare,
     }
@@ -223,13 +223,13 @@ export class MintTurn {
       if (!(error instanceof RequestFailure)) throw error
       this.#noteError()
       throwIfPermanent(error, attempted)
-      throw new LookupFailure(`The coordinator of '${this.#role}' did not answer: ${error.message}`, error)
+      throw new LookupFailure(`The transaction coordinator of '${this.#role}' did not respond: ${error.message}`, error)
     }
     const answeredAt = this.#cluster.runtime.monotonicNow()
     const { transactions, repeatedAt } = described
     const description = transactions.find(({ transactionalId }) => transactionalId === this.#role)
     if (description === undefined)
-      throw new LookupFailure(`The coordinator's answer did not name '${this.#role}'`, undefined)
+      throw new LookupFailure(`The coordinator's response does not include '${this.#role}'`, undefined)
     const disposition = dispositionOf('DescribeTransactions', description.errorCode)
     if (disposition === 'ok' || disposition === 'absent') {
       const roundTrip = answeredAt - (repeatedAt ?? sentAt)

@@ -84,7 +84,7 @@ export async function produceUntilAnswered(
     target,
     answerLost: false,
     written: false,
-    problem: { message: 'it came too late to be sent', cause: undefined },
+    problem: { message: 'the request was never sent', cause: undefined },
   }))
   for (let attempt = 0; ; attempt++) {
     // The deadline may have passed while this process was suspended; nothing may be written then.
@@ -120,7 +120,7 @@ export async function produceUntilAnswered(
     outcomes.set(index, {
       kind: 'unanswered',
       mayBeAppended: written,
-      message: `Produce to ${target.topic}-${target.partition} was not answered in time: ${problem.message}`,
+      message: `Produce to ${target.topic}-${target.partition} timed out: ${problem.message}`,
       cause: problem.cause,
     })
   }
@@ -196,7 +196,7 @@ function aboveLimit(
   bytes: number,
   limit: number,
 ): ProduceOutcome {
-  const message = `Produce to ${target.topic}-${target.partition} has ${bytes} bytes, and broker ${node.id} responds to no request of ${limit} bytes; send smaller records, or raise socket.request.max.bytes of the broker and the limit of any proxy`
+  const message = `Produce to ${target.topic}-${target.partition} has ${bytes} bytes, and broker ${node.id} does not respond to requests of ${limit} bytes; send smaller records, or raise socket.request.max.bytes of the broker and the limit of any proxy`
   // A batch that was written may have been appended all the same (I9).
   if (written) return { kind: 'unanswered', mayBeAppended: true, message, cause: undefined }
   return {
@@ -248,7 +248,7 @@ async function produceOnce(
       entry.written = true
       if (answer === undefined) {
         entry.answerLost = true
-        entry.problem = { message: 'the answer left it out', cause: undefined }
+        entry.problem = { message: 'the response does not include the partition', cause: undefined }
         continue
       }
       const resource = `${topic}-${partition}`

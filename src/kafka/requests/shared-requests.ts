@@ -29,7 +29,7 @@ export class SharedRequests<Answer, Item = void> {
   /** Sends in this tick if few requests are in flight. @throws what the request threw; else as `withinTime`. */
   async ask(deadline: Deadline, item: Item): Promise<Answer> {
     if (this.#inFlight < maxInFlight) return await this.#run([item], deadline)
-    const wait = waitWithin<Answer>(this.#runtime, deadline, () => new OperatingFailure('it was not answered in time'))
+    const wait = waitWithin<Answer>(this.#runtime, deadline, () => new OperatingFailure('the request timed out'))
     this.#waiting.set(wait, item)
     return await wait.ended.finally(() => this.#waiting.delete(wait))
   }

@@ -42,11 +42,11 @@ export function nameOf({ topic, partition }: TopicPartition): string {
 }
 
 export function unavailable({ topic }: Source): StallCause {
-  return { reason: 'unavailable', text: `Kafka does not answer for a partition of '${topic}', or the topic is gone` }
+  return { reason: 'unavailable', text: `a partition of '${topic}' is unavailable, or the topic was deleted` }
 }
 
 export function withheld({ topic }: Source): StallCause {
-  const text = `Kafka gives no records for a partition of '${topic}' that has more, as when tiered storage is slow or over its quota`
+  const text = `Kafka returns no records for a partition of '${topic}' that has unread ones; check whether tiered storage is slow or over its quota`
   return { reason: 'unavailable', text }
 }
 

@@ -264,7 +264,7 @@ export class Survey {
     deadline: Deadline,
   ): Promise<Asked<ApiResponse<A>>> {
     const { connection, runtime, requestTimeoutMs } = this.#cluster
-    let last: NotAnswered = { kind: 'unanswered', reason: 'it came too late to be asked' }
+    let last: NotAnswered = { kind: 'unanswered', reason: 'the request timed out before it could be sent' }
     for (let attempt = 0; attempt < maxAttempts && !isPast(runtime, deadline); attempt++) {
       deadline.signal?.throwIfAborted()
       try {

@@ -116,7 +116,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       // READ includes DESCRIBE, and would be refused next.
       checkAnswer('Metadata', lookup.errorCode, { ...describe, operation: 'Read' })
     }
-    if (asked) throw new OperatingFailure('the topic was made and is not known everywhere yet')
+    if (asked) throw new OperatingFailure('the topic was just created, and not all brokers know it yet')
     if (!spec.create) {
       if (lookup.kind !== 'absent' || !lookup.isCertain) throw new OperatingFailure('the topic does not exist')
       const remedy = spec.remedies?.missing ?? `create it with ${spec.partitions} partitions and cleanup.policy=compact`
@@ -133,7 +133,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       { api: 'Metadata', topics: [] },
       { expiresAt },
     )
-    if (brokers.length === 0) throw new OperatingFailure('the broker that was asked knows no brokers yet')
+    if (brokers.length === 0) throw new OperatingFailure("the cluster's metadata lists no brokers yet")
     const plan = await planReplication(cluster, spec.replicationFactor, brokers.length, { expiresAt })
     let replicationFactor = plan.most
     const create = async (configs: ReadonlyMap<string, string>): Promise<ApiResponse<'CreateTopics'>> => {
@@ -154,7 +154,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
     }
     if (replicationFactor < plan.expected) {
       compromises.push(
-        `Topic '${spec.topic}' is made with replication ${replicationFactor}, because the cluster refused ${plan.expected}. If a broker is down, wait until it is back. Then add replicas with kafka-reassign-partitions.sh, and with 3 of them set min.insync.replicas=2`,
+        `Topic '${spec.topic}' is created with replication factor ${replicationFactor}, because the cluster refused ${plan.expected}. If a broker is down, wait until it is back. Then add replicas with kafka-reassign-partitions.sh, and with 3 of them set min.insync.replicas=2`,
       )
     }
     let configs = settingsFor(spec, replicationFactor)
@@ -164,7 +164,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       const leftOut = [...configs.keys()].filter((setting) => !accepted.has(setting)).join(', ')
       if (leftOut !== '') {
         compromises.push(
-          `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor explains what that means`,
+          `Topic '${spec.topic}' is created without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); run mandate doctor to see the consequences`,
         )
       }
       configs = accepted
@@ -179,7 +179,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       if (refusal.code === 'UNAUTHORIZED') throw refusal
       throw coordinationError(
         'TOPIC',
-        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication ${replicationFactor}: ${created.errorMessage ?? refusal.message}${namingHint(spec.topic)}`,
+        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication factor ${replicationFactor}: ${created.errorMessage ?? refusal.message}${namingHint(spec.topic)}`,
         { topic: spec.topic },
         { cause: refusal },
       )
@@ -190,7 +190,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
     }
     throw new OperatingFailure(
       disposition === 'ok'
-        ? 'the topic was made just now'
+        ? 'the topic was just created'
         : `CreateTopics answered ${kafkaErrorName(created.errorCode)}`,
     )
   })

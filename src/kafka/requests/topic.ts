@@ -40,7 +40,7 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
   const configs = await readSettings(cluster, spec.topic, deadline)
   if (configs === undefined && spec.needsSettings === true) {
     const resource = `topic '${spec.topic}'`
-    const message = `DescribeConfigs on ${resource} is not allowed, so nothing shows that the topic keeps its records; grant DESCRIBE_CONFIGS to this client's principal`
+    const message = `DescribeConfigs on ${resource} is not allowed, so the topic's cleanup.policy cannot be checked; grant DESCRIBE_CONFIGS to this client's principal`
     throw coordinationError('UNAUTHORIZED', message, { operation: 'DescribeConfigs', resource })
   }
   if (configs === undefined) {
@@ -50,7 +50,7 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
       deleteRetentionMs: undefined,
       warnings: [
         ...warnings,
-        `The settings of topic '${spec.topic}' could not be read: no DESCRIBE_CONFIGS, or the cluster does not serve them`,
+        `The settings of topic '${spec.topic}' could not be read, so they are not checked. Grant DESCRIBE_CONFIGS on the topic, if the cluster supports DescribeConfigs`,
       ],
     }
   }
@@ -111,13 +111,13 @@ function refuseMisfits(spec: TopicSpec, configs: ReadonlyMap<string, string | nu
 
 function warningsOf(topic: string, configs: ReadonlyMap<string, string | null>): readonly string[] {
   const wanted: readonly (readonly [string, string, string])[] = [
-    ['message.timestamp.type', 'LogAppendTime', 'a process that starts after a crash waits a whole lease'],
-    ['compression.type', 'uncompressed', 'a member stops at a batch whose codec it has not installed'],
+    ['message.timestamp.type', 'LogAppendTime', 'a process started after a crash waits a full lease to take over'],
+    ['compression.type', 'uncompressed', 'a process cannot read past a batch whose compression codec it lacks'],
   ]
   return wanted.flatMap(([setting, value, consequence]) => {
     const found = configs.get(setting)
     if (found === undefined || found === value) return []
-    return [`Topic '${topic}' has ${setting} = ${found ?? 'null'}, better ${value}: ${consequence}`]
+    return [`Topic '${topic}' has ${setting} = ${found ?? 'null'}; set it to ${value}, or ${consequence}`]
   })
 }
 
@@ -127,13 +127,13 @@ function retentionWarnings(
 ): readonly string[] {
   if (wanted === undefined || found === undefined || found >= wanted) return []
   return [
-    `Topic '${topic}' has ${retentionSetting} = ${found}, less than the ${wanted} of the option deleteRetentionMs, which changes no existing topic. A broker may be away only for the shorter time; see docs/operations/cluster.md#retention`,
+    `Topic '${topic}' has ${retentionSetting} = ${found}, but the option deleteRetentionMs is ${wanted}. The option applies only to new topics, so change the topic's setting: it limits how long a broker may safely be offline; see docs/operations/cluster.md#retention`,
   ]
 }
 
 function misfit({ topic, remedies }: TopicSpec, setting: string, found: string, wanted: string): Error {
-  const remedy = remedies?.misfit ?? 'change the topic or name another with the topic option'
-  return coordinationError('TOPIC', `Topic '${topic}' has ${setting} = ${found}, wanted ${wanted}; ${remedy}`, {
+  const remedy = remedies?.misfit ?? 'change that setting, or choose another topic with the topic option'
+  return coordinationError('TOPIC', `Topic '${topic}' has ${setting} = ${found}, expected ${wanted}; ${remedy}`, {
     topic,
     setting,
     found,

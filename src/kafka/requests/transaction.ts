@@ -256,7 +256,9 @@ export class Transaction {
     })
     if (isFound !== true) return
     if (this.#recordCount > 0 || this.#groups.size > 0 || this.#epoch.taint !== undefined) {
-      throw failure('its commit would have included older records that Kafka had left without a marker')
+      throw failure(
+        'its commit would also have committed records of an earlier transaction that Kafka left without a marker',
+      )
     }
     await this.#sendEnd(false, deadline)
     if (this.#epoch.taint !== undefined) throw failure(this.#epoch.taint)
@@ -355,7 +357,7 @@ export class Transaction {
         attempted,
         deadline,
       )
-      if (committed.answerLost) this.#taintByWrite(`an answer to TxnOffsetCommit for group '${groupId}' was lost`)
+      if (committed.answerLost) this.#taintByWrite(`a response to TxnOffsetCommit for group '${groupId}' was lost`)
       if (committed.disposition === 'fenced') throw fenced(this.#epoch)
       if (committed.disposition === 'check-fence') await this.#askWhetherFenced(committed.errorCode, deadline)
       if (committed.disposition === 'refuse') {
@@ -431,12 +433,12 @@ export class Transaction {
         attempted,
         deadline,
       )
-      if (answered.answerLost) this.#taint(`an answer to EndTxn(${word}) was lost`)
+      if (answered.answerLost) this.#taint(`a response to EndTxn(${word}) was lost`)
       if (answered.disposition === 'ok') return
       if (committed && answered.appliedBefore) {
         throw new TransactionFailure(
           { kind: 'commit-unknown' },
-          `The first answer to EndTxn(commit) of '${this.#epoch.transactionalId}' was lost and the next was ${kafkaErrorName(answered.errorCode)}: it may or may not be committed`,
+          `The response to the commit (EndTxn) of '${this.#epoch.transactionalId}' was lost, and the retry failed with ${kafkaErrorName(answered.errorCode)}: it may or may not be committed, so check before you write the records again`,
         )
       }
       if (answered.disposition === 'fenced') throw fenced(this.#epoch)
@@ -452,7 +454,7 @@ export class Transaction {
         if (committed && error.mayBeApplied) {
           throw new TransactionFailure(
             { kind: 'commit-unknown' },
-            `EndTxn(commit) of '${this.#epoch.transactionalId}' was not answered: it may or may not be committed`,
+            `The commit (EndTxn) of '${this.#epoch.transactionalId}' got no response: it may or may not be committed, so check before you write the records again`,
             error,
           )
         }
@@ -571,7 +573,7 @@ export class Transaction {
     const send = (again: readonly PartitionBatch[]): Promise<readonly ProduceOutcome[]> =>
       produceUntilAnswered(this.#cluster, this.#epoch.transactionalId, again, deadline, meanwhile).catch(
         (error: unknown) => {
-          this.#taintByWrite('a Produce was given up')
+          this.#taintByWrite('a Produce request was abandoned')
           throw asFailure(error)
         },
       )
@@ -641,7 +643,7 @@ export class Transaction {
     const name = nameOf(topic, partition)
     if (outcome.kind === 'appended') this.#epoch.lastBatchOffsets.set(name, outcome.baseOffset)
     else if (outcome.kind === 'refused') {
-      if (outcome.answerLost) this.#taintByWrite(`an answer to Produce to ${name} was lost before it was refused`)
+      if (outcome.answerLost) this.#taintByWrite(`a response to Produce to ${name} was lost, and the retry was refused`)
       this.#epoch.sequences.set(name, batch.baseSequence)
     } else if (outcome.kind === 'unanswered') {
       if (outcome.mayBeAppended) this.#taintByWrite(`Produce to ${name} was never answered`)
@@ -658,7 +660,7 @@ export class Transaction {
       return { topic: name.slice(0, dash), partition: Number(name.slice(dash + 1)) }
     })
     if (enlisted.length === 0) {
-      throw new TransactionFailure({ kind: 'failed' }, `The transaction answered ${kafkaErrorName(errorCode)}`)
+      throw new TransactionFailure({ kind: 'failed' }, `The transaction failed with ${kafkaErrorName(errorCode)}`)
     }
     const answered = await this.#addPartitions(enlisted, deadline)
     if (answered.disposition === 'fenced') throw fenced(this.#epoch)

@@ -33,7 +33,7 @@ export function replicasOutOfSync({ leaderId, replicas, inSyncReplicas }: Partit
 /** How long a replica may be out of sync. `retentionMs` is undefined if the setting cannot be read. */
 export function allowanceText(retentionMs: number | undefined): string {
   return retentionMs === undefined
-    ? `the topic's ${retentionSetting}, which this process cannot read and takes for ${durationText(shortestRetentionMs)}`
+    ? `the topic's ${retentionSetting}, which this process cannot read and assumes to be ${durationText(shortestRetentionMs)}`
     : `${durationText(retentionMs)}, the topic's ${retentionSetting}`
 }
 

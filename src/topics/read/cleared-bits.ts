@@ -70,7 +70,7 @@ export class ClearedBits {
   #errorFor(producerId: bigint): CoordinationError {
     return coordinationError(
       'TOPIC',
-      `The batch at offset ${this.#suspects.get(producerId)} of ${nameOf(this.#place)} has no transactional bit, although its producer ${producerId} is transactional: the server's compaction has cleared the bit, so committed records cannot be told from stray ones; use a server that keeps it (docs/operations/cluster.md#cleared-transactional-bits)`,
+      `The batch at offset ${this.#suspects.get(producerId)} of ${nameOf(this.#place)} has no transactional bit, although its producer ${producerId} is transactional: the server's compaction has cleared the bit, so committed records cannot be told from records written outside a transaction; use a server that keeps it (docs/operations/cluster.md#cleared-transactional-bits)`,
       { topic: this.#place.topic, setting: 'transactional bit', found: 'cleared', wanted: 'kept' },
     )
   }

@@ -152,12 +152,12 @@ export function unmarkedError(
   if (first === undefined || end === undefined || followed.lastError !== undefined) return undefined
   if (!hasReached(followed, end.end, undefined)) return undefined
   return retriableError(
-    `The marker of the transaction at offset ${first.baseOffset} of ${topic}-${followed.partition} was not read in time. If that lasts, see docs/operations/runbooks.md#hanging-transactions`,
+    `Timed out waiting for the commit or abort marker of the transaction at offset ${first.baseOffset} of ${topic}-${followed.partition}. Try again; if it persists, see docs/operations/runbooks.md#hanging-transactions`,
   )
 }
 
 export function emptyMarkerWarning(topic: string, { partition, leader }: Followed, offset: bigint): string {
-  return `The replica of ${topic}-${partition} on broker ${leader?.node.id ?? 'unknown'} is stale: it has missed the marker of the transaction at offset ${offset}. This process takes that transaction for aborted, but other aborted or deleted records may be back; see ${staleReplicaRunbook}`
+  return `The replica of ${topic}-${partition} on broker ${leader?.node.id ?? 'unknown'} is stale: it has missed the marker of the transaction at offset ${offset}. This process treats that transaction as aborted, but other aborted or deleted records may be back; see ${staleReplicaRunbook}`
 }
 
 export function unreachedError(
@@ -166,10 +166,10 @@ export function unreachedError(
   end: EndReached | undefined,
 ): CoordinationError {
   const name = `${topic}-${partition}`
-  const why = lastError === undefined ? '' : `; its last error was: ${lastError}`
+  const why = lastError === undefined ? '; check that the brokers are up and reachable' : `; last error: ${lastError}`
   const message =
     end === undefined
-      ? `The end of ${name} could not be asked for in time${why}`
-      : `${name} was not read to its end at ${end.end} in time (position ${position ?? 'unknown'})${why}`
+      ? `Timed out fetching the end offset of ${name}${why}`
+      : `Timed out reading ${name} to its end offset ${end.end} (position ${position ?? 'unknown'})${why}`
   return retriableError(message)
 }

@@ -258,11 +258,11 @@ export class Follower {
   #stopForChange({ setting, found, wanted }: TopicChange): void {
     const { topic } = this.#options
     const isGone = setting === 'existence'
-    const change = isGone ? 'it is gone' : `its ${setting} is ${found}, was ${wanted}`
-    const orElse = isGone ? ', or the brokers are another cluster now, as a dev broker that was started again' : ''
+    const change = isGone ? 'it was deleted' : `its ${setting} is ${found}, was ${wanted}`
+    const orElse = isGone ? ', or the cluster was replaced (as when a dev broker restarts)' : ''
     const error = coordinationError(
       'TOPIC',
-      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, fix the topic or name a new one, and create new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
+      `Topic '${topic}' changed while in use: ${change}${orElse}. Its offsets, and so the term numbers, may restart. Stop every process, fix the topic or choose a new one, and create new clients; see docs/operations/runbooks.md#a-deleted-topic`,
       { topic, setting, found, wanted },
     )
     this.#stopWith(error)
@@ -688,11 +688,11 @@ export class Follower {
     followed.slowReads = { all: all + 1, errorFree: errorFree + (hadError ? 0 : 1) }
     const problem = `Reading ${topic}-${followed.partition} from its start took longer than ${longestSilenceMs} ms, a quarter of the topic's delete.retention.ms, so compaction may have removed tombstones meanwhile`
     if (followed.slowReads.errorFree < maxSlowReads) {
-      warn?.(`${problem}; it is read again`)
+      warn?.(`${problem}; reading it again automatically`)
       this.#readAgain(followed)
       return
     }
-    const message = `${problem}. That happened ${maxSlowReads} times in a row. Raise delete.retention.ms (it counts as an hour without DESCRIBE_CONFIGS), and restart this process; see docs/operations/cluster.md#growth`
+    const message = `${problem}. That happened ${maxSlowReads} times in a row. Raise delete.retention.ms (without the DESCRIBE_CONFIGS permission, an hour is assumed), and restart this process; see docs/operations/cluster.md#growth`
     const details = { topic, setting: retentionSetting, found: 'too short', wanted: 'four times as long as a read' }
     this.#stopWith(coordinationError('TOPIC', message, details))
   }

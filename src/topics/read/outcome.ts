@@ -44,7 +44,7 @@ export async function outcomeOf(
     else await pause(runtime, backoffMs(runtime, attempt), deadline)
   }
   const { topic, partition, offset } = record
-  throw new OperatingFailure(`the marker behind offset ${offset} of ${topic}-${partition} was not read in time`)
+  throw new OperatingFailure(`timed out reading the transaction marker after offset ${offset} of ${topic}-${partition}`)
 }
 
 /**

@@ -113,7 +113,7 @@ export class RecordLookup {
     const now = this.#cluster.runtime.monotonicNow()
     let late: Error | undefined
     while ((pass.at(-1)?.expiresAt ?? now) < now) {
-      late ??= retriableError(`${nameOf(lookups)} was not read in time`)
+      late ??= retriableError(`Timed out reading ${nameOf(lookups)}`)
       pass.pop()?.reject(late)
     }
     return pass.length
@@ -135,12 +135,12 @@ export class RecordLookup {
     })
     checkCode(this.#cluster, lookups, 'Fetch', answer.errorCode)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
-    if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+    if (found === undefined) throw new OperatingFailure('the Fetch response does not include the partition')
     if (dispositionOf('Fetch', found.errorCode) === 're-read') return pass.pop()?.resolve(undefined)
     checkCode(this.#cluster, lookups, 'Fetch', found.errorCode)
     const settled = settle(lookups, needs.length, found.batches)
     // Only the first partition of an answer gets a batch that is larger than what was asked for.
-    if (settled === 0 && bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
+    if (settled === 0 && bytes === maxBytes) throw new OperatingFailure('Fetch returned no batch')
     if (settled === 0) sizes.leastBytes = Math.min(Math.floor(1.5 * bytes), maxBytes)
     const [first, last] = [found.batches[0], found.batches.at(-1)]
     if (first === undefined || last === undefined || last.lastOffset + 1n >= found.highWatermark) return

@@ -66,8 +66,7 @@ export async function scanPartition(
     let hasMetHole = false
     let askedBytes = stepBytes
     while (log.position < log.end) {
-      if (isPast(runtime, deadline))
-        throw new OperatingFailure(`the time ended at offset ${log.position} of ${log.end}`)
+      if (isPast(runtime, deadline)) throw new OperatingFailure(`timed out at offset ${log.position} of ${log.end}`)
       const askedAt = runtime.monotonicNow()
       const batches = await ask(() => fetchAt(cluster, place, log.position, deadline, askedBytes))
       const tookMs = runtime.monotonicNow() - askedAt

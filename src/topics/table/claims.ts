@@ -95,7 +95,7 @@ export class Claims<Name, Owner> {
   constructor(options: ClaimsOptions<Name, Owner>) {
     this.#options = options
     this.#deadlines = new Deadlines(options.cluster.runtime, (claim) => {
-      const message = `It was not decided in time who gets ${claim.name}; try again`
+      const message = `Timed out claiming ownership of ${claim.name}; try again`
       this.#giveUp(claim, retriableError(message))
     })
   }
@@ -120,7 +120,7 @@ export class Claims<Name, Owner> {
       signal?.throwIfAborted()
       if (this.#claims.has(name)) throw new Error(`${name} is being claimed already`)
       if (this.#claims.size >= maxClaims) {
-        throw retriableError(`${maxClaims} claims wait already; try again later`)
+        throw retriableError(`${maxClaims} ownership claims are already pending; try again later`)
       }
       const claim: Claim<Name, Owner> = {
         name,
@@ -298,7 +298,7 @@ export class Claims<Name, Owner> {
 
   #unreadError(cause: unknown): Error {
     const { log, role } = this.#options
-    const message = `Claims of '${role}' were committed, but their marker in ${log.topic}-${log.partition} was not read in time: read the log before you claim again`
+    const message = `Ownership claims of '${role}' were committed, but reading the result from ${log.topic}-${log.partition} timed out; check who the owner is before you claim again`
     return coordinationError('COMMIT_UNKNOWN', message, { role }, { cause })
   }
 

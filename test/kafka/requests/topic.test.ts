@@ -228,7 +228,9 @@ describe('a topic that is missing', () => {
     await cluster.runtime.advance(500)
     const { request } = cluster.connection.of('CreateTopics').at(-1) ?? {}
     expect(`${request?.replicationFactor} ${request?.configs.get('min.insync.replicas')}`).toBe(expected)
-    expect(ensured.now().value?.warnings).toEqual(isWarned ? [expect.stringContaining(`replication ${live}`)] : [])
+    expect(ensured.now().value?.warnings).toEqual(
+      isWarned ? [expect.stringContaining(`replication factor ${live}`)] : [],
+    )
   })
 
   test('never gets fewer replicas than were asked for', async () => {

@@ -129,7 +129,7 @@ test.each([
     setting: 'delete.retention.ms',
     message: expect.stringContaining('Raise delete.retention.ms'),
   })
-  expect(logged.filter(({ message }) => message.endsWith('it is read again'))).toHaveLength(2)
+  expect(logged.filter(({ message }) => message.endsWith('reading it again automatically'))).toHaveLength(2)
   await clock.settle(client.close())
 })
 

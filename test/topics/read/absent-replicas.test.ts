@@ -40,7 +40,7 @@ describe('the rules', () => {
     expect(first?.message).toMatch(/^Broker 3 .*'t'.* 15 min, and it may have begun earlier.* 1 h.* at most 45 min/)
     expect(late?.message).toContain('longer than 1 h')
     expect(back).toMatchObject({ minute: 70, message: expect.stringMatching(/no longer out.*#bring-a-broker-back$/) })
-    expect(warningsOf(undefined, () => [[3]])[0]?.message).toContain('cannot read and takes for 1 h')
+    expect(warningsOf(undefined, () => [[3]])[0]?.message).toContain('cannot read and assumes to be 1 h')
   })
 
   test('rolling restarts, and partitions that fall behind in turn, are not reported', () => {

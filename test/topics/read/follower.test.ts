@@ -856,7 +856,7 @@ describe('a topic that is no longer what was read', () => {
     {
       what: 'that is gone',
       now: topicOf(topic, 1, 3),
-      told: 'it is gone, or the brokers are another cluster now, as a dev broker that was started again',
+      told: 'it was deleted, or the cluster was replaced (as when a dev broker restarts)',
     },
   ])(
     '$what is told to every reader and every wait within 13 s, without any error of a partition',
