@@ -163,7 +163,7 @@ test('init makes a topic that is owned by partition, and it and doctor say so', 
 })
 
 test('init prints what is there, and no procedure for a disaster', async () => {
-  expect((await run('init -o table')).stdout).toMatch(/^Topic '\w+' is there[^\n]*\n$/)
+  expect((await run('init -o table')).stdout).toMatch(/^Topic '\w+' is ready[^\n]*\n$/)
 })
 
 test('forget tells how to erase an entity, and fails if the name is that of one', async () => {

@@ -11,6 +11,6 @@ test.each([
 })
 
 test('a grace that does not fit is refused with the least lease, if there is one', () => {
-  expect(() => graceOf(3_000, { leaseMs: 2_000 })).toThrow('take --lease-ms 6000 or more, or --grace-ms 1000 or less')
-  expect(() => graceOf(500_000, { leaseMs: 2_000 })).toThrow('take --grace-ms 1000 or less')
+  expect(() => graceOf(3_000, { leaseMs: 2_000 })).toThrow('use --lease-ms 6000 or more, or --grace-ms 1000 or less')
+  expect(() => graceOf(500_000, { leaseMs: 2_000 })).toThrow('use --grace-ms 1000 or less')
 })

@@ -159,7 +159,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     const client = clientOf({ topic, replicationFactor: 3 })
     const error = await client.acquire('role').catch((reason: unknown) => reason)
     expect(error).toMatchObject({ code: 'TOPIC', topic })
-    expect(String(error)).toMatch(/replication 3/)
+    expect(String(error)).toMatch(/replication factor 3/)
     expect(await existing(topic)).toBe(false)
   })
 

@@ -12,12 +12,9 @@ test('all new topics get the chosen retention, and `verify` has nothing against 
   await clock.settle(newClient({ deleteRetentionMs: dayMs }).prepareTopic(everything))
   const { client, warnings } = watchedClient({ deleteRetentionMs: 2 * dayMs })
   await clock.settle(client.prepareTopic(everything))
-  expect(warnings.map((message) => /'(.*)' has delete.retention.ms = 86400000, less than/.exec(message)?.[1])).toEqual([
-    '__coordination_state',
-    '__coordination_fleet',
-    '__coordination_notes',
-    '__coordination_fleet-wallets',
-  ])
+  expect(
+    warnings.map((message) => /'(.*)' has delete.retention.ms = 86400000, but the option/.exec(message)?.[1]),
+  ).toEqual(['__coordination_state', '__coordination_fleet', '__coordination_notes', '__coordination_fleet-wallets'])
   expect((await clock.settle(newClient().verify())).filter(({ code }) => code === 'topic-setting')).toEqual([])
 })
 

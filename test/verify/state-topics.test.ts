@@ -151,7 +151,7 @@ describe('a topic that is owned by partition', () => {
     const refusal = {
       code: 'TOPIC',
       setting: 'placement',
-      message: expect.stringMatching(/delete it.* with --placement partition/),
+      message: expect.stringMatching(/delete the topic.* with --placement partition/),
     }
     await expect(prepare(byPartition)).rejects.toMatchObject(refusal)
     expect(await failure(partitionPod('a').fleet.join())).toMatchObject(refusal)

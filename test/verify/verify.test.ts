@@ -353,9 +353,9 @@ describe('transactions', () => {
 
   test.each<[string, string, number, boolean, readonly string[]]>([
     ['young', 'Ongoing', 60_000, true, []],
-    ['past its timeout', 'Ongoing', 60_001, false, ['error hanging-transaction: Ongoing since 60 s, with t-0, t-1']],
+    ['past its timeout', 'Ongoing', 60_001, false, ['error hanging-transaction: Ongoing for 60 s, with t-0, t-1']],
     ['being finished', 'PrepareCommit', 600_000, false, []],
-    ['stuck', 'PrepareAbort', 7_000, true, ['error hanging-transaction: PrepareAbort since 7 s, with t-0, t-1']],
+    ['stuck', 'PrepareAbort', 7_000, true, ['error hanging-transaction: PrepareAbort for 7 s, with t-0, t-1']],
   ])('%s', (_, state, ageMs, isStuck, expected) => {
     expect(told(judgeTransactions([{ transaction: transactionOf(state, ageMs), isStuck }], now))).toEqual(expected)
   })
@@ -697,7 +697,7 @@ describe('questions', () => {
       'whose time ends, with what it read so far',
       [fetched([batch(0n, 500n)]), 'silent'],
       1,
-      { problem: 'it was not answered in time', end: 3n, newestAppendTime: 500n },
+      { problem: 'the request timed out', end: 3n, newestAppendTime: 500n },
     ],
     ['that gives nothing', [fetched([])], 0, { problem: 'nothing was read at offset 0' }],
     [

@@ -237,7 +237,10 @@ describe('a topic that is missing', () => {
     const cluster = missing(2)
     const ensured = ensure(cluster, { replicationFactor: 3 })
     await cluster.runtime.advance(500)
-    expect(ensured.now().error).toMatchObject({ code: 'TOPIC', message: expect.stringContaining('replication 3') })
+    expect(ensured.now().error).toMatchObject({
+      code: 'TOPIC',
+      message: expect.stringContaining('replication factor 3'),
+    })
   })
 
   test('is not made where that is forbidden: TOPIC', async () => {

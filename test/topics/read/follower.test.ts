@@ -67,7 +67,7 @@ function log(): Log {
       started: () => events.push('started'),
       records: (records) => events.push(`records ${records.map((record) => record.offset).join(',')}`),
       caughtUp: () => events.push('caught up'),
-      topicChanged: ({ message }) => events.push(`changed: ${message.match(/followed: ([^;]*);/)?.[1]}`),
+      topicChanged: ({ message }) => events.push(`changed: ${message.match(/in use: (.*?)\. Its offsets/)?.[1]}`),
       undecodable: (at) => events.push(`undecodable ${at}`),
     },
   }
@@ -373,7 +373,7 @@ describe('reading to an offset', () => {
     const late = watched(follower.readTo(0, 7n, shortly(cluster, 500)))
     const closed = watched(follower.readTo(0, 7n, shortly(cluster)))
     await runtime.advance(600)
-    expect(late.now().error).toMatchObject({ code: 'TRANSPORT', message: expect.stringContaining('at 8') })
+    expect(late.now().error).toMatchObject({ code: 'TRANSPORT', message: expect.stringContaining('end offset 8') })
     follower.close()
     await runtime.advance(0)
     expect(closed.now().error).toMatchObject({ code: 'CLOSED' })
@@ -499,7 +499,7 @@ describe('reading to an end', () => {
     const read = watched(follower.readToEnd(0, shortly(cluster)))
     await runtime.advance(3_500)
     expect(read.now().error).toMatchObject({ code: 'TRANSPORT' })
-    expect(String(read.now().error)).toContain('at 9')
+    expect(String(read.now().error)).toContain('end offset 9')
   })
 
   test('ends when the signal aborts: while the end is awaited, and when that was while it was asked for', async () => {
