@@ -1,11 +1,15 @@
 /** The projects of vitest. They run one after another, and `README.md` in this folder says what each is for. */
 import { availableParallelism } from 'node:os'
+import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
 import { entries } from '../support/entries.js'
+import { setLocaleForJava } from '../support/java-locale.js'
 import { patience } from '../support/patience.js'
 import { newestKafkaVersion, oldestKafkaVersion } from '../tools/brokers/versions.js'
 import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
+
+setLocaleForJava()
 
 const slowFiles = 'test/**/*.{process,live}.test.ts'
 const measures = 'test/**/*.long.test.ts'
@@ -54,7 +58,7 @@ const config: ViteUserConfig = defineConfig({
   // Examples name the package as its users do.
   resolve: { alias: entries.map(({ name, source }) => ({ find: new RegExp(`^${name}$`), replacement: source })) },
   test: {
-    root: new URL('../..', import.meta.url).pathname,
+    root: fileURLToPath(new URL('../..', import.meta.url)),
     pool: 'forks',
     sequence: { sequencer: LongestFirst },
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['json-summary', 'html'], reportOnFailure: true },

@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, 
 import { delimiter, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { setLocaleForJava } from '../../support/java-locale.js'
 import { oncePer } from '../../support/once-per.js'
 import { projectPath } from '../../support/project-root.js'
 import { findProgram } from './requirements.js'
@@ -57,6 +58,7 @@ export function javaArguments({ classpath, classArchive }: KafkaArtifacts): read
 export const kafkaArtifacts: (version: string) => Promise<KafkaArtifacts> = oncePer(prepare)
 
 async function prepare(version: string): Promise<KafkaArtifacts> {
+  setLocaleForJava()
   const java = required('java')
   const sources = sourcesOf(version)
   // An archive of classes fits one JVM.
