@@ -31,6 +31,13 @@ test('the reference lists every entry and every optional package', () => {
   for (const name of optionalPackages) expect(rows.join()).toContain(`\`${name}\``)
 })
 
+// `npm pack` removes the script while it packs. If it fails meanwhile, `npm run postpack` puts the script back.
+test('the clone has the `prepare` script, which builds the package from a git URL', () => {
+  const { scripts } = JSON.parse(textOf('package.json'))
+  expect(scripts.prepare).toBe('npm run build:fresh')
+  expect(scripts.postpack).toContain(`"scripts.prepare=${scripts.prepare}"`)
+})
+
 test('an installation runs no script', () => {
   const { scripts } = JSON.parse(textOf('package.json'))
   expect(['preinstall', 'install', 'postinstall'].filter((name) => name in scripts)).toEqual([])

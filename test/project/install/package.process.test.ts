@@ -53,6 +53,11 @@ describe('the package', () => {
     expect(files).toEqual(git(copy, 'ls-files', '-z').split('\0').flatMap(shippedFor).sort())
   })
 
+  test('has no `prepare` script, which npm would warn about, and packing leaves the clone as it was', () => {
+    expect(JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')).scripts).not.toHaveProperty('prepare')
+    expect(git(copy, 'diff')).toBe('')
+  })
+
   // The budget catches a large file that is shipped by mistake.
   test('stays within its size budget', () => {
     const { size } = statSync(tarball)

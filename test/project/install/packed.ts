@@ -33,7 +33,6 @@ export async function packed(): Promise<Packed> {
   return { copy, tarball }
 }
 
-/** Builds with `prepare`, the one script that npm runs for a git URL. */
 function pack(copy: string): void {
   const isMade = /(?:^|\/)(?:\.git|node_modules|build|dist)$/
   cpSync(projectRoot, copy, { recursive: true, filter: (path) => !isMade.test(relative(projectRoot, path)) })
@@ -44,8 +43,7 @@ function pack(copy: string): void {
   // An installation without development packages has nothing to build with, and must not fail.
   execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
   symlinkSync(projectPath('node_modules'), join(copy, 'node_modules'))
-  execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
-  execFileSync('npm', ['pack', '--silent', '--ignore-scripts'], { cwd: copy })
+  execFileSync('npm', ['pack', '--silent'], { cwd: copy })
 }
 
 export function git(cwd: string, ...words: readonly string[]): string {
