@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { printable, printableJson, printableLines } from '../../src/cli/output/printable.js'
 import { tableText, versioned } from '../../src/cli/output/results.js'
 import { runsBlock } from '../../src/cli/output/runs-text.js'
-import { localTime, statusBlock } from '../../src/cli/output/status-text.js'
+import { localTime, rolesTable, statusBlock, unprovenNote } from '../../src/cli/output/status-text.js'
 import { withJson } from '../../src/format/json.js'
 import { FencingToken, type LeadershipStatus, parseMemberId, parseRole } from '../../src/index.js'
 
@@ -60,10 +60,18 @@ describe('a lease of which nobody can tell the age', () => {
     })
 
   test.each([
-    [observedAt + 5_000, 'not known yet'],
-    [observedAt - 720_000, 'none for 720 s, if the clocks agree'],
+    [observedAt + 5_000, "about 5 s (renewed 25 s ago by this machine's clock)"],
+    [observedAt + 90_000, "about 90 s (renewed 60 s in the future by this machine's clock)"],
+    [observedAt - 720_000, "probably none (renewed 750 s ago by this machine's clock)"],
   ])('that ends at %i by its own clock has left: %s', (deadline, left) => {
     expect(statusBlock(status(deadline))).toContain(`lease left  ${left}`)
+    expect(rolesTable([status(deadline)])).toContain(left)
+  })
+
+  test('comes with the flag that waits for a renewal, and no other lease does', () => {
+    const held = { ...status(observedAt), state: 'held' } as const
+    expect(unprovenNote([held, status(observedAt)])).toContain('--wait-ms')
+    expect(unprovenNote([held])).toBe('')
   })
 })
 

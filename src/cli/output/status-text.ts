@@ -47,6 +47,13 @@ export function statusBlock(status: LeadershipStatus): string {
   return [printable(status.role), ...fields.map(([name, value]) => `  ${name.padEnd(10)}  ${value}`)].join('\n')
 }
 
+/** A paragraph to print below the statuses, if one of them is `unproven`. */
+export function unprovenNote(statuses: readonly LeadershipStatus[]): string {
+  if (!statuses.some(({ state }) => state === 'unproven')) return ''
+  return `\n\n"unproven" means that this command found a lease, but did not wait long enough to see it renewed.
+To wait for "held" or "expired", set --wait-ms higher than the lease, such as --wait-ms 35000.`
+}
+
 /** One change of a role on one line. */
 export function changeLine(status: LeadershipStatus): string {
   const at = localTime(status.observedAt)
@@ -76,6 +83,8 @@ function termText({ term, termExact }: LeadershipStatus): string {
 function leaseLeft({ lease, observedAt }: LeadershipStatus): string {
   if (lease === undefined) return nothing
   if (lease.expiresInMs !== undefined) return `${(lease.expiresInMs / 1_000).toFixed(1)} s`
-  const overMs = observedAt - Number(lease.deadline)
-  return overMs <= 0 ? 'not known yet' : `none for ${(overMs / 1_000).toFixed(0)} s, if the clocks agree`
+  const seconds = (time: bigint): string => `${(Math.abs(observedAt - Number(time)) / 1_000).toFixed(0)} s`
+  const left = observedAt <= lease.deadline ? `about ${seconds(lease.deadline)}` : 'probably none'
+  const age = `${seconds(lease.grantedAt)} ${observedAt < lease.grantedAt ? 'in the future' : 'ago'}`
+  return `${left} (renewed ${age} by this machine's clock)`
 }

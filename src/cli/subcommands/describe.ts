@@ -9,7 +9,7 @@ import { printMessage } from '../output/print-message.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
 import { runsBlock } from '../output/runs-text.js'
-import { rolesTable, statusBlock } from '../output/status-text.js'
+import { rolesTable, statusBlock, unprovenNote } from '../output/status-text.js'
 import { readableRuns } from '../readable-runs.js'
 import { type ClusterFlags, withSession } from '../session.js'
 
@@ -48,7 +48,7 @@ export async function describe(roles: readonly string[], flags: DescribeFlags): 
         ? rolesTable(statuses)
         : statuses.map((status) => statusBlock(status) + runsBlock(status.runs)).join('\n')
     const lines: readonly LeadershipStatus[] = statuses
-    output.print({ document: { roles: lines }, lines, text })
+    output.print({ document: { roles: lines }, lines, text: text + unprovenNote(statuses) })
     const areHeld = statuses.every((status) => isHeld(status) && (waitMs === 0 || isProven(status)))
     return roles.length === 0 || areHeld ? exitCodes.ok : exitCodes.notHeld
   })
@@ -60,7 +60,8 @@ async function withRuns(
   timeoutMs: number,
 ): Promise<StatusWithRuns> {
   const { runs, problem } = await readableRuns(client, status.role, timeoutMs)
-  if (problem !== undefined) printMessage(`The runs of ${JSON.stringify(status.role)} could not be read: ${problem}`)
+  if (problem !== undefined)
+    printMessage(`Could not read the past runs of job ${JSON.stringify(status.role)}: ${problem}`)
   return runs.length === 0 ? status : newWithJson({ ...status, runs })
 }
 
