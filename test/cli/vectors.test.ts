@@ -1,7 +1,7 @@
 /** The report for each kind of difference between the vectors of a port and the published ones. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { compareVectors, folderOf, summaryOf, type VectorsReport } from '../../src/cli/vectors/compare.js'
+import { compareVectors, folderOf, groupLines, summaryOf, type VectorsReport } from '../../src/cli/vectors/compare.js'
 import { projectPath } from '../support/project-root.js'
 
 const published = readFileSync(projectPath('golden-vectors', 'v0', 'vectors.tsv'), 'utf8')
@@ -35,7 +35,8 @@ function changed(vector: string, before: string, after: string): string {
 describe('lines that are right', () => {
   test('are all counted', () => {
     const report = reportOf(published)
-    expect(report).toEqual({ kind: 'compared', vectors: total, right: total, headersLeftOut: 0, findings: [] })
+    expect(report).toMatchObject({ kind: 'compared', vectors: total, right: total, headersLeftOut: 0, findings: [] })
+    expect(groupLines(report)).toEqual([])
     expect(summaryOf(report)).toBe(`${total} vectors: ${total} right`)
   })
 
@@ -52,8 +53,9 @@ describe('lines that are right', () => {
     for (const opening of [first, `vectors\t0\t${others.length}\t123`]) {
       const report = reportOf(`${[opening, ...others].join('\n')}\n`)
       expect(report).toMatchObject({ right: others.length, headersLeftOut: leftOut, findings: [] })
+      expect(groupLines(report)).toEqual([])
       expect(summaryOf(report)).toBe(
-        `${total} vectors: ${others.length} right, ${leftOut} of this library's headers left out`,
+        `${total} vectors: ${others.length} right, ${leftOut} optional header vectors not printed`,
       )
     }
   })
@@ -75,14 +77,36 @@ describe('a part of the vectors', () => {
   test.each([
     ['1 differ', [first, lease.replace('4242', '4243')]],
     ['1 unknown', [first, lease.replace('given', 'taken')]],
-    ['1 doubled', [first, lease, lease]],
+    ['1 printed twice', [first, lease, lease]],
     ['wrong count', ['vectors\t0\t4\t0', lease]],
   ])('fails with %s', (summary, printed) => {
     expect(outcomeOf(printed)).toEqual([1, expect.stringContaining(summary)])
   })
 
+  test.each([true, false])('has a count for each group, and the gaps of a begun one (partial: %s)', (partial) => {
+    const hasFourBytes = (line: string): boolean => /\t(?:[0-9a-f]{2})*f09f/.test(line)
+    const codec = lines.filter((line) => /^(?:keys|tombstones)\//.test(line))
+    const skipped = codec.filter(hasFourBytes).map((line) => line.split('\t')[0])
+    expect(skipped.length).toBeGreaterThan(0)
+    const printed = [first, ...codec.filter((line) => !hasFourBytes(line))].join('\n')
+    const compared = compareVectors(published, bytesOf(printed), { partial })
+    if (compared.kind === 'unreadable') throw new Error(compared.reason)
+    expect(groupLines(compared)).toEqual([
+      `keys: ${76 - skipped.length} of 76 printed; not printed: ${skipped.join(', ')}`,
+      'registrations: 0 of 46 printed',
+      'leases: 0 of 72 printed',
+      'tombstones: 5 of 5 printed',
+      'partitions: 0 of 59 printed',
+      'tokens: 0 of 40 printed',
+      'malformed: 0 of 108 printed',
+      'headers: 0 of 29 printed',
+      'folds: 0 of 97 printed',
+      'decisions: 0 of 140 printed',
+    ])
+  })
+
   test('is never empty', () => {
-    expect(outcomeOf([])).toBe('the input is empty')
+    expect(outcomeOf([])).toContain('it is empty')
     for (const opening of [first, 'vectors\t0\t0\t0']) expect(outcomeOf([opening, ''])).toContain('no vector follows')
   })
 })
@@ -114,13 +138,7 @@ describe('a line that differs', () => {
       '\t0100',
       'byte 0 (key.version): 01 instead of 00',
     ],
-    [
-      'bytes in upper case',
-      'registrations/given',
-      '\t000000066e6f',
-      '\t000000066E6f',
-      'hex in upper case; it is lower case',
-    ],
+    ['bytes in upper case', 'registrations/given', '\t000000066e6f', '\t000000066E6f', 'hex must be in lower case'],
     ['bytes that are none', 'registrations/given', '\t00000006', '\t0000000g', '"0000000g'],
     ['an incarnation', 'headers/incarnation-plain', '1267', '1268', 'byte 23 (incarnation.birth): 68 instead of 67'],
     ['a name', 'keys/registration-nfc', '\tc3a9\tc3a9', '\tc3a9\t65cc81', 'member: "e\\u0301" instead of "\\u00e9"'],
@@ -217,7 +235,7 @@ describe('a line that differs', () => {
   test('in its check alone is said to be right but for it', () => {
     const check = lineOf('tombstones/null').split('\t').at(-1) ?? ''
     expect(textsOf(changed('tombstones/null', check, '7'))).toEqual([
-      `tombstones/null: check: 7 instead of ${check}, over columns that are right`,
+      `tombstones/null: checksum: 7 instead of ${check}; the other columns are right`,
     ])
   })
 
@@ -225,7 +243,7 @@ describe('a line that differs', () => {
     const check = lineOf('tombstones/null').split('\t').at(-1) ?? ''
     const long = '7'.repeat(1e5)
     expect(textsOf(changed('tombstones/null', check, '\u001b[2J'))).toEqual([
-      `tombstones/null: check: "\\u001b[2J" instead of ${check}, over columns that are right`,
+      `tombstones/null: checksum: "\\u001b[2J" instead of ${check}; the other columns are right`,
     ])
     for (const [before, after] of [
       [check, long],
@@ -257,7 +275,7 @@ describe('lines that are', () => {
   test('unknown are named with their place', () => {
     const report = reportOf(`${published}leases/new\t1\t2\n`)
     expect(report.findings.map(({ kind, text }) => [kind, text])).toEqual([
-      ['unknown', `"leases/new" (line ${total + 2}): no such vector`],
+      ['unknown', `"leases/new" (line ${total + 2}): no published vector has this name`],
     ])
     expect(summaryOf(report)).toBe(`${total} vectors: ${total} right, 1 unknown`)
   })
@@ -265,16 +283,21 @@ describe('lines that are', () => {
   test('doubled are named, whether right or not', () => {
     const report = reportOf(`${published}${lineOf('leases/given')}\n`)
     expect(report.findings.map(({ kind, text }) => [kind, text])).toEqual([
-      ['doubled', `leases/given: printed again in line ${total + 2}`],
+      ['doubled', `leases/given: printed a second time in line ${total + 2}`],
     ])
-    expect(summaryOf(report)).toBe(`${total} vectors: ${total} right, 1 doubled`)
+    expect(summaryOf(report)).toBe(`${total} vectors: ${total} right, 1 printed twice`)
   })
 
   test('counted wrongly by the first line are told', () => {
     const wrong = published.replace(/^vectors\t0\t\d+/, 'vectors\t0\t5')
-    expect(textsOf(wrong)).toEqual([`first line: it says 5 vectors, ${total} follow`])
+    expect(textsOf(wrong)).toEqual([`first line: it announces 5 vectors, but ${total} follow`])
     expect(summaryOf(reportOf(wrong))).toContain('wrong count in the first line')
-    expect(textsOf(published.replace(lines[0] ?? '', `vectors\t0\t${total}\t7`))[0]).toContain('first line: check')
+  })
+
+  test('under a first line with a wrong checksum are not called miscounted', () => {
+    const wrong = published.replace(lines[0] ?? '', `vectors\t0\t${total}\t7`)
+    expect(textsOf(wrong)).toEqual([`first line: checksum: 7 instead of ${lines[0]?.split('\t')[3]}`])
+    expect(summaryOf(reportOf(wrong))).toBe(`${total} vectors: ${total} right, wrong checksum in the first line`)
   })
 })
 
@@ -325,14 +348,23 @@ test.each([
   expect(summaryOf(compared)).toBe(`${total} vectors: ${total} right`)
 })
 
+test('published vectors with CR LF and a byte order mark are the same vectors', () => {
+  const compared = compareVectors(`\ufeff${published.replaceAll('\n', '\r\n')}`, bytesOf(published))
+  expect(compared).toMatchObject({ right: total, findings: [] })
+})
+
 describe('input that is no list of vectors', () => {
   test.each([
-    ['empty', new Uint8Array(), 'the input is empty'],
-    ['blank', bytesOf('\r\n'), 'the input is empty'],
-    ['binary', Uint8Array.from([0x76, 0, 0xff]), 'the first line is "v\\u0000\\u00ff"'],
-    ['another version', bytesOf('vectors\t1\t3\t5\n'), 'the first line says version 1; these vectors are of version 0'],
-    ['no first line', bytesOf(`${lines[1]}\n`), 'the first line is "keys/given-registration'],
-    ['half a first line', bytesOf('vectors\t0\n'), 'the first line is "vectors\\t0"'],
+    ['empty', new Uint8Array(), 'it is empty'],
+    ['blank', bytesOf('\r\n'), 'it is empty'],
+    ['binary', Uint8Array.from([0x76, 0, 0xff]), 'but is "v\\u0000\\u00ff"'],
+    [
+      'another version',
+      bytesOf('vectors\t1\t3\t5\n'),
+      'version 1, but this release of mandate has vectors for version 0',
+    ],
+    ['no first line', bytesOf(`${lines[1]}\n`), 'but is "keys/given-registration'],
+    ['half a first line', bytesOf('vectors\t0\n'), 'but is "vectors\\t0"'],
   ])('such as %s is refused', (_name, printed, reason) => {
     const compared = compareVectors(published, printed)
     if (compared.kind !== 'unreadable') throw new Error('it was compared')

@@ -5,8 +5,9 @@ import { join } from 'node:path'
 import { thrownMessage } from '../../base/errors.js'
 import { CommandError, exitCodes, usageError } from '../exit-codes.js'
 import { writeOutput } from '../output/standard-output.js'
+import { decodeText } from '../text-file.js'
 import { alterVectors } from '../vectors/altered.js'
-import { compareVectors, folderOf, summaryOf, type VectorsReport } from '../vectors/compare.js'
+import { compareVectors, folderOf, groupLines, summaryOf, type VectorsReport } from '../vectors/compare.js'
 import { runPort } from '../vectors/port.js'
 
 export interface VectorsFlags {
@@ -22,7 +23,8 @@ export type CheckVectorsFlags = VerifyVectorsFlags & Pick<VectorsFlags, 'fleet'>
 
 /** Prints the file of the published vectors: those of the coordination format, of the fleet's, or of notes. */
 export function printVectors({ fleet, notes }: VectorsFlags): number {
-  if (fleet && notes) throw usageError('--fleet and --notes exclude each other; print one format at a time')
+  if (fleet && notes)
+    throw usageError('--fleet and --notes cannot be used together; print one set of vectors at a time')
   writeOutput(notes ? published('notes-v0', 'vectors.json') : published(fleet ? 'fleet-v0' : 'v0'))
   return exitCodes.ok
 }
@@ -44,7 +46,7 @@ export function verifyVectors(file: string, flags: VerifyVectorsFlags): number {
 /** Checks the command of a port, or else this library. */
 export async function checkVectors(port: readonly string[], flags: CheckVectorsFlags & VectorsFlags): Promise<number> {
   if (flags.notes)
-    throw usageError('The vectors of --notes cannot be checked alone; print them with: mandate vectors --notes')
+    throw usageError('vectors check does not support --notes. To print those vectors, run: mandate vectors --notes')
   if (port.length === 0) return await checkLibrary(flags)
   if (port[0] === '') throw usageError('The command is empty; give the command of your port after --')
   const name = JSON.stringify(port[0])
@@ -52,7 +54,7 @@ export async function checkVectors(port: readonly string[], flags: CheckVectorsF
   const { printed, problem } = await runPort(port, input, flags.timeoutMs, 'inherit')
   const report = compareVectors(input, printed, { partial: flags.partial === true && problem === undefined })
   if (problem !== undefined) {
-    if (report.kind === 'compared') printReport(report)
+    if (report.kind === 'compared') printReport(report, { hasCrashed: true })
     else writeOutput(`${/\n([^\t]*)/.exec(input)?.[1]}: not printed\n`)
     throw new CommandError(exitCodes.failed, `${name} ${problem}`)
   }
@@ -61,7 +63,11 @@ export async function checkVectors(port: readonly string[], flags: CheckVectorsF
   const altered = alterVectors(input)
   // A correct port may complain of these lines, and fail.
   const again = await runPort(port, altered.text, flags.timeoutMs, 'ignore')
-  if (again.isCut) throw new CommandError(exitCodes.failed, `With wrong results in its input, ${name} ${again.problem}`)
+  if (again.isCut)
+    throw new CommandError(
+      exitCodes.failed,
+      `In a second run, which gives it wrong results to detect copying, ${name} ${again.problem}`,
+    )
   const findings = altered.copiesIn(again.printed)
   return printReport({ ...report, right: report.right - findings.length, findings })
 }
@@ -74,20 +80,27 @@ async function checkLibrary({ fleet }: VectorsFlags): Promise<number> {
     const { right, improved, faults } = await checkSet(set, vectors)
     const counts = [`${right} right`]
     if (faults.length > 0) counts.push(`${faults.length} differ`)
-    if (improved > 0) counts.push(`${improved} left out, because this library improves their rules`)
+    if (improved > 0) counts.push(`${improved} do not apply`)
     writeOutput([...faults, `${set}: ${vectors.length} vectors: ${counts.join(', ')}\n`].join('\n'))
+    if (improved > 0 && faults.length === 0) {
+      writeOutput(`  All byte vectors match. The other ${improved} test election rules, such as when a standby takes over, in which
+  this library differs from the other ports on purpose. docs/reference/port-rules.md lists the differences.\n`)
+    }
     if (faults.length > 0) code = exitCodes.failed
   }
   return code
 }
 
-function printReport(report: VectorsReport): number {
-  const lines = [...report.findings.map(({ text }) => text), summaryOf(report)]
-  writeOutput(`${lines.join('\n')}\n`)
+function printReport(report: VectorsReport, { hasCrashed = false } = {}): number {
+  const faults = report.findings.filter(({ kind }) => kind !== 'missing').map(({ text }) => text)
+  const isIncomplete = faults.length < report.findings.length && !hasCrashed
+  const hint = isIncomplete ? ['To check only the vectors that were printed, add --partial.'] : []
+  writeOutput(`${[...faults, ...groupLines(report), ...hint, summaryOf(report)].join('\n')}\n`)
   return report.findings.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
+/** With LF, although git may have checked the file out with CR LF. */
 function published(folder: string, file = 'vectors.tsv'): string {
   const manifest = createRequire(import.meta.url).resolve('mandate/package.json')
-  return readFileSync(join(manifest, '..', 'golden-vectors', folder, file), 'utf8')
+  return decodeText(readFileSync(join(manifest, '..', 'golden-vectors', folder, file))).replaceAll('\r\n', '\n')
 }

@@ -71,12 +71,12 @@ function alteredRow(row: Row, all: readonly Row[]): Row {
 function faultOf(printed: Row, before: Row, after: Row): string | undefined {
   if (kindOf(before) in validKinds) {
     return printed.join('\t') === after.join('\t')
-      ? 'a valid input came back as refused; decode the input, and print "accepted" if that works'
+      ? 'in a second run with a valid input, the port still printed this vector as malformed. Decode the input, and print "accepted" if that works'
       : undefined
   }
   const at = after.findIndex((value, place) => value !== before[place] && value === printed[place])
   if (at < 0) return undefined
-  return `${columnsOf(fileOf(before), before[1] ?? '')[at - 1]?.name}: a wrong result came back as it was given; compute it from the other columns`
+  return `${columnsOf(fileOf(before), before[1] ?? '')[at - 1]?.name}: in a second run with a wrong value in this column, the port copied that value. Compute it from the other columns`
 }
 
 function kindOf(row: Row): string {

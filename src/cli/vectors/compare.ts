@@ -9,8 +9,8 @@ import { type Column, columnsOf } from './columns.js'
 import { fieldAt, type VectorLayout } from './layouts.js'
 
 export interface VectorFinding {
-  readonly kind: 'differs' | 'missing' | 'unknown' | 'doubled' | 'count'
-  /** The name of the vector, `file/id`. For a wrong count it is `vectors`, the first word of the first line. */
+  readonly kind: 'differs' | 'missing' | 'unknown' | 'doubled' | 'count' | 'checksum'
+  /** The name of the vector, `file/id`. For a fault of the first line it is `vectors`. */
   readonly vector: string
   /** For people: the vector, the column, and the first byte that differs with its field. */
   readonly text: string
@@ -27,6 +27,8 @@ export interface VectorsReport {
   readonly headersLeftOut: number
   /** In a partial comparison, how many vectors were not printed, the headers included. */
   readonly notChecked?: number
+  /** The published vectors by the part of their name before the slash. */
+  readonly groups: readonly { readonly name: string; readonly size: number; readonly missing: readonly string[] }[]
   readonly findings: readonly VectorFinding[]
 }
 
@@ -60,7 +62,7 @@ export function compareVectors(
 ): VectorsReport | VectorsUnreadable {
   const given = linesOf(printed)
   if (typeof given === 'string') return { kind: 'unreadable', reason: given }
-  const [publishedFirst = '', ...publishedLines] = published.trimEnd().split('\n')
+  const [publishedFirst = '', ...publishedLines] = published.trim().split(/\r?\n/)
   const [{ line: first } = { line: '' }, ...lines] = given
   const refusal = refusalOf(first, publishedFirst)
   if (refusal !== undefined) return { kind: 'unreadable', reason: refusal }
@@ -69,9 +71,7 @@ export function compareVectors(
   }
 
   const expected = new Map(publishedLines.map((line) => [nameOf(line), line]))
-  const findings: VectorFinding[] = []
-  const counted = countFinding(first, publishedFirst, lines.length, expected.size)
-  if (counted !== undefined) findings.push({ kind: 'count', vector: 'vectors', text: counted })
+  const findings = firstLineFindings(first, publishedFirst, lines.length, expected.size)
 
   const seen = new Set<string>()
   let right = 0
@@ -79,9 +79,13 @@ export function compareVectors(
     const vector = nameOf(line)
     const known = expected.get(vector)
     if (known === undefined) {
-      findings.push({ kind: 'unknown', vector, text: `${quoted(vector)} (line ${number}): no such vector` })
+      findings.push({
+        kind: 'unknown',
+        vector,
+        text: `${quoted(vector)} (line ${number}): no published vector has this name`,
+      })
     } else if (seen.has(vector)) {
-      findings.push({ kind: 'doubled', vector, text: `${vector}: printed again in line ${number}` })
+      findings.push({ kind: 'doubled', vector, text: `${vector}: printed a second time in line ${number}` })
     } else {
       seen.add(vector)
       const differences = line === known ? [] : differencesOf(vector, known, line)
@@ -90,20 +94,29 @@ export function compareVectors(
     }
   }
   const missing = [...expected.keys()].filter((vector) => !seen.has(vector))
-  if (partial) {
-    return { kind: 'compared', vectors: expected.size, right, headersLeftOut: 0, notChecked: missing.length, findings }
-  }
-  const isHeader = (vector: string): boolean => vector.startsWith('headers/')
+  const groups = [...new Set([...expected.keys()].map(groupOf))].map((name) => {
+    const isIn = (vector: string): boolean => groupOf(vector) === name
+    return { name, size: [...expected.keys()].filter(isIn).length, missing: missing.filter(isIn) }
+  })
+  const report = { kind: 'compared', vectors: expected.size, right, groups, findings } as const
+  if (partial) return { ...report, headersLeftOut: 0, notChecked: missing.length }
+  const isHeader = (vector: string): boolean => groupOf(vector) === 'headers'
   for (const vector of missing.filter((one) => !isHeader(one))) {
     findings.push({ kind: 'missing', vector, text: `${vector}: not printed` })
   }
-  return {
-    kind: 'compared',
-    vectors: expected.size,
-    right,
-    headersLeftOut: missing.filter(isHeader).length,
-    findings,
-  }
+  return { ...report, headersLeftOut: missing.filter(isHeader).length }
+}
+
+/** How much of each group was printed, and the gaps of a begun group. Empty if at most the optional headers are absent. */
+export function groupLines({ groups }: VectorsReport): readonly string[] {
+  if (
+    groups.every(({ name, size, missing }) => missing.length === 0 || (name === 'headers' && missing.length === size))
+  )
+    return []
+  return groups.map(({ name, size, missing }) => {
+    const gaps = missing.length > 0 && missing.length < size ? `; not printed: ${missing.join(', ')}` : ''
+    return `${name}: ${size - missing.length} of ${size} printed${gaps}`
+  })
 }
 
 /** One line with the number of vectors and of each kind of finding. */
@@ -114,9 +127,9 @@ export function summaryOf(report: VectorsReport): string {
   if (count('differs') > 0) parts.push(`${count('differs')} differ`)
   if (count('missing') > 0) parts.push(`${count('missing')} missing`)
   if (count('unknown') > 0) parts.push(`${count('unknown')} unknown`)
-  if (count('doubled') > 0) parts.push(`${count('doubled')} doubled`)
-  if (count('count') > 0) parts.push('wrong count in the first line')
-  if (report.headersLeftOut > 0) parts.push(`${report.headersLeftOut} of this library's headers left out`)
+  if (count('doubled') > 0) parts.push(`${count('doubled')} printed twice`)
+  for (const kind of ['count', 'checksum'] as const) if (count(kind) > 0) parts.push(`wrong ${kind} in the first line`)
+  if (report.headersLeftOut > 0) parts.push(`${report.headersLeftOut} optional header vectors not printed`)
   if (report.notChecked) parts.push(`${report.notChecked} not checked`)
   return `${report.vectors} vectors: ${parts.join(', ')}`
 }
@@ -128,25 +141,29 @@ function linesOf(printed: Uint8Array): readonly Line[] | string {
     .split(/\r\n|\r|\n/)
     .map((line, index) => ({ line, number: index + 1 }))
     .filter(({ line }) => line.trim() !== '')
-  return lines.length === 0 ? 'the input is empty' : lines
+  return lines.length === 0 ? 'it is empty; expected the vectors, as `mandate vectors` prints them' : lines
 }
 
 function refusalOf(first: string, publishedFirst: string): string | undefined {
   const [title = '', version = ''] = publishedFirst.split('\t')
   const [word, given, count] = first.split('\t')
   if (word !== title || given === undefined || count === undefined) {
-    return `the first line is ${quoted(first)}; it is "${title}", ${version}, the number of vectors and the check, with tabs between them`
+    return `the first line must be the header ${quoted(publishedFirst)}, but is ${quoted(first)}. Print the header first, and send logs to standard error`
   }
-  if (given !== version) return `the first line says version ${worded(given)}; these vectors are of version ${version}`
+  if (given !== version)
+    return `the first line has the format version ${worded(given)}, but this release of mandate has vectors for version ${version}`
   return undefined
 }
 
-function countFinding(first: string, publishedFirst: string, printed: number, published: number): string | undefined {
-  if (first === publishedFirst) return undefined
-  const count = first.split('\t')[2] ?? ''
+function firstLineFindings(first: string, publishedFirst: string, printed: number, published: number): VectorFinding[] {
+  const [, , count = '', ...rest] = first.split('\t')
+  if (count === String(published)) {
+    const text = `first line: checksum: ${difference('plain', rest.join('\t'), publishedFirst.split('\t')[3] ?? '')}`
+    return first === publishedFirst ? [] : [{ kind: 'checksum', vector: 'vectors', text }]
+  }
+  const text = `first line: it announces ${worded(count)} vectors, but ${printed} follow`
   // A port that leaves out vectors may count what it prints.
-  if (count === String(published)) return `first line: check: ${difference('plain', first, publishedFirst)}`
-  return count === String(printed) ? undefined : `first line: it says ${worded(count)} vectors, ${printed} follow`
+  return count === String(printed) ? [] : [{ kind: 'count', vector: 'vectors', text }]
 }
 
 /** One text for each column that differs. A wrong checksum is reported only if no column differs, because it follows from the columns. */
@@ -154,10 +171,10 @@ function differencesOf(vector: string, published: string, printed: string): read
   const [, ...expected] = published.split('\t')
   const [, ...given] = printed.split('\t')
   if (given.length !== expected.length) return [`${given.length + 1} columns instead of ${expected.length + 1}`]
-  const columns = columnsOf(vector.split('/')[0] ?? '', expected[0] ?? '')
+  const columns = columnsOf(groupOf(vector), expected[0] ?? '')
   const found = columns.flatMap((column, index) => columnDifferences(column, given[index] ?? '', expected[index] ?? ''))
   if (found.length > 0) return found
-  return [`check: ${difference('plain', given.at(-1) ?? '', expected.at(-1) ?? '')}, over columns that are right`]
+  return [`checksum: ${difference('plain', given.at(-1) ?? '', expected.at(-1) ?? '')}; the other columns are right`]
 }
 
 /** The differences in one column. `prefix` names the list element that the column belongs to. */
@@ -202,7 +219,7 @@ function difference(holds: 'plain' | 'text', given: string, expected: string): s
 function differingByte(given: string, expected: string, layout: VectorLayout | undefined): string {
   if (isWord(given) || isWord(expected)) return difference('plain', given, expected)
   if (!/^(?:[0-9a-f]{2})*$/.test(given)) {
-    return given.toLowerCase() === expected ? 'hex in upper case; it is lower case' : `${quoted(given)} is not hex`
+    return given.toLowerCase() === expected ? 'hex must be in lower case' : `${quoted(given)} is not hex`
   }
   const size = expected.length / 2
   let at = 0
@@ -245,6 +262,10 @@ function quoted(value: string): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   const shown = value.length > maxQuoted ? `${value.slice(0, maxQuoted)}...` : value
   return JSON.stringify(shown).replace(/[^ -~]/g, escaped)
+}
+
+function groupOf(vector: string): string {
+  return vector.split('/', 1)[0] ?? ''
 }
 
 function nameOf(line: string): string {

@@ -45,22 +45,20 @@ export function runPort(
       process.kill(process.pid, signal)
     }
     const timer = systemRuntime.setTimer(timeoutMs, () =>
-      cut(`did not end within ${timeoutMs} ms; let it exit at the end of its input, or raise --timeout-ms`),
+      cut(`did not exit within ${timeoutMs} ms. Make it exit at the end of its standard input, or raise --timeout-ms`),
     )
     for (const signal of stopSignals) process.on(signal, interrupt)
     child.on('error', ({ code }: NodeJS.ErrnoException) => {
-      const message = `${JSON.stringify(command)} cannot be started (${code}); give an executable file or a command of PATH, with each argument as its own word`
+      const message = `${JSON.stringify(command)} cannot be started (${code}). Name an executable file or a command in PATH. No shell is used, so do not quote the command together with its arguments`
       reject(new CommandError(code === 'ENOENT' ? exitCodes.notFound : exitCodes.notExecutable, message))
     })
-    child.on('close', (status, signal) =>
-      end(status === 0 ? undefined : `ended with ${signal ?? `the exit code ${status}`}`),
-    )
+    child.on('close', (status, signal) => end(status === 0 ? undefined : `exited with ${signal ?? `code ${status}`}`))
     child.stdout.on('data', (chunk: Buffer) => {
       bytes += chunk.length
       chunks.push(chunk)
       if (bytes <= maxOutputBytes) return
       chunks.length = 0
-      cut(`printed over ${maxOutputBytes} bytes; print each vector once`)
+      cut(`printed more than ${maxOutputBytes} bytes and was killed. Print each vector only once`)
     })
     // A broken pipe is no failure: a port may have its own copy of the inputs.
     child.stdin.on('error', () => undefined).end(input)

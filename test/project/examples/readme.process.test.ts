@@ -1,5 +1,5 @@
 /** The README as printed, in a project that has installed the package. Only the dev broker's address differs. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import ts from 'typescript'
@@ -158,12 +158,29 @@ test('checks the vectors, of this library and of a port', async () => {
   const commands = blockOf(sectionOf('README.md', "## Check another port's vectors"), 'sh')
   expect(await runIn(user, 'sh', ['-ec', commands])).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/^(\S+: \d+ vectors: \d+ right.*\n){11}672 vectors: 672 right\n$/),
+    stdout: expect.stringMatching(
+      /^v0: 672 vectors: 611 right, 61 do not apply\n {2}All byte vectors match.*\n.*port-rules.md.*\n(\S+: (\d+) vectors: \2 right\n){10}672 vectors: 672 right\n$/,
+    ),
   })
   const check = ['node_modules/.bin/mandate', 'vectors', 'check']
   expect(await runIn(user, process.execPath, [...check, '--fleet'])).toMatchObject({ code: 0, stderr: '' })
   expect(filesIn(installed)).toEqual(before)
   expect(await runIn(user, 'env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('checks the vectors as git writes them on Windows', async () => {
+  const copy = join(user, 'node_modules', 'crlf')
+  cpSync(installed, copy, { recursive: true })
+  for (const path of filesIn(copy).filter((path) => /^golden-vectors\/.*\.(?:tsv|json)$/.test(path))) {
+    writeFileSync(join(copy, path), `\ufeff${readFileSync(join(copy, path), 'utf8').replaceAll('\n', '\r\n')}`)
+  }
+  const check = [join(copy, 'dist/cli/main.js'), 'vectors', 'check']
+  const port = ['--', 'python3', '-B', join(copy, 'golden-vectors/verify/mandate_vectors.py'), 'verify']
+  expect(await runIn(user, process.execPath, check)).toMatchObject({ code: 0, stderr: '' })
+  expect(await runIn(user, process.execPath, [...check, ...port])).toMatchObject({
+    code: 0,
+    stdout: '672 vectors: 672 right\n',
+  })
 })
 
 test('prints the vectors, and verifies them', async () => {
