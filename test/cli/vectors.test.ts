@@ -275,7 +275,7 @@ describe('lines that are', () => {
   test('unknown are named with their place', () => {
     const report = reportOf(`${published}leases/new\t1\t2\n`)
     expect(report.findings.map(({ kind, text }) => [kind, text])).toEqual([
-      ['unknown', `"leases/new" (line ${total + 2}): no published vector has this name`],
+      ['unknown', `"leases/new" (line ${total + 2}): unknown vector name`],
     ])
     expect(summaryOf(report)).toBe(`${total} vectors: ${total} right, 1 unknown`)
   })
@@ -358,11 +358,7 @@ describe('input that is no list of vectors', () => {
     ['empty', new Uint8Array(), 'it is empty'],
     ['blank', bytesOf('\r\n'), 'it is empty'],
     ['binary', Uint8Array.from([0x76, 0, 0xff]), 'but is "v\\u0000\\u00ff"'],
-    [
-      'another version',
-      bytesOf('vectors\t1\t3\t5\n'),
-      'version 1, but this release of mandate has vectors for version 0',
-    ],
+    ['another version', bytesOf('vectors\t1\t3\t5\n'), 'format version 1; expected 0'],
     ['no first line', bytesOf(`${lines[1]}\n`), 'but is "keys/given-registration'],
     ['half a first line', bytesOf('vectors\t0\n'), 'but is "vectors\\t0"'],
   ])('such as %s is refused', (_name, printed, reason) => {

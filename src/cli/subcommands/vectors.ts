@@ -23,8 +23,7 @@ export type CheckVectorsFlags = VerifyVectorsFlags & Pick<VectorsFlags, 'fleet'>
 
 /** Prints the file of the published vectors: those of the coordination format, of the fleet's, or of notes. */
 export function printVectors({ fleet, notes }: VectorsFlags): number {
-  if (fleet && notes)
-    throw usageError('--fleet and --notes cannot be used together; print one set of vectors at a time')
+  if (fleet && notes) throw usageError('--fleet and --notes cannot be used together; give one of them')
   writeOutput(notes ? published('notes-v0', 'vectors.json') : published(fleet ? 'fleet-v0' : 'v0'))
   return exitCodes.ok
 }
@@ -45,8 +44,7 @@ export function verifyVectors(file: string, flags: VerifyVectorsFlags): number {
 
 /** Checks the command of a port, or else this library. */
 export async function checkVectors(port: readonly string[], flags: CheckVectorsFlags & VectorsFlags): Promise<number> {
-  if (flags.notes)
-    throw usageError('vectors check does not support --notes. To print those vectors, run: mandate vectors --notes')
+  if (flags.notes) throw usageError('vectors check does not support --notes; to print them: mandate vectors --notes')
   if (port.length === 0) return await checkLibrary(flags)
   if (port[0] === '') throw usageError('The command is empty; give the command of your port after --')
   const name = JSON.stringify(port[0])
@@ -64,10 +62,7 @@ export async function checkVectors(port: readonly string[], flags: CheckVectorsF
   // A correct port may complain of these lines, and fail.
   const again = await runPort(port, altered.text, flags.timeoutMs, 'ignore')
   if (again.isCut)
-    throw new CommandError(
-      exitCodes.failed,
-      `In a second run, which gives it wrong results to detect copying, ${name} ${again.problem}`,
-    )
+    throw new CommandError(exitCodes.failed, `In a second run, with wrong results as input, ${name} ${again.problem}`)
   const findings = altered.copiesIn(again.printed)
   return printReport({ ...report, right: report.right - findings.length, findings })
 }
@@ -82,11 +77,10 @@ async function checkLibrary({ fleet }: VectorsFlags): Promise<number> {
     if (faults.length > 0) counts.push(`${faults.length} differ`)
     if (improved > 0) counts.push(`${improved} do not apply`)
     writeOutput([...faults, `${set}: ${vectors.length} vectors: ${counts.join(', ')}\n`].join('\n'))
-    if (improved > 0 && faults.length === 0) {
+    if (faults.length > 0) code = exitCodes.failed
+    else if (improved > 0)
       writeOutput(`  All byte vectors match. The other ${improved} test election rules, such as when a standby takes over, in which
   this library differs from the other ports on purpose. docs/reference/port-rules.md lists the differences.\n`)
-    }
-    if (faults.length > 0) code = exitCodes.failed
   }
   return code
 }

@@ -66,9 +66,7 @@ export function compareVectors(
   const [{ line: first } = { line: '' }, ...lines] = given
   const refusal = refusalOf(first, publishedFirst)
   if (refusal !== undefined) return { kind: 'unreadable', reason: refusal }
-  if (partial && lines.length === 0) {
-    return { kind: 'unreadable', reason: 'no vector follows the first line; print at least one' }
-  }
+  if (partial && lines.length === 0) return { kind: 'unreadable', reason: 'no vector follows the header; print one' }
 
   const expected = new Map(publishedLines.map((line) => [nameOf(line), line]))
   const findings = firstLineFindings(first, publishedFirst, lines.length, expected.size)
@@ -79,11 +77,7 @@ export function compareVectors(
     const vector = nameOf(line)
     const known = expected.get(vector)
     if (known === undefined) {
-      findings.push({
-        kind: 'unknown',
-        vector,
-        text: `${quoted(vector)} (line ${number}): no published vector has this name`,
-      })
+      findings.push({ kind: 'unknown', vector, text: `${quoted(vector)} (line ${number}): unknown vector name` })
     } else if (seen.has(vector)) {
       findings.push({ kind: 'doubled', vector, text: `${vector}: printed a second time in line ${number}` })
     } else {
@@ -101,18 +95,15 @@ export function compareVectors(
   const report = { kind: 'compared', vectors: expected.size, right, groups, findings } as const
   if (partial) return { ...report, headersLeftOut: 0, notChecked: missing.length }
   const isHeader = (vector: string): boolean => groupOf(vector) === 'headers'
-  for (const vector of missing.filter((one) => !isHeader(one))) {
-    findings.push({ kind: 'missing', vector, text: `${vector}: not printed` })
-  }
+  for (const vector of missing)
+    if (!isHeader(vector)) findings.push({ kind: 'missing', vector, text: `${vector}: not printed` })
   return { ...report, headersLeftOut: missing.filter(isHeader).length }
 }
 
 /** How much of each group was printed, and the gaps of a begun group. Empty if at most the optional headers are absent. */
 export function groupLines({ groups }: VectorsReport): readonly string[] {
-  if (
-    groups.every(({ name, size, missing }) => missing.length === 0 || (name === 'headers' && missing.length === size))
-  )
-    return []
+  const incomplete = groups.filter(({ missing }) => missing.length > 0)
+  if (incomplete.every(({ name, size, missing }) => name === 'headers' && missing.length === size)) return []
   return groups.map(({ name, size, missing }) => {
     const gaps = missing.length > 0 && missing.length < size ? `; not printed: ${missing.join(', ')}` : ''
     return `${name}: ${size - missing.length} of ${size} printed${gaps}`
@@ -150,9 +141,7 @@ function refusalOf(first: string, publishedFirst: string): string | undefined {
   if (word !== title || given === undefined || count === undefined) {
     return `the first line must be the header ${quoted(publishedFirst)}, but is ${quoted(first)}. Print the header first, and send logs to standard error`
   }
-  if (given !== version)
-    return `the first line has the format version ${worded(given)}, but this release of mandate has vectors for version ${version}`
-  return undefined
+  return given === version ? undefined : `the first line has format version ${worded(given)}; expected ${version}`
 }
 
 function firstLineFindings(first: string, publishedFirst: string, printed: number, published: number): VectorFinding[] {
