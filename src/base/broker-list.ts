@@ -24,7 +24,7 @@ export interface BrokerList {
 export const defaultConnectionTimeoutMs = 4_000
 
 const defaultPort = 9_092
-const wanted = 'wanted host:port; several with commas between them'
+const wanted = 'wanted host:port, or several separated by commas'
 
 /** `host:port`, with an IPv6 address in brackets. */
 export function addressOf({ host, port }: { readonly host: string; readonly port: number }): string {

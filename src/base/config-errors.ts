@@ -18,17 +18,18 @@ export function badInputError(name: string, value: unknown, wanted: string): Coo
 /** For a value in place of an object. A text there is not shown, because it may be a connection string with a password. */
 export function noObjectError(name: string, value: unknown, wanted: string): CoordinationError {
   if (typeof value !== 'string') return badValueError(name, value, wanted)
-  return coordinationError('CONFIG', `${name} is a text, wanted ${wanted}`, { option: name })
+  return coordinationError('CONFIG', `${name} is a string, wanted ${wanted}`, { option: name })
 }
 
-/** The `CONFIG` of an unknown option or field, which is most often a typing mistake. */
+/** The `CONFIG` of an unknown option or field, which is most often a typo. `subject` is such as `option kafka.retry`. */
 export function unknownNameError(
   name: string,
-  owner: string,
+  subject: string,
   known: ReadonlySet<string>,
   remedy?: string,
 ): CoordinationErrorOf<'CONFIG'> {
-  return coordinationError('CONFIG', `${name} of ${owner} is not known; ${nameHint(name, known, remedy)}`, {
+  const hint = nameHint(name, known, remedy).replace(/^./, (first) => first.toUpperCase())
+  return coordinationError('CONFIG', `Unknown ${subject}. ${hint}`, {
     // The option `fingerprint` stands for a reused id, to which a service responds with 422.
     option: name === 'fingerprint' ? 'options.fingerprint' : name,
   })
@@ -38,7 +39,7 @@ export function unknownNameError(
 export function nameHint(name: string, known: ReadonlySet<string>, remedy?: string): string {
   const meant = similarName(name, known)
   if (meant !== undefined) return `did you mean ${meant}?`
-  return `there may be ${[...known].join(', ')}${remedy === undefined ? '' : `; ${remedy}`}`
+  return `allowed: ${[...known].join(', ')}${remedy === undefined ? '' : `; ${remedy}`}`
 }
 
 function shown(value: unknown): string {
@@ -46,6 +47,7 @@ function shown(value: unknown): string {
     const text = value.replace(/^[^:]*:.*@/s, '***@')
     return text.length > 60 ? `${JSON.stringify(text.slice(0, 60))}...` : JSON.stringify(text)
   }
+  if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'function') return 'a function'
   if (Array.isArray(value)) return value.length === 0 ? 'an empty list' : 'a list'
   return typeof value === 'object' && value !== null ? 'an object' : String(value)

@@ -75,7 +75,7 @@ export function optionChecker<Options>(
     const given = warned.get(warnings) ?? new Set()
     if (given.has(`${call} ${name}`)) return
     warned.set(warnings, given.add(`${call} ${name}`))
-    warnings.alert({}, `${call} goes on despite a mistake: ${errorOf().message}`)
+    warnings.alert({}, `${call} continues, but fix its options: ${errorOf().message}`)
   }
 
   function reportNoObject(options: unknown, warnings: Warnings | undefined): void {
@@ -88,7 +88,8 @@ export function optionChecker<Options>(
     const errorOf = (): Error => {
       const meant = similarName(name, names)
       const offered = new Set([...names].filter((known) => known !== settings.unlisted || known === meant))
-      const { message, option = name } = unknownNameError(name, `the options of ${call}`, offered, remedy?.(name))
+      const subject = isNested ? `option ${call}.${name}` : `option ${name} for ${call}`
+      const { message, option = name } = unknownNameError(name, subject, offered, remedy?.(name))
       return coordinationError('CONFIG', message, { option: blames ?? option })
     }
     report(errorOf, name, toleratesNames, warnings)
@@ -123,7 +124,7 @@ export function checkValue(name: string, value: unknown, rule: ValueRule): void 
   if (!rule.fits(value)) throw refusalOf(name, value, rule)
 }
 
-const aWork = ofType('function', 'a function that takes what it works with')
+const aWork = ofType('function', 'a function')
 
 /** @throws `CONFIG` for anything but a function. */
 export function checkWork(work: unknown): void {

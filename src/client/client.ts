@@ -128,7 +128,7 @@ export class CoordinationClient implements AsyncDisposable {
       const { renewIntervalMs, leaseMs } = settings.policy
       diagnostics.warn(
         {},
-        `renewIntervalMs ${renewIntervalMs} is above a third of leaseMs ${leaseMs}: one lost renewal can cost the term`,
+        `renewIntervalMs ${renewIntervalMs} is above a third of leaseMs ${leaseMs}: one failed renewal can end the leadership. Lower it, or leave it out`,
       )
     }
   }

@@ -82,7 +82,7 @@ export const checkOptionsOf: OptionChecks<ClientCalls> = {
     statePartitions: wholeNumber(1, 10_000),
     placement: oneOf('partition'),
     aboveTerm: rule('a term, such as 4711n', (value) => typeof value === 'bigint' && value >= 0n),
-    onProgress: ofType('function', 'a function that takes how far it is'),
+    onProgress: ofType('function', 'a function that receives the progress'),
   }),
   verify: optionChecker('client.verify', askTable),
   close: optionChecker('client.close', { timeoutMs: msFromZero }),

@@ -89,7 +89,7 @@ export function internalsOf(client: object): ClientInternals {
   if (lent === undefined) {
     throw coordinationError(
       'CONFIG',
-      'client is no CoordinationClient of this copy of the package; where two copies are installed, import both classes from one',
+      'client is not a CoordinationClient from this copy of the package; if two copies are installed, import both classes from one',
       { option: 'client' },
     )
   }

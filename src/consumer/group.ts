@@ -97,7 +97,7 @@ export class Group {
         offsetsIn(await this.#fetchState(topic, open), topic, open),
       )
       if (offsets === 'consumers') {
-        source.noteStall({ reason: offsets, text: `consumers of the group '${this.id}' run; stop them` })
+        source.noteStall({ reason: offsets, text: `other consumers are active in the group '${this.id}'; stop them` })
       } else {
         if (undecided === 'give') return offsets
         decided.push(...offsets.filter(({ errorCode }) => !isUndecidedOffset(errorCode)))
@@ -140,7 +140,7 @@ export class Group {
     } catch (error) {
       if (!isUnserved(error)) throw error
       this.#warn?.(
-        `Whether the group '${this.id}' has consumers could not be checked; see that none runs, because it would get the same messages: ${error.message}`,
+        `Could not check whether the group '${this.id}' has other consumers; make sure that it has none, because they would get the same messages: ${error.message}`,
       )
       this.#warn = undefined
       return false

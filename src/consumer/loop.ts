@@ -70,7 +70,7 @@ export class Loop {
   /** Hears that a partition's log is no longer the one that was read. By default that is logged. */
   onJump: (text: string, change: LogChange) => void = (text, { to }) => {
     const prefix = this.#group === undefined ? 'The' : `Group '${this.#group.id}':`
-    this.#owner.services.diagnostics.alert(this.#owner.subject, `${prefix} ${text}. Reading goes on at ${to}`)
+    this.#owner.services.diagnostics.alert(this.#owner.subject, `${prefix} ${text}. Reading continues at ${to}`)
   }
 
   constructor(owner: ReadOwner, plan: ReadPlan) {
@@ -175,7 +175,7 @@ export class Loop {
     for (const { topic, partition } of this.#plan.listed) {
       const names = topic === undefined ? topics : [topic]
       if (names.some((name) => partition < (this.#counts.get(name) ?? 0))) continue
-      const message = `from names the partition ${partition}, which '${names.join("' and '")}' lacks; the first is 0`
+      const message = `from names the partition ${partition}, which '${names.join("' and '")}' lacks; partitions are numbered from 0`
       throw coordinationError('CONFIG', message, { option: 'from' })
     }
     return topics.flatMap((topic) =>
@@ -194,7 +194,7 @@ export class Loop {
     this.#owner.counted?.(topic, count, true)
     const missing = this.#plan.partitions?.find((partition) => partition >= count)
     if (missing !== undefined) {
-      const message = `Topic '${topic}' has ${count} partitions, so there is no partition ${missing}; the first is 0`
+      const message = `Topic '${topic}' has ${count} partitions, so there is no partition ${missing}; partitions are numbered from 0`
       throw coordinationError('CONFIG', message, { option: 'partitions' })
     }
     this.#counts.set(topic, count)

@@ -166,7 +166,7 @@ export function readPlanOf(
 
 function unlikelyTimeWarning(ms: number): string | undefined {
   if (ms === 0 || (ms >= likelyTimes.from && ms < likelyTimes.to)) return undefined
-  const meaning = `from is ${ms}, which is taken as milliseconds since 1970`
+  const meaning = `The option from is ${ms}, which is taken as milliseconds since 1970`
   return ms < likelyTimes.from
     ? `${meaning} and so lies before 1974: reading probably begins at the oldest message. Multiply seconds by 1000. To begin at an offset, give read() a list of { partition, offset }`
     : `${meaning} and so lies after 2285: reading probably skips all stored messages. Divide microseconds by 1000`

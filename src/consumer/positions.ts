@@ -80,7 +80,7 @@ export async function notesTopicForPositions(services: Services, role: string): 
     throw coordinationError('UNAUTHORIZED', `READ and WRITE on ${attempted.resource} are not both granted`, attempted)
   } catch (error) {
     if (!isCoordinationError(error) || error.code === 'CLOSED' || !isPermanent(error)) throw error
-    const message = `The offsets of '${role}' are kept by their group alone, so messages are read again if Kafka lets the offsets expire. The notes topic would keep them, but: ${error.message}`
+    const message = `The offsets of '${role}' are stored only in their consumer group, so messages are read again if the offsets expire. The notes topic, which would keep a copy, cannot be used: ${error.message}`
     diagnostics.alert({ role }, message)
     return undefined
   }

@@ -84,7 +84,7 @@ export async function storedStart(
   if (position === undefined) return undefined
   if (!isOtherTopic(position.topicId, topicId)) {
     warn(
-      `The group '${group.id}' has lost offsets of '${source.topic}': they expired, or the group was deleted. Reading goes on where it was last committed. To read the messages again, stop the readers and run kafka-consumer-groups.sh --reset-offsets, or use a new groupId`,
+      `The group '${group.id}' has lost offsets of '${source.topic}': they expired, or the group was deleted. Reading continues where it was last committed. To read the messages again, stop the readers and run kafka-consumer-groups.sh --reset-offsets, or use a new groupId`,
     )
   }
   return { ...position, topicId: position.topicId ?? topicId }
@@ -132,7 +132,7 @@ export async function firstStart(
   if (proof !== undefined) return { ...oldest, firstPartitions: proof.firstPartitions }
   if (commits.some(({ partition }) => !group.isFirstStart({ topic, partition }))) {
     warn(
-      `The group '${group.id}' has offsets of '${topic}', but none for ${nameOf(source)}, and nothing shows that this partition was added later. As from says, reading begins at offset ${chosen.offset} and skips the messages from ${oldest.offset} on. To read them, stop the readers and run kafka-consumer-groups.sh --reset-offsets`,
+      `The group '${group.id}' has offsets of '${topic}', but none for ${nameOf(source)}, and nothing shows that this partition was added later. Following the option from, reading begins at offset ${chosen.offset} and skips the messages from ${oldest.offset} on. To read them, stop the readers and run kafka-consumer-groups.sh --reset-offsets`,
     )
   }
   return chosen

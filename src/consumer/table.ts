@@ -47,13 +47,13 @@ export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<str
   const overtaken = partitions.find(({ feed }) => feed.chase?.isOvertaken)?.feed.source.topic
   if (overtaken !== undefined) {
     owner.warn(
-      `The table of '${overtaken}' may lack a key that was rewritten during the call, or have an older value of it, because compaction kept overtaking the reading. Raise min.compaction.lag.ms of the topic above the time that table takes`,
+      `The table of '${overtaken}' may lack a key that was rewritten during the call, or have an older value of it, because compaction removed records before they were read. Raise min.compaction.lag.ms of the topic above the duration of table()`,
     )
   }
   const holed = partitions.find(({ feed }) => feed.chase?.hasLateHole)?.feed.source.topic
   if (holed !== undefined && ms >= (await tombstoneMs(owner, plan, holed))) {
     owner.warn(
-      `The table of '${holed}' may have a key that was deleted, because reading it took longer than the topic keeps tombstones. Raise delete.retention.ms of the topic above the time that table takes`,
+      `The table of '${holed}' may have a key that was deleted, because reading it took longer than the topic keeps tombstones. Raise delete.retention.ms of the topic above the duration of table()`,
     )
   }
   return merged(partitions)

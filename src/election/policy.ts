@@ -5,6 +5,7 @@
  * Checks values and their relations before any I/O. It must not know any clock. Every rule of this folder that waits takes
  * its lengths from here.
  */
+import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 
 /** The values of {@link LeaseOptions} with all defaults filled in, each a positive whole number of milliseconds. */
@@ -64,11 +65,11 @@ function part(leaseMs: number, divisor: number): number {
 
 function checked(option: keyof LeasePolicy, value: unknown, limit: number, min: number = 1): number {
   if (typeof value !== 'number' || !Number.isInteger(value) || value < min || value > limit) {
-    return refuse(option, value, `must be a whole number of milliseconds from ${min} to ${limit}`)
+    throw badValueError(option, value, `a whole number of milliseconds from ${min} to ${limit}`)
   }
   return value
 }
 
-function refuse(option: keyof LeasePolicy, value: unknown, rule: string): never {
-  throw coordinationError('CONFIG', `${option} is ${String(value)}, but ${rule}`, { option })
+function refuse(option: keyof LeasePolicy, value: number, rule: string): never {
+  throw coordinationError('CONFIG', `${option} is ${value}, but ${rule}`, { option })
 }

@@ -94,7 +94,7 @@ export function formatError(
   const part = `${reader.thing}.${field}`
   return coordinationError(
     'FORMAT',
-    `${part} at byte ${offset} of ${reader.bytes.length}: ${why}; the record is skipped, look for who wrote it`,
+    `${part} at byte ${offset} of ${reader.bytes.length}: ${why}; the record is skipped. Find out which producer wrote it`,
     { part, offset },
   )
 }

@@ -98,7 +98,7 @@ export interface NameRule {
   readonly maxBytes: number
   /** The name usually comes from a request, so the error has `badInput`. */
   readonly isInput?: boolean
-  /** Ends the advice of a refusal where the rule has more to say. */
+  /** Explains `maxBytes` in the error for a name that is too long. */
   readonly more?: () => string
 }
 
@@ -109,18 +109,19 @@ const memberRule: NameRule = { thing: 'member id', option: 'memberId', maxBytes:
 export function nameBytes(rule: NameRule, text: unknown): Uint8Array {
   if (typeof text !== 'string') {
     const found = text === null || text === undefined ? text : `of type ${typeof text}`
-    throw nameError(rule, `must be a string and is ${found}`)
+    throw nameError(rule, `must be a string, but is ${found}`)
   }
-  if (!isWellFormed(text)) throw nameError(rule, `${shown(text)} has a lone surrogate, which UTF-8 cannot hold`)
+  if (!isWellFormed(text)) throw nameError(rule, `${shown(text)} must be valid Unicode, but has a lone surrogate`)
   const bytes = utf8(text)
-  if (bytes.byteLength === 0) throw nameError(rule, '"" is 0 bytes long')
-  if (bytes.byteLength > rule.maxBytes) throw nameError(rule, `${shown(text)} is ${bytes.byteLength} bytes long`)
-  return bytes
+  if (bytes.byteLength === 0) throw nameError(rule, 'must not be empty')
+  if (bytes.byteLength <= rule.maxBytes) return bytes
+  const limit = `the limit is ${rule.maxBytes}${rule.more?.() ?? ''}`
+  throw nameError(rule, `${shown(text)} is ${bytes.byteLength} bytes long; ${limit}`)
 }
 
 /** The `CONFIG` error for a name that breaks the rule. */
-export function nameError({ thing, option, maxBytes, isInput, more = () => '' }: NameRule, why: string): Error {
-  return coordinationError('CONFIG', `${thing} ${why}; use 1 to ${maxBytes} bytes of well-formed text${more()}`, {
+export function nameError({ thing, option, isInput }: NameRule, why: string): Error {
+  return coordinationError('CONFIG', `${thing} ${why}`, {
     option,
     ...(isInput === true && { badInput: true }),
   })

@@ -5,7 +5,7 @@
  * that may import `murmurhash`, whose default export, seed and sign are traps: version 2, Kafka's seed, sign bit cut off.
  */
 import murmurhash from 'murmurhash'
-import { coordinationError } from '../base/errors.js'
+import { badValueError } from '../base/config-errors.js'
 import { parseRole, roleBytes } from './names.js'
 
 const kafkaSeed = 0x9747b28c
@@ -17,7 +17,7 @@ const kafkaSeed = 0x9747b28c
  */
 export function rolePartition(role: string, partitions: number): number {
   if (!Number.isSafeInteger(partitions) || partitions < 1) {
-    throw coordinationError('CONFIG', `partitions ${partitions} must be a positive integer`, { option: 'partitions' })
+    throw badValueError('partitions', partitions, 'a positive integer')
   }
   return keyPartition(roleBytes(parseRole(role)), partitions)
 }

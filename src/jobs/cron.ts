@@ -47,7 +47,7 @@ export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue
   }
   const nextMatch: NextDue = (after) => {
     const next = times.nextRun(dateOf(after))
-    if (next === null) throw badValueError('cron', cron, 'a day that the calendar has')
+    if (next === null) throw badValueError('cron', cron, 'a date that exists')
     return next.getTime()
   }
   nextMatch(0)

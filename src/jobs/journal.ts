@@ -120,7 +120,11 @@ export class Journal {
     const { role } = this.#term
     const check = (error: unknown, attempt: number): void => {
       if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
-      if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the notes topic`)
+      if (attempt === 0)
+        diagnostics.alert(
+          { role, err: error },
+          `The job '${role}' is delayed, because the notes topic, which records its runs, is unavailable; trying again`,
+        )
     }
     return await retry(runtime, untilAborted(this.#signal), { check }, step)
   }

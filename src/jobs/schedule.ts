@@ -71,8 +71,10 @@ export async function scheduledWork(
       outcome = signal.aborted ? 'interrupted' : 'failed'
       const fields = { role, err: error }
       const subject = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()}`
-      if (outcome === 'failed') diagnostics.alert(fields, `${subject} failed`)
-      else if (!onlyReportsStop(error, leadership)) diagnostics.warn(fields, `${subject} threw while it stopped`)
+      if (outcome === 'failed')
+        diagnostics.alert(fields, `${subject} failed, and is not retried; the schedule continues`)
+      else if (!onlyReportsStop(error, leadership))
+        diagnostics.warn(fields, `${subject} threw after its signal had aborted; the error is only logged`)
     }
     const { ended: endOfTerm } = termOf(leadership)
     if (endOfTerm !== undefined) throw endOfTerm

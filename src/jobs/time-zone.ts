@@ -23,7 +23,7 @@ export class TimeZone {
     }
     this.name = this.#format.resolvedOptions().timeZone
     this.warning = notIana.test(timeZone)
-      ? `The time zone '${timeZone}' is not IANA's, and is taken as ${this.name}; give timeZone (--time-zone) ${wanted}`
+      ? `The time zone '${timeZone}' is not an IANA name, and is taken as ${this.name}; give timeZone (--time-zone) ${wanted}`
       : undefined
   }
 

@@ -30,7 +30,7 @@ export function checkList<Item>(
 
 /** Returns the groups as a list. */
 export function checkHeartbeat(address: string, ttlMs: number, given: Iterable<string>): string[] {
-  if (typeof address !== 'string') throw badValueError('address', address, 'a text, such as http://10.0.0.7:3000')
+  if (typeof address !== 'string') throw badValueError('address', address, 'a string, such as http://10.0.0.7:3000')
   checkValue('ttlMs', ttlMs, aTtl)
   const groups = listOf('groups', given, 'names of groups')
   checkList('groups', groups, 'a list of the names of groups', (group) => typeof group === 'string')

@@ -90,7 +90,7 @@ export class HeldLeases {
     if (holding === undefined) return
     const { group, partition, owner, epoch } = holding.lease
     this.#stopped.set(name, epoch)
-    const message = `The lease of '${owner}' on ${name} ${endings[code]}; stop its work, and acquire it again to go on`
+    const message = `The lease of '${owner}' on ${name} ${endings[code]}; stop its work, and acquire it again to continue`
     holding.controller.abort(
       coordinationError(code, message, { role: `${group}/${partition}`, member: owner, token: '', term: epoch }),
     )

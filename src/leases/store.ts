@@ -107,7 +107,7 @@ export class LeaseStore implements AsyncDisposable {
         const outcome = await this.#writeLease(table, key, { owner, ttlMs, mayTake: true }, deadline)
         if (outcome !== 'over') return outcome
       }
-      const message = `The lease on ${rowName(key)} was over before Kafka had confirmed it; try again, or use a ttlMs above ${ttlMs}`
+      const message = `The lease on ${rowName(key)} expired before Kafka had confirmed it; try again, or use a ttlMs above ${ttlMs}`
       throw retriableError(message)
     })
   }
@@ -293,7 +293,7 @@ export class LeaseStore implements AsyncDisposable {
     } catch (err) {
       this.#client.services.diagnostics.warn(
         { err },
-        'The lease store closed without releasing everything; the rest expires',
+        'The lease store closed without releasing all its leases; the rest expire by themselves',
       )
     }
     this.#tables.detach(this.#user)

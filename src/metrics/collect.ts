@@ -112,7 +112,8 @@ function roleLabeller(
   const ownEnd = `/${settings.memberId}`
   let hasWarned = false
   const fallBack = (role: string, why: string, err?: unknown): string => {
-    if (!hasWarned) diagnostics.alert({ role, err }, `The metrics count '${role}' as ${otherRoles}: ${why}`)
+    if (!hasWarned)
+      diagnostics.alert({ role, err }, `The metrics of '${role}' get the role label ${otherRoles}: ${why}`)
     hasWarned = true
     return otherRoles
   }
@@ -124,7 +125,7 @@ function roleLabeller(
       if (typeof label !== 'string' || label === '') throw badValueError('the result of roleLabel', label, 'a name')
       return label
     } catch (error) {
-      return fallBack(role, 'roleLabel failed', error)
+      return fallBack(role, 'roleLabel failed; make it return a non-empty string', error)
     }
   }
   return (role) => {

@@ -172,7 +172,9 @@ const checkOptions = optionChecker<ClientOptions>('CoordinationClient', {
   kafka: required(unchecked),
   runtime: orNull(aRuntime),
   memberId: orNull(unchecked),
-  topic: orNull(rule('1 to 249 of a-z A-Z 0-9 . _ -', (value) => typeof value === 'string' && isTopicName(value))),
+  topic: orNull(
+    rule('1 to 249 characters from a-z A-Z 0-9 . _ -', (value) => typeof value === 'string' && isTopicName(value)),
+  ),
   createTopic: aBoolean,
   partitions: wholeNumber(1, 10_000),
   replicationFactor: wholeNumber(1, 32_767),

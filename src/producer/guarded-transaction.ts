@@ -75,12 +75,15 @@ export class GuardedTransaction implements TransactionScope {
     })
     const limitMs = this.#deadline.expiresAt - runtime.monotonicNow()
     const halfway = runtime.setTimer(limitMs / 2, () =>
-      diagnostics.warn(state.fields, 'a transact() callback has used half of its time'),
+      diagnostics.warn(
+        state.fields,
+        'A transact() callback has used half of its timeout; do slow work before transact()',
+      ),
     )
     const timer = runtime.setTimer(limitMs, () =>
       overrun(
         this.#aborted(
-          `its time was up after ${Math.max(0, Math.round(limitMs))} ms: timeoutMs, or what leaves room for a renewal; do slow work before transact(), or raise timeoutMs or leaseMs`,
+          `it timed out after ${Math.max(0, Math.round(limitMs))} ms (timeoutMs, or less if the lease must be renewed sooner); do slow work before transact(), or raise timeoutMs or leaseMs`,
         ),
       ),
     )

@@ -141,7 +141,7 @@ const noHeaders: readonly FieldHeader[] = []
 export function checkTopicName(topic: unknown, option = 'topic'): void {
   if (topic === lastValidTopic) return
   if (typeof topic !== 'string' || !topicName.test(topic))
-    throw badValueError(option, topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+    throw badValueError(option, topic, '1 to 249 characters from a-z A-Z 0-9 . _ -')
   lastValidTopic = topic
 }
 
@@ -195,7 +195,7 @@ export function prepareSend(
 /** The owner would ignore such a record, so its message would be lost. */
 function changedMessageError(): Error {
   const message =
-    'A record of message() was changed or built anew; send it as it is, and several messages as a list of records'
+    'A record from message() was modified or rebuilt. Send it unchanged; to send several messages, pass a list of such records'
   return coordinationError('CONFIG', message, { option: 'messages' })
 }
 
@@ -321,6 +321,6 @@ function checkFields(
   // `Object.keys` would make a list for each message.
   for (const field in value) {
     if (known.has(field) || ignored?.has(field) === true || !Object.hasOwn(value, field)) continue
-    throw unknownNameError(field, nameOf(where), known)
+    throw unknownNameError(field, `field ${field} in ${nameOf(where)}`, known)
   }
 }

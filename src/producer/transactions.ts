@@ -220,7 +220,7 @@ export class Transactions {
       if (error.reason.kind === 'commit-unknown') {
         const { role } = this.#won
         const unknown = coordinationError('COMMIT_UNKNOWN', error.message, { role }, { cause: error })
-        state.endInDoubt('a commit was not answered for certain', unknown)
+        state.endInDoubt('the outcome of a commit is unknown', unknown)
         return unknown
       }
     }
@@ -233,7 +233,7 @@ export class Transactions {
           const fenced = await state.fence()
           return error instanceof TransactionFailure ? fenced : error
         }
-        state.endInDoubt('an abort was not answered', abortError)
+        state.endInDoubt('Kafka did not confirm the abort of a transaction', abortError)
       }
     }
     if (!(error instanceof TransactionFailure)) return error

@@ -11,36 +11,42 @@ import type { TransactionLookup } from '../kafka/requests/mint.js'
 const fencedWords: { readonly [Reason in FencedReason]: string } = {
   takeover: 'another member took over and has given the role up since, or an operator deposed this one',
   'transaction-timeout': 'a transaction outlived its timeout and the coordinator aborted it',
-  'external-mint': 'somebody bumped the epoch of the transactional id',
-  unknown: 'nobody answered why in time, or the coordinator has forgotten the transactional id',
+  'external-mint': 'another producer bumped the epoch of its transactional id',
+  unknown: 'the reason could not be looked up in time, or the transactional id has expired',
 }
 
 export function fencedError(term: TermDetails, reason: FencedReason, successor?: Successor): CoordinationError {
   const { role, token } = term
   const refused = `The broker no longer accepts the token ${token} of '${role}'`
   if (successor === undefined) {
-    return coordinationError('FENCED', `${refused}: ${fencedWords[reason]}`, { ...term, reason })
+    return coordinationError('FENCED', `${refused}: ${fencedWords[reason]}. ${afterTerm}`, { ...term, reason })
   }
   const { member, token: successorToken, term: successorTerm } = successor
-  return coordinationError('FENCED', `${refused}: '${member}' leads`, {
+  return coordinationError('FENCED', `${refused}: '${member}' leads. ${afterTerm}`, {
     ...term,
     reason,
     successor: { member, token: successorToken.toString(), term: successorTerm },
   })
 }
 
+const afterTerm = 'Stop the work of this term. lead() rejoins the election by itself; after acquire(), call it again'
+
 export function leaseExpiredError(term: TermDetails, cause: unknown): CoordinationError {
-  const message = `The lease of '${term.role}' expired without a confirmed renewal; stop its work, and acquire the role again to go on`
+  const message = `The lease of '${term.role}' expired without a confirmed renewal. ${afterTerm}`
   return coordinationError('LEASE_EXPIRED', message, term, { cause })
 }
 
 export function termEndedError(term: TermDetails, why: string, cause?: unknown): CoordinationError {
-  const message = `The term of '${term.role}' ended, because ${why}; acquire the role again to go on`
+  const message = `The term of '${term.role}' ended, because ${why}. ${afterTerm}`
   return coordinationError('TERM_ENDED', message, term, { cause })
 }
 
 export function resignedError(term: TermDetails): CoordinationError {
-  return coordinationError('RESIGNED', `The leadership of '${term.role}' was resigned`, term)
+  return coordinationError(
+    'RESIGNED',
+    `The leadership of '${term.role}' was resigned; stop the work of this term`,
+    term,
+  )
 }
 
 export function supersededError(
@@ -50,7 +56,7 @@ export function supersededError(
 ): CoordinationError {
   return coordinationError(
     'SUPERSEDED',
-    `A later process campaigns for '${role}' as member '${member}' (its ${by.source} is at offset ${by.offset}); give each process its own memberId`,
+    `A newer process has joined the election for '${role}' as member '${member}' (its ${by.source} is at offset ${by.offset}); give each process its own memberId`,
     { role, member },
   )
 }
@@ -65,7 +71,7 @@ export function wedgedError(role: string, lookup: Unfinished | undefined): Coord
   const partitions = lookup?.partitions ?? []
   return coordinationError(
     'WEDGED',
-    `The broker has not finished the last transaction of '${role}' (${lookup?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot take its marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations/runbooks.md#wedged`,
+    `The broker has not finished the last transaction of '${role}' (${lookup?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot store the transaction marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations/runbooks.md#wedged`,
     { role, partitions },
   )
 }

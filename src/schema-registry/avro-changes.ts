@@ -78,7 +78,7 @@ function writtenEmpty(value: unknown): Misfit {
 }
 
 function changeOfText(value: unknown): Misfit | undefined {
-  return isWellFormed(value as string) ? undefined : new Misfit([], 'has a lone surrogate, which UTF-8 cannot hold')
+  return isWellFormed(value as string) ? undefined : new Misfit([], 'has a lone surrogate, which UTF-8 cannot encode')
 }
 
 function changeOfFloat(value: unknown): Misfit | undefined {

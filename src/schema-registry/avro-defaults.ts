@@ -30,7 +30,7 @@ function defaultOf(type: AvroType, json: unknown): unknown {
     return Object.fromEntries(Object.entries(json).map(([key, item]) => [key, defaultOf(valuesType, item)]))
   }
   if (fields) {
-    if (!isObject(json)) throw new Error('the default is no record')
+    if (!isObject(json)) throw new Error('the default is not a record')
     const given = new Map(Object.entries(json).map(([key, item]) => [escapedName(key), item]))
     const values = fields.map(({ name, type }) => (given.has(name) ? defaultOf(type, given.get(name)) : undefined))
     return new type.recordConstructor(...values)

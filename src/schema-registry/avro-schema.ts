@@ -27,10 +27,10 @@ export function avroSchema(id: Schema['id'], compiled: CompiledAvro, warn: WarnO
         const value = names.toAvsc(type, given)
         findUnknownFields(type, value, (steps, record, meant) => {
           const hint = meant === undefined ? '' : `; did you mean ${names.original(meant)}?`
-          if (refusesUnknownFields) throw new Misfit(steps, `is no field of ${record.name}${hint}`)
+          if (refusesUnknownFields) throw new Misfit(steps, `is not a field of ${record.name}${hint}`)
           if (meant === undefined) return
           const path = steps.map(names.original).join('.')
-          warn(`${record.name} ${meant}`, `${path} is no field of the schema and is not written${hint}`, { path })
+          warn(`${record.name} ${meant}`, `${path} is not a field of the schema and is not written${hint}`, { path })
         })
         const bytes = bytesOf(type, value)
         const change = findChange?.(value)

@@ -53,7 +53,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new Misfit([], 'is no JSON')
+    throw new Misfit([], 'is not valid JSON')
   }
 }
 
@@ -64,6 +64,6 @@ function complaintOf(error: AjvError | undefined): [steps: readonly string[], pr
   const { missingProperty, additionalProperty, unevaluatedProperty } = error?.params ?? {}
   const unknown = additionalProperty ?? unevaluatedProperty
   if (typeof missingProperty === 'string') return [[...steps, missingProperty], 'is missing']
-  if (typeof unknown === 'string') return [[...steps, unknown], 'is no field of the schema']
+  if (typeof unknown === 'string') return [[...steps, unknown], 'is not a field of the schema']
   return [steps, error?.message ?? 'does not fit']
 }

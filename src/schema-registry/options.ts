@@ -157,12 +157,12 @@ function headersOf(given: SchemaRegistryOptions['headers'] = {}): RegistrySettin
   }
   // A Map or a Headers has no entries of its own, and would send nothing.
   if (typeof given !== 'object' || given === null || Symbol.iterator in given)
-    throw refusal('headers is no plain object')
+    throw refusal('headers is not a plain object')
   const entries = Object.entries(given).map(([name, value], index) => {
     try {
       validateHeaderName(name)
     } catch {
-      throw refusal(`The name of header ${index + 1} in headers is not one of HTTP`)
+      throw refusal(`The name of header ${index + 1} in headers is not a valid HTTP header name`)
     }
     try {
       validateHeaderValue(name, value)

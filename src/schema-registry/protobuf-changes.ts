@@ -77,7 +77,8 @@ function changeOfFields(given: Fields, back: Fields, isMap = false): Misfit | un
 function changeOfLostKey(key: string, field: unknown, back: Fields, isMap: boolean): Misfit | undefined {
   if (field === undefined || typeof field === 'function') return undefined
   const wellKnown = wellKnownNameOf(back)
-  if (wellKnown !== undefined) return new Misfit([], `is no field of ${wellKnown}; build that message from its fields`)
+  if (wellKnown !== undefined)
+    return new Misfit([], `is not a field of ${wellKnown}; build that message from its fields`)
   if (!isUnnamed(back)) return undefined
   const otherForm = otherFormsOf(key).find((form) => Object.hasOwn(back, form))
   if (otherForm !== undefined) return changeOf(field, back[otherForm])

@@ -43,7 +43,7 @@ function outlineOfText(text: string): Outline {
     else if (scope && statement.join(' ') === 'option map_entry = true') scope.isMapEntry = true
     statement = []
   }
-  if (scopes.length > 1 || statement.length > 0) throw new Error('the text is truncated, or is no .proto file')
+  if (scopes.length > 1 || statement.length > 0) throw new Error('the text is truncated, or is not a .proto file')
   return file
 }
 

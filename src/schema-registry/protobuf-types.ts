@@ -39,7 +39,7 @@ export function namedTypeOf({ protobuf: type, messageName }: ProtobufOptions<unk
   }
   const name = messageName ?? ownNameOf(type)
   if (name !== undefined) return { name: name.replace(/^\./, ''), type }
-  throw refusal("The type in the option protobuf does not tell its name; add it, as in { messageName: 'shop.Order' }")
+  throw refusal("The type in the option protobuf has no message name; add it, as in { messageName: 'shop.Order' }")
 }
 
 /** protobufjs has `fullName` by reflection and `getTypeUrl` in static code. ts-proto may have `$type`. */

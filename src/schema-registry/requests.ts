@@ -90,7 +90,7 @@ function fieldsOf(body: Buffer): Readonly<Record<string, unknown>> {
 function unreachableError(url: string, cause: unknown): CoordinationError {
   // For a name with several addresses Node throws an AggregateError without a message.
   const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause
-  return registryError(url, `could not be asked: ${String(reason)}`, undefined, cause)
+  return registryError(url, `could not be reached: ${String(reason)}`, undefined, cause)
 }
 
 function registryError(url: string, problem: string, status?: number, cause?: unknown): CoordinationError {

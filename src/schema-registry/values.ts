@@ -110,6 +110,6 @@ function schemaError(problem: string, details: ErrorDetails['SCHEMA'], cause: un
   if (!(cause instanceof Misfit)) return coordinationError('SCHEMA', message, details, { cause })
   const { path, incompatible } = cause
   if (!incompatible) return coordinationError('SCHEMA', message, { ...details, path })
-  const advice = 'The record is not to blame: change the reader, and do not skip the record'
+  const advice = 'The record is valid: fix the schema or type that reads it, and do not skip the record'
   return coordinationError('SCHEMA', `${message}. ${advice}`, { ...details, path, incompatible })
 }

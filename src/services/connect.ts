@@ -24,7 +24,7 @@ export function connect(
 ): ClusterConnection {
   checkNode()
   if (compression !== undefined && !isSupported(compression)) {
-    const remedy = `it came with Node.js 22.15 and 23.8, and this is ${process.version}; take 'gzip', or another Node.js`
+    const remedy = `it came with Node.js 22.15 and 23.8, and this is ${process.version}; use 'gzip', or upgrade Node.js`
     throw coordinationError('CONFIG', `compression is '${compression}', which this Node.js lacks: ${remedy}`, {
       option: 'compression',
     })

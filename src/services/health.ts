@@ -295,7 +295,7 @@ export class HealthRegistry {
       const isLate = confirmedMsAgo > entry.leaseMs / 2
       const problem =
         remainingMs === 0
-          ? 'its lease is not certain any more'
+          ? 'its lease may have expired, because Kafka confirmed no renewal in time'
           : isLate
             ? `no renewal was confirmed for ${Math.round(confirmedMsAgo)} ms, more than half its lease`
             : ofTerm
@@ -316,21 +316,23 @@ export class HealthRegistry {
     }
     const forMs = now - entry.changedAt
     if (!this.#leads.has(role)) {
-      return this.#report({ role, activity: 'stopped', ...lastError }, 'nothing campaigns for the role any more')
+      return this.#report({ role, activity: 'stopped', ...lastError }, stoppedProblem)
     }
     const isSlow = forMs > Math.max(entry.leaseMs, longestPauseMs)
-    const problem = isSlow ? `its term ended ${Math.round(forMs)} ms ago and its work has not settled` : cutOff(entry)
+    const problem = isSlow
+      ? `its term ended ${Math.round(forMs)} ms ago, but its work still runs; stop the work when its signal aborts`
+      : cutOff(entry)
     return this.#report({ role, activity: 'between-terms', ...lastError }, problem)
   }
 
   #problemOfStandby(entry: TrackedRole, now: number): string | undefined {
     const { leaseMs, failingSince, heard, beganAt } = entry
     if (failingSince !== undefined && now - failingSince > leaseMs) {
-      return `it has failed for ${Math.round(now - failingSince)} ms without a step that succeeded`
+      return `its election requests have failed for ${Math.round(now - failingSince)} ms; see lastError. It keeps retrying`
     }
     const silentMs = now - (heard.at() ?? beganAt)
     if (silentMs > leaseMs + this.#longestSilenceMs) {
-      return `the role's partition has not answered for ${Math.round(silentMs)} ms`
+      return `the role's partition has not answered for ${Math.round(silentMs)} ms; check the brokers. It keeps retrying`
     }
     return cutOff(entry)
   }
@@ -343,8 +345,12 @@ export class HealthRegistry {
   }
 }
 
+const stoppedProblem = 'this process has left the election; see lastError, and call lead() or acquire() again'
+
 function cutOff({ isCutOff }: TrackedRole): string | undefined {
-  return isCutOff === true ? 'its lease expired without a renewal, and no step has succeeded since' : undefined
+  return isCutOff === true
+    ? 'its lease expired without a renewal, and no election request has succeeded since; check the connection to Kafka'
+    : undefined
 }
 
 /** Clocks count parts of a microsecond, which nobody wants to read. Down, so that no time is left where none is. */

@@ -105,7 +105,7 @@ export class ServerDrain {
     }
     if (this.#orphans.running > 0) {
       this.#orphanWait.alert(
-        `The shutdown waited ${Math.round(this.#runtime.monotonicNow() - beganAt)} ms for responses whose callers have gone, and goes on without ${this.#orphans.running} of them; end a response also if its caller has gone: see docs/guides/shutdown.md#end-a-response-whose-caller-has-gone`,
+        `The shutdown waited ${Math.round(this.#runtime.monotonicNow() - beganAt)} ms for responses whose clients have disconnected, and continues without ${this.#orphans.running} of them; end each response even if its client has disconnected: see docs/guides/shutdown.md#end-a-response-whose-caller-has-gone`,
       )
     }
     const cut = this.#awaitedByCallers + this.#unanswerable

@@ -11,6 +11,7 @@ describe('a refusal', () => {
     [{ password: 'secret' }, 'an object'],
     [() => 'secret', 'a function'],
     [-1, '-1'],
+    ['5000', '"5000"'],
     [Number.NaN, 'NaN'],
     [null, 'null'],
     [undefined, 'undefined'],
@@ -21,10 +22,10 @@ describe('a refusal', () => {
   })
 
   test('of a name says the nearest one, or else all', () => {
-    const error = unknownNameError('leaseMS', 'the options', new Set(['leaseMs', 'signal']))
-    expect(error.message).toBe('leaseMS of the options is not known; did you mean leaseMs?')
-    expect(unknownNameError('ttl', 'the options', new Set(['leaseMs', 'signal'])).message).toBe(
-      'ttl of the options is not known; there may be leaseMs, signal',
+    const error = unknownNameError('leaseMS', 'option leaseMS', new Set(['leaseMs', 'signal']))
+    expect(error.message).toBe('Unknown option leaseMS. Did you mean leaseMs?')
+    expect(unknownNameError('ttl', 'option ttl', new Set(['leaseMs', 'signal'])).message).toBe(
+      'Unknown option ttl. Allowed: leaseMs, signal',
     )
     expect(error).toMatchObject({ code: 'CONFIG', option: 'leaseMS' })
   })

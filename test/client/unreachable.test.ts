@@ -64,7 +64,9 @@ describe('a cluster that is away', () => {
     const acquired = client.acquire('pump')
     await clock.advance(120_000)
     expect(warnings).toEqual([
-      expect.stringMatching(/^Role 'pump' could not be led or waited for in \d+ s: .*COORDINATOR_NOT_AVAILABLE/),
+      expect.stringMatching(
+        /^This process could not take part in the election for 'pump' in \d+ s: .*COORDINATOR_NOT_AVAILABLE/,
+      ),
     ])
     refusal.remove()
     expect(await clock.settle(acquired)).toMatchObject({ role: 'pump' })

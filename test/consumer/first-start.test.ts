@@ -69,7 +69,9 @@ describe.each([
     const when = ({ request }: { request: object }) => 'topic' in request && request.topic === '__coordination_notes'
     cluster.rule({ api: 'CreateTopics', when, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 29 })
     createTopics(1)
-    expect((await term({ from: from() }, connectTo(server))).warnings).toEqual([expect.stringContaining('group alone')])
+    expect((await term({ from: from() }, connectTo(server))).warnings).toEqual([
+      expect.stringContaining('only in their consumer group'),
+    ])
     await grow(2)
     write(1, ['added'])
     expect((await term({ from: from() }, connectTo(server))).values).toEqual(['added'])

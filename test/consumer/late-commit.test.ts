@@ -16,7 +16,7 @@ test('an offset of a deleted topic does not count for the new one that the loop 
   await until(() => kept.length > 0)
   cluster.deleteTopic('in')
   cluster.createTopic('in', { partitions: 1 })
-  await until(() => a.warnings.join().includes('made again'), 20_000)
+  await until(() => a.warnings.join().includes('was recreated'), 20_000)
   await clock.advance(100)
   await clock.settle(a.leadership.send([], { offsets: kept[0] }))
   await clock.settle(a.client.close())

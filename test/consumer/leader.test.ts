@@ -129,7 +129,7 @@ test('a leader that may not use the notes topic warns, and reads by the group al
   cluster.rule({ api: 'CreateTopics', times: 1e6 }, { do: 'answer', errorCode: 29 })
   expect(await copyAll(leadership)).toEqual(numbers(3))
   expect(await copyAll(leadership)).toEqual([])
-  expect(warnings).toEqual([expect.stringContaining('kept by their group alone')])
+  expect(warnings).toEqual([expect.stringContaining('stored only in their consumer group')])
 })
 
 test('a table inside transact is refused, because it would wait for that transaction', async () => {

@@ -85,7 +85,7 @@ function suite(): void {
     await member.next('read')
 
     const batches = [leaders[0].firstBatch(), leaders[1].firstBatch()] as const
-    const stalled = eventually(() => leaders.every(({ log }) => /consumers of the group .* run/.test(log())))
+    const stalled = eventually(() => leaders.every(({ log }) => /other consumers are active in the group/.test(log())))
     expect(await Promise.race([...batches, stalled])).toBe(true)
     await pipeline.write(['second'])
     await member.next('read')
@@ -97,7 +97,7 @@ function suite(): void {
       expect(messages).toMatchObject([{ value: Buffer.from('third') }])
     await leaders[0].leadership.send([], { offsets: (await batches[0]).offsets })
     await eventually(() => pipeline.hasNoLag())
-    for (const { log } of leaders) expect(log()).not.toContain('could not be checked')
+    for (const { log } of leaders) expect(log()).not.toMatch(/could not (be checked|check)/i)
   })
 
   test('refuses a share group before it gives a message', async () => {

@@ -71,7 +71,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
           await shard.send({ topic: pipeline.output, messages }, { offsets })
         }
       })
-      await pipeline.warned(/consumers of the group .* run/)
+      await pipeline.warned(/other consumers are active in the group/)
       await pipeline.write(numbers(5, 5))
       await consumed('9')
       expect(batches).toBe(0)
@@ -123,7 +123,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     }
     await eventually(async () => (await pipeline.copied()).includes('1499'))
     expect((await pipeline.copied()).filter((value) => Number(value) >= 1_000)).toEqual(numbers(500, 1_000))
-    expect(warningsLike(pipeline, /the topic was made again/), pipeline.warnings.join('\n')).not.toEqual([])
+    expect(warningsLike(pipeline, /the topic was recreated/), pipeline.warnings.join('\n')).not.toEqual([])
   })
 })
 
@@ -180,7 +180,7 @@ describeWithDisk('a shard that was down', shortRetention, (cluster, folder) => {
 
     expect(await copyAll(pipeline, 130)).toEqual([...numbers(110), ...numbers(70, 1_000)])
     expect(
-      warningsLike(pipeline, /a new leader lacks records.*goes on at 60/),
+      warningsLike(pipeline, /a leader change truncated the partition.*continues at 60/),
       pipeline.warnings.join('\n'),
     ).toHaveLength(1)
   })

@@ -165,6 +165,6 @@ test('a definition with the option durable is told where those options go', () =
 })
 
 test('the error for an unknown option offers receive only for a misspelling of it', () => {
-  expect(() => defineAccount({ recieve: () => {} })).toThrow('did you mean receive?')
-  expect(() => defineAccount({ colour: 'red' })).toThrow(/there may be (?!.*receive)/)
+  expect(() => defineAccount({ recieve: () => {} })).toThrow('Did you mean receive?')
+  expect(() => defineAccount({ colour: 'red' })).toThrow(/Allowed: (?!.*receive)/)
 })

@@ -46,7 +46,7 @@ describe('an option that cannot be used is refused before any request, and named
 
   test('names that are too long together', async () => {
     const name = 'f'.repeat(200)
-    expect(make({ name }, 'm'.repeat(49))).toThrow(/member id .* 48 bytes .* 249 together/)
+    expect(make({ name }, 'm'.repeat(49))).toThrow(/member id .* the limit is 48 \(249 minus the prefix /)
     expect(make({ name }, 'm'.repeat(48))).not.toThrow()
     const one = await join('one')
     expect(await failure(one.fleet.open('e'.repeat(242)))).toMatchObject({ code: 'CONFIG', option: 'entity' })

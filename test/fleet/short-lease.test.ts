@@ -112,7 +112,7 @@ test('a transaction that is too slow is told how much time it had, and the term 
   for (let round = 0; round < 10; round++) {
     await clock.advance(70 * round)
     const error = await failure(leadership.transact((scope) => scope.send(record('late')).then(() => pause(3_000))))
-    const limitMs = Number(/its time was up after (\d+) ms.*leaseMs/.exec(String(error))?.[1])
+    const limitMs = Number(/it timed out after (\d+) ms.*leaseMs/.exec(String(error))?.[1])
     expect(limitMs).toBeGreaterThan(850)
     expect(limitMs).toBeLessThan(1_560)
   }

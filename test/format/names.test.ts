@@ -27,18 +27,12 @@ describe.each([
   )
 
   it.each([
-    ['', `${thing} "" is 0 bytes long; use 1 to 249 bytes of well-formed text`],
-    [
-      '\ud83d',
-      `${thing} "\\ud83d" has a lone surrogate, which UTF-8 cannot hold; use 1 to 249 bytes of well-formed text`,
-    ],
-    [
-      'a\ude00b',
-      `${thing} "a\\ude00b" has a lone surrogate, which UTF-8 cannot hold; use 1 to 249 bytes of well-formed text`,
-    ],
-    ['n'.repeat(250), `${thing} "${'n'.repeat(250)}" is 250 bytes long; use 1 to 249 bytes of well-formed text`],
-    ['漢'.repeat(84), `${thing} "${'漢'.repeat(84)}" is 252 bytes long; use 1 to 249 bytes of well-formed text`],
-    ['n'.repeat(9000), `${thing} "${'n'.repeat(256)}"... is 9000 bytes long; use 1 to 249 bytes of well-formed text`],
+    ['', `${thing} must not be empty`],
+    ['\ud83d', `${thing} "\\ud83d" must be valid Unicode, but has a lone surrogate`],
+    ['a\ude00b', `${thing} "a\\ude00b" must be valid Unicode, but has a lone surrogate`],
+    ['n'.repeat(250), `${thing} "${'n'.repeat(250)}" is 250 bytes long; the limit is 249`],
+    ['漢'.repeat(84), `${thing} "${'漢'.repeat(84)}" is 252 bytes long; the limit is 249`],
+    ['n'.repeat(9000), `${thing} "${'n'.repeat(256)}"... is 9000 bytes long; the limit is 249`],
   ])('may not be %j', (text, message) => {
     expect(refusal(() => parse(text))).toStrictEqual({ option, message })
   })
@@ -51,7 +45,7 @@ describe.each([
   ])('may not be %j, which is no text', (value, what) => {
     // As a plain JavaScript caller can: the types forbid it.
     const text = value as unknown as string
-    expect(refusal(() => parse(text)).message).toContain(`${thing} must be a string and is ${what}`)
+    expect(refusal(() => parse(text)).message).toBe(`${thing} must be a string, but is ${what}`)
   })
 
   it('keeps two normal forms apart', () => {

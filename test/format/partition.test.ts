@@ -49,7 +49,9 @@ describe('rolePartition', () => {
   })
 
   it.each([0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('refuses %d partitions', (partitions) => {
-    expect(() => rolePartition('controller', partitions)).toThrow(`partitions ${partitions} must be a positive integer`)
+    expect(() => rolePartition('controller', partitions)).toThrow(
+      `partitions is ${partitions}, wanted a positive integer`,
+    )
   })
 
   it.each(['', '\ud83d', 'r'.repeat(250)])('refuses what names no role: %j', (role) => {

@@ -100,7 +100,7 @@ describeUnless(findProgram('python3') === undefined ? 'python3 is not installed'
     for (const [index, byWindow] of judge(crons, name, windows).entries()) {
       const cron = crons[index] ?? ''
       if (byWindow.flat().length === 0) {
-        await expect(parseCron(cron, name)).rejects.toThrow('a day that the calendar has')
+        await expect(parseCron(cron, name)).rejects.toThrow('a date that exists')
         continue
       }
       const nextDue = await parseCron(cron, name)

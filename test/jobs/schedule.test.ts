@@ -214,7 +214,11 @@ test.each([
 })
 
 test.each([
-  ['its own error', () => new Error('flush failed'), [expect.stringMatching(/threw while it stopped flush failed$/)]],
+  [
+    'its own error',
+    () => new Error('flush failed'),
+    [expect.stringMatching(/threw after its signal had aborted; the error is only logged flush failed$/)],
+  ],
   ["the signal's reason", (reason: unknown) => reason, []],
 ])(
   'a run that throws %s at a shutdown is interrupted, and only its own error is logged',

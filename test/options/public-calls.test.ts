@@ -251,7 +251,7 @@ describe.each(calls)('$heading', ({ name, run, option, wrong, needs, warnsOf = [
 
   test('names a mistyped option, itself and the right name', async () => {
     const slip = option.slice(0, 2) + option.slice(3)
-    const words = `${slip} of the options of ${name} is not known; did you mean ${option}?`
+    const words = `Unknown option ${slip} for ${name}. Did you mean ${option}?`
     await expectAnswer('name', { ...needs, [slip]: 1 }, slip, words)
   })
 
@@ -265,7 +265,9 @@ describe.each(calls)('$heading', ({ name, run, option, wrong, needs, warnsOf = [
       if (warnsOf.includes(mistake)) expect(await failureOf(() => run(given as never))).toBeUndefined()
       else await expectAnswer(mistake, given, 'options', name)
     }
-    expect(warnings).toEqual(warnsOf.length === 0 ? [] : [expect.stringContaining(`${name} goes on despite`)])
+    expect(warnings).toEqual(
+      warnsOf.length === 0 ? [] : [expect.stringContaining(`${name} continues, but fix its options`)],
+    )
   })
 
   if (wrong !== undefined) {
@@ -275,29 +277,41 @@ describe.each(calls)('$heading', ({ name, run, option, wrong, needs, warnsOf = [
 
 test.each<[string, () => unknown]>([
   [
-    'timeout of the options of fleet.describe is not known; did you mean timeoutMs?',
+    'Unknown option timeout for fleet.describe. Did you mean timeoutMs?',
     () => fleet.describe('a', { timeout: 1 } as never),
   ],
   [
-    'x of the options of client.depose is not known; there may be signal, timeoutMs, token',
+    'Unknown option x for client.depose. Allowed: signal, timeoutMs, token',
     () => client.depose('r', { x: 1 } as never),
   ],
-  ['did you mean kafka?', () => new CoordinationClient({ kafak: cluster } as never)],
+  ['Did you mean kafka?', () => new CoordinationClient({ kafak: cluster } as never)],
+  [
+    'Unknown option kafka.retry. Allowed: brokers, ssl, sasl, clientId, connectionTimeout',
+    () => new CoordinationClient({ kafka: { brokers: 'a:1', retry: {} } }),
+  ],
+  [
+    'leaseMs is "5000", wanted a whole number of milliseconds from 100 to 900000',
+    () => new CoordinationClient({ kafka: cluster, leaseMs: '5000' as never }),
+  ],
+  [
+    'leaseMs is 5000n, wanted a whole number of milliseconds from 100 to 900000',
+    () => new CoordinationClient({ kafka: cluster, leaseMs: 5000n as never }),
+  ],
   ['kafka is missing', () => new CoordinationClient({ brokers: 'a:1' } as never)],
   [
-    'of kafka is not known; did you mean clientId?',
+    'Unknown option kafka.clientID. Did you mean clientId?',
     () => new CoordinationClient({ kafka: { brokers: 'a:1', clientID: 'a' } }),
   ],
   [
-    'of decoders is not known; did you mean snappy?',
+    'Unknown option decoders.snapy. Did you mean snappy?',
     () => new CoordinationClient({ kafka: cluster, decoders: { snapy: ignore } as never }),
   ],
   [
-    'of durable is not known; did you mean idMs?',
+    'Unknown option durable.idms. Did you mean idMs?',
     () => fakeEntity({ name: 'a', durable: { ...durable, idms: 1 } as never }),
   ],
   [
-    'did you mean headers?',
+    'Did you mean headers?',
     () => leadership.send({ topic: 'orders', messages: [{ value: 'v', heders: {} } as never] }),
   ],
   ['monotonicNow is missing', () => new CoordinationClient({ kafka: cluster, runtime: {} as never })],
@@ -306,9 +320,9 @@ test.each<[string, () => unknown]>([
   ['token of the type bigint must read like', () => client.depose('r', { token: 5n as never })],
   ['options is undefined', () => cluster.rule(undefined as never, { do: 'drop' })],
   ['seed is 5', () => new ManualClock({ seed: 5n as never })],
-  ['options is a text', () => new CoordinationClient('Endpoint=sb://a/;SharedAccessKey=secret' as never)],
-  ['options is a text', () => new SchemaRegistry('http://registry/?token=secret' as never)],
-  ['client is a text', () => new LeaseStore({ client: 'password=secret' as never })],
+  ['options is a string', () => new CoordinationClient('Endpoint=sb://a/;SharedAccessKey=secret' as never)],
+  ['options is a string', () => new SchemaRegistry('http://registry/?token=secret' as never)],
+  ['client is a string', () => new LeaseStore({ client: 'password=secret' as never })],
   ['timeoutMs is 0', () => client.roles(Object.create({ timeoutMs: 0 }))],
 ])('refused with: %s', async (words, run) => {
   expect(await failureOf(run)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining(words) })
@@ -329,7 +343,7 @@ describe('what release 0.3.0 accepted', () => {
     [/^SchemaRegistry .*runtime is null/, () => new SchemaRegistry({ url, logger, runtime: null as never })],
     [/^process: cluster.rule .*when is null/, () => cluster.rule({ when: null as never }, { do: 'drop' }).remove()],
     [
-      /^process: kafka.sasl .*did you mean password\?/,
+      /^process: kafka.sasl .*Did you mean password\?/,
       () =>
         clientWith({
           kafka: { brokers: 'a:1', sasl: { mechanism: 'plain', username: 'u', password: 'p', pasword: 'p' } },
@@ -355,8 +369,8 @@ test('a table that lacks a key of the options does not compile, and would refuse
   const options: AskOptions = { timeoutMs: 1 }
   // @ts-expect-error: the table lacks timeoutMs.
   const short: OptionCheck<AskOptions> = optionChecker('ask', { signal: aSignal })
-  expect(() => short(options)).toThrow('timeoutMs of the options of ask is not known')
+  expect(() => short(options)).toThrow('Unknown option timeoutMs for ask')
   const narrow = optionChecker<Pick<AskOptions, 'signal'>>('ask', { signal: aSignal })
   // @ts-expect-error: the options have a key that the table's type lacks.
-  expect(() => narrow(options)).toThrow('timeoutMs of the options of ask is not known')
+  expect(() => narrow(options)).toThrow('Unknown option timeoutMs for ask')
 })

@@ -108,7 +108,7 @@ test('an error does not show the text of a record that is no JSON', async () => 
   stub.register('orders', jsonOrder, 'JSON')
   const shown = await stub.client().decode(Buffer.from('\0\0\0\0\x01secret')).catch(inspect)
   expect(shown).not.toContain('secret')
-  expect(shown).toContain('the value is no JSON')
+  expect(shown).toContain('the value is not valid JSON')
 })
 
 test("the application's Ajv compiles versions with one $id and one reference, and keeps its own schemas", async () => {

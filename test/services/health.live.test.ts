@@ -134,7 +134,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       const between = await until(client, (health) => health?.activity === 'between-terms')
       expect(between.isHealthy).toBe(true)
       const stuck = await until(client, (health) => health?.isHealthy === false)
-      expect(stuck.problem).toMatch('its work has not settled')
+      expect(stuck.problem).toMatch('its work still runs')
       settle()
       await until(client, (health) => health?.activity === 'leading')
       stop.abort()

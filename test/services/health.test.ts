@@ -88,7 +88,7 @@ describe('a standby', () => {
     await fail(1)
     expect(told()).toMatchObject({
       isHealthy: false,
-      problem: 'it has failed for 10001 ms without a step that succeeded',
+      problem: 'its election requests have failed for 10001 ms; see lastError. It keeps retrying',
       lastError: { message: 'no coordinator', msAgo: 1 },
     })
     campaign.succeeded()
@@ -101,7 +101,7 @@ describe('a standby', () => {
     expect(told()).toMatchObject({
       activity: 'stopped',
       isHealthy: false,
-      problem: 'nothing campaigns for the role any more',
+      problem: 'this process has left the election; see lastError, and call lead() or acquire() again',
       lastError: { code: 'SUPERSEDED', message: 'a later process' },
     })
     book.campaign(role, policy, nothingHeard)
@@ -128,7 +128,7 @@ describe('a leader', () => {
   test.each([
     [{ confirmedMsAgo: 5_000 }, undefined],
     [{ confirmedMsAgo: 5_001 }, 'no renewal was confirmed for 5001 ms, more than half its lease'],
-    [{ remainingMs: 0 }, 'its lease is not certain any more'],
+    [{ remainingMs: 0 }, 'its lease may have expired, because Kafka confirmed no renewal in time'],
   ])('with %o has the problem %s', (fields, problem) => {
     const { campaign, told } = begin()
     campaign.led(() => termOf(fields))
@@ -157,7 +157,7 @@ describe('a leader', () => {
     await runtime.advance(1)
     expect(told()).toMatchObject({
       isHealthy: false,
-      problem: 'its term ended 10001 ms ago and its work has not settled',
+      problem: 'its term ended 10001 ms ago, but its work still runs; stop the work when its signal aborts',
     })
     lead.settled(false)
     expect(told()).toMatchObject({ activity: 'stopped', isHealthy: false })

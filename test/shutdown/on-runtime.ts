@@ -130,6 +130,6 @@ export function testDrain(command: Command): void {
   test('such a handler that never responds is reported, and the exit code is 0', async () => {
     const child = await deserted('endless')
     expect((await child.ended).code).toBe(0)
-    expect(child.stderr).toContain('goes on without 1 of them')
+    expect(child.stderr).toContain('continues without 1 of them')
   })
 }

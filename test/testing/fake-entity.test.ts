@@ -39,9 +39,9 @@ test('one that is lost writes nothing more', async () => {
 })
 
 test.each([
-  [{ name: '/a' }, 'begins with a slash'],
+  [{ name: '/a' }, 'must not begin with a slash'],
   [{ name: 'a', fleet: 'b/c' }, 'slash'],
-  [{ name: 'a', role: 'b' }, 'role of the options of fakeEntity is not known'],
+  [{ name: 'a', role: 'b' }, 'Unknown option role for fakeEntity'],
 ])('%j is refused', (options, message) => {
   expect(() => fakeEntity(options)).toThrow(message)
 })

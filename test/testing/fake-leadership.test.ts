@@ -199,7 +199,7 @@ describe('a fake leadership', () => {
     [{ role: 'a', token: 5 }, 'token'],
     [{ role: 'a', partitions: 0 }, 'partitions is 0'],
     [{ role: 'a', remainingMs: 'x' }, 'remainingMs is "x"'],
-    [{ role: 'a', lease: 5 }, 'lease of the options of fakeLeadership is not known'],
+    [{ role: 'a', lease: 5 }, 'Unknown option lease for fakeLeadership'],
     [undefined, 'options is undefined'],
   ])('is refused for %j', (options, words) => {
     expect(() => fakeLeadership(options as never)).toThrow(words)

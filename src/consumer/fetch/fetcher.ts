@@ -140,7 +140,7 @@ export class Fetcher {
     if (this.#warnedGaps.get(nameOf(source)) === end) return
     this.#warnedGaps.set(nameOf(source), end)
     this.#warn(
-      `The server gives no records for the offsets ${fetchFrom.offset} to ${end - 1n} of ${nameOf(source)}, so reading goes on at ${end}. Compaction leaves such gaps. This server cannot say whether they are in tiered storage instead: if the topic is not compacted, read them again`,
+      `The server gives no records for the offsets ${fetchFrom.offset} to ${end - 1n} of ${nameOf(source)}, so reading continues at ${end}. Compaction leaves such gaps. This server cannot say whether they are in tiered storage instead: if the topic is not compacted, read them again`,
     )
   }
 

@@ -26,17 +26,17 @@ export function isOtherTopic(before: string | undefined, now: string | undefined
 /** Chooses so that no record that exists is skipped. Undefined: the reader can stay where it is. */
 export function changeOf({ offset, topicId }: ReadPosition, log: LogFacts): LogChange | undefined {
   const { start, end, cutAt } = log
-  if (isOtherTopic(topicId, log.topicId)) return { kind: 'replaced', to: start, why: 'the topic was made again' }
+  if (isOtherTopic(topicId, log.topicId)) return { kind: 'replaced', to: start, why: 'the topic was recreated' }
   if (offset < start) {
     return { kind: 'removed', to: start, why: `${start - offset} records were removed before they were read` }
   }
   if (cutAt !== undefined && cutAt < offset) {
     // biome-ignore lint/complexity/useMathMinMax: these are bigints.
-    return { kind: 'replaced', to: cutAt < start ? start : cutAt, why: 'a new leader lacks records that were read' }
+    return { kind: 'replaced', to: cutAt < start ? start : cutAt, why: 'a leader change truncated the partition' }
   }
-  if (offset > end) return { kind: 'replaced', to: start, why: 'the topic was made again, or has lost its end' }
+  if (offset > end) return { kind: 'replaced', to: start, why: 'the topic was recreated or truncated' }
   if (log.isLandmarkDisplaced === true) {
-    return { kind: 'replaced', to: start, why: 'the topic was made again, or has other records than were read' }
+    return { kind: 'replaced', to: start, why: 'the topic was recreated, or its records were replaced' }
   }
   return undefined
 }

@@ -127,7 +127,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
   const text = (field: string): string | undefined => {
     const value = fields[field]
     if (value === undefined || typeof value === 'string') return value
-    throw refusal(field, 'it is no text')
+    throw refusal(field, 'it is not a string')
   }
   const error = text('error')
   return {
@@ -148,7 +148,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
 
 function policyIn(document: Document): PolicyProgress {
   const { error, nextAt } = document.fields
-  if (typeof error !== 'string') throw document.refusal('policy', 'its error is no text')
+  if (typeof error !== 'string') throw document.refusal('policy', 'its error is not a string')
   return {
     step: integerIn(document, 'step', 1, Number.MAX_SAFE_INTEGER),
     error: errorTextOf(error),

@@ -66,7 +66,7 @@ export function decodeCallBatch(bytes: Uint8Array): CallBatch {
     }
   })
   const withdrawn = fields.withdrawn === undefined ? [] : listIn(document, 'withdrawn')
-  if (!withdrawn.every(isWithdrawal)) throw refusal('withdrawn', 'an entry is no list of a batch and an index')
+  if (!withdrawn.every(isWithdrawal)) throw refusal('withdrawn', 'an entry is not a list of a batch and an index')
   return { batch, calls, withdrawn }
 }
 
@@ -138,7 +138,7 @@ export function partReader(
 function listIn({ fields, refusal }: Document, field: string): readonly unknown[] {
   const list = fields[field]
   if (Array.isArray(list) && list.length <= maxBatchCalls) return list
-  throw refusal(field, `it is no list of at most ${maxBatchCalls} entries`)
+  throw refusal(field, `it is not a list of at most ${maxBatchCalls} entries`)
 }
 
 function isWithdrawal(entry: unknown): entry is Withdrawal {

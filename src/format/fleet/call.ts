@@ -180,7 +180,7 @@ function plainOutcomeIn(document: Document): CallOutcome {
 export function textIn({ fields, refusal }: Document, field: string): string {
   const value = fields[field]
   if (typeof value === 'string') return value
-  throw refusal(field, 'it is no text')
+  throw refusal(field, 'it is not a string')
 }
 
 function isTexts(value: unknown): value is Readonly<Record<string, string>> {

@@ -25,7 +25,7 @@ export function documentIn(thing: string, bytes: Uint8Array, newestVersion: numb
 export function integerIn({ fields, refusal }: Document, field: string, min: number, max: number): number {
   const value = fields[field]
   if (isWithin(value, min, max)) return value
-  throw refusal(field, `it is no whole number from ${min} to ${max}`)
+  throw refusal(field, `it is not a whole number from ${min} to ${max}`)
 }
 
 export function isWithin(value: unknown, min: number, max: number): value is number {

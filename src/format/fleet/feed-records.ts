@@ -57,7 +57,7 @@ export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedSource
       partitions: integerIn(document, 'partitions', 1, maxInt32),
     }
   const { groupId } = document.fields
-  if (typeof groupId !== 'string') throw document.refusal('groupId', 'it is no text')
+  if (typeof groupId !== 'string') throw document.refusal('groupId', 'it is not a string')
   return { kind: 'source', topic, groupId }
 }
 

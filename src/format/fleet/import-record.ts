@@ -35,7 +35,7 @@ export function encodeImportRecord({ file, partitions, isDone, origin }: ImportR
 export function decodeImportRecord(bytes: Uint8Array): ImportRecord {
   const document = documentIn('import', bytes)
   const { file, isDone, origin } = document.fields
-  if (typeof file !== 'string') throw document.refusal('file', 'it is no text')
+  if (typeof file !== 'string') throw document.refusal('file', 'it is not a string')
   if (typeof isDone !== 'boolean') throw document.refusal('isDone', 'it is neither true nor false')
   return {
     file,

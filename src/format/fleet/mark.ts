@@ -33,11 +33,14 @@ export function encodeMark({ topicId, offset, dueAt, except }: Mark): string {
 export function decodeMark(bytes: Uint8Array): Mark {
   const document = documentIn('mark', bytes)
   const { topicId, except } = document.fields
-  if (typeof topicId !== 'string') throw document.refusal('topicId', 'it is no text')
+  if (typeof topicId !== 'string') throw document.refusal('topicId', 'it is not a string')
   const offset = integerIn(document, 'offset', 0, Number.MAX_SAFE_INTEGER)
   const dueAt = integerIn(document, 'dueAt', 0, Number.MAX_SAFE_INTEGER)
   if (!Array.isArray(except) || except.length > maxExceptions || !except.every((one) => isWithin(one, 0, offset - 1))) {
-    throw document.refusal('except', `it is no list of at most ${maxExceptions} offsets below the mark`)
+    throw document.refusal(
+      'except',
+      `it is not a list of at most ${maxExceptions} offsets below the deduplication watermark`,
+    )
   }
   return { topicId, offset, dueAt, except }
 }

@@ -29,12 +29,7 @@ export type EntityName = string & { readonly [entityBrand]: true }
 
 /** Leaves room for a slash and a member of one byte. */
 const maxFleetBytes = maxNameBytes - 2
-const fleetRule: NameRule = {
-  thing: 'fleet name',
-  option: 'fleet',
-  maxBytes: maxFleetBytes,
-  more: () => ' without a slash',
-}
+const fleetRule: NameRule = { thing: 'fleet name', option: 'fleet', maxBytes: maxFleetBytes }
 
 /**
  * `text` as the name of a fleet.
@@ -56,7 +51,7 @@ export function parseEntityName(fleet: FleetName, text: string): EntityName {
   if (typeof text === 'string' && text.length <= maxBytesIn(fleet) && usualName.test(text)) return text as EntityName
   const rule = ruleInFleet(fleet, 'entity name', 'entity', typeof text === 'string')
   nameBytes(rule, text)
-  if (text.startsWith('/')) throw nameError(rule, `${shown(text)} begins with a slash, which is reserved`)
+  if (text.startsWith('/')) throw nameError(rule, `${shown(text)} must not begin with a slash`)
   return text as EntityName
 }
 
@@ -100,7 +95,7 @@ export function entityRole(fleet: FleetName, entity: EntityName): Role {
 /** The bytes of a fleet's name. Throws `CONFIG` for a text that is none. */
 export function fleetBytes(fleet: string): Uint8Array {
   const bytes = nameBytes(fleetRule, fleet)
-  if (fleet.includes('/')) throw nameError(fleetRule, `${shown(fleet)} has a slash, which ends a fleet's name`)
+  if (fleet.includes('/')) throw nameError(fleetRule, `${shown(fleet)} must not contain a slash`)
   return bytes
 }
 
@@ -129,7 +124,7 @@ export function readEntity(reader: ByteReader, field: string, fleet: FleetName):
 }
 
 function ruleInFleet(fleet: FleetName, thing: string, option: string, isInput = false): NameRule {
-  const more = (): string => `, because the name and ${shown(`${fleet}/`)} have ${maxNameBytes} together`
+  const more = (): string => ` (${maxNameBytes} minus the prefix ${shown(`${fleet}/`)})`
   return { thing, option, maxBytes: maxBytesIn(fleet), isInput, more }
 }
 

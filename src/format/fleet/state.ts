@@ -201,7 +201,7 @@ function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): str
 }
 
 function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly StoredId[] {
-  if (!Array.isArray(ids)) throw refusal('ids', 'it is no list')
+  if (!Array.isArray(ids)) throw refusal('ids', 'it is not a list')
   const isDigest = (digest: unknown): boolean => digest === null || typeof digest === 'string'
   const digests = fingerprints === undefined ? [] : fingerprints
   if (
@@ -209,12 +209,12 @@ function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly S
     !digests.every(isDigest) ||
     (digests === fingerprints && digests.length !== ids.length)
   ) {
-    throw refusal('fingerprints', 'it is no list with a text or null for each id')
+    throw refusal('fingerprints', 'it is not a list with a text or null for each id')
   }
   return ids.map((entry: unknown, index) => {
     const [id, ageMs, answer]: readonly unknown[] = Array.isArray(entry) ? entry : []
     if (typeof id !== 'string' || !isWithin(ageMs, 0, Number.MAX_SAFE_INTEGER)) {
-      throw refusal('ids', 'an entry is no list of an id and its age')
+      throw refusal('ids', 'an entry is not a list of an id and its age')
     }
     try {
       return { id, ageMs, answer: JSON.stringify(answer), digest: digests[index] ?? undefined }
@@ -229,7 +229,7 @@ function clocksIn({ fields: { clocks }, refusal }: Document): Pick<StoredIds, 'c
   const [member, broker]: readonly unknown[] = Array.isArray(clocks) ? clocks : []
   const isTime = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
   if (isTime(member) && isTime(broker)) return { clocks: { member, broker } }
-  throw refusal('clocks', 'it is no list of two times')
+  throw refusal('clocks', 'it is not a list of two times')
 }
 
 /** A summary that cannot be read counts as none, because it only saves work. */

@@ -46,10 +46,10 @@ export function flagField(isSet: boolean): Uint8Array | undefined {
 export function textField(option: string, text: string | undefined): Uint8Array | undefined {
   if (text === undefined) return undefined
   const refuse = (why: string): Error => {
-    const message = `${option} ${shown(text)} ${why}; use at most ${maxTextBytes} bytes of well-formed text`
+    const message = `${option} ${shown(text)} ${why}; use at most ${maxTextBytes} bytes of valid Unicode`
     return coordinationError('CONFIG', message, { option })
   }
-  if (!isWellFormed(text)) throw refuse('has a lone surrogate, which UTF-8 cannot hold')
+  if (!isWellFormed(text)) throw refuse('has a lone surrogate, which UTF-8 cannot encode')
   const bytes = utf8(text)
   if (bytes.byteLength > maxTextBytes) throw refuse(`is ${bytes.byteLength} bytes long`)
   return bytes
@@ -79,7 +79,7 @@ export function offsetField(option: string, offset: bigint): Uint8Array {
 /** The offset as it is. Throws `CONFIG` for a negative one. */
 export function checkedOffset(option: string, offset: bigint): bigint {
   if (offset >= 0n) return offset
-  throw coordinationError('CONFIG', `${option} ${offset} is no offset; use one from 0 on`, { option })
+  throw coordinationError('CONFIG', `${option} ${offset} is not an offset; use 0 or more`, { option })
 }
 
 /** The value as it is. Throws `CONFIG` unless it is an integer in the range. */

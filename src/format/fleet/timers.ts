@@ -99,12 +99,12 @@ function dueAtOfSoleTimer(bytes: Uint8Array): number | undefined {
 
 /** Checks the decoded JSON list of a record. @throws the result of `refusal` */
 function timersIn(list: unknown, refusal: (why: string) => Error): readonly StoredTimer[] {
-  if (!Array.isArray(list) || list.length > maxTimers) throw refusal(`it is no list of at most ${maxTimers} timers`)
+  if (!Array.isArray(list) || list.length > maxTimers) throw refusal(`it is not a list of at most ${maxTimers} timers`)
   const timers: StoredTimer[] = []
   for (const entry of list) {
     const [dueAt, name, id, body]: readonly unknown[] = Array.isArray(entry) ? entry : []
     if (!isWithin(dueAt, 0, latestDueAt) || !isTimerName(name) || !isMessageId(id) || body === undefined) {
-      throw refusal('an entry is no list of a time, a name, an id and a body')
+      throw refusal('an entry is not a list of a time, a name, an id and a body')
     }
     if (timers.some((other) => other.dueAt > dueAt || other.name === name || other.id === id)) {
       throw refusal('the timers are not in the order of their times, or two have the same name or id')

@@ -80,10 +80,10 @@ const runTags = ['began_at', 'ended_at', 'last_due_at', 'reason'] as const
 /** @throws `CONFIG` for a text that does not fit. */
 export function encodeNoteRow(row: NoteRow): Uint8Array {
   const refuse = (why: string): Error =>
-    coordinationError('CONFIG', `The note ${why}; use at most ${maxNoteBytes} bytes of well-formed text`, {
+    coordinationError('CONFIG', `The note ${why}; use at most ${maxNoteBytes} bytes of valid Unicode`, {
       option: 'text',
     })
-  if (!isWellFormed(row.text)) throw refuse('has a lone surrogate, which UTF-8 cannot hold')
+  if (!isWellFormed(row.text)) throw refuse('has a lone surrogate, which UTF-8 cannot encode')
   const text = utf8(row.text)
   if (text.byteLength > maxNoteBytes) throw refuse(`is ${text.byteLength} bytes long`)
   return encodeRow(row, [int32Field(text.byteLength), text], [])

@@ -129,7 +129,10 @@ export class Swaps {
       } catch (err) {
         pauseMs = patienceMs
         if (!signal.aborted)
-          diagnostics.warn({ err }, 'The lease store waits for an open transaction that it could not abort')
+          diagnostics.warn(
+            { err },
+            'The lease store waits for an open transaction that it could not abort; trying again',
+          )
       }
     }
   }

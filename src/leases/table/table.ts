@@ -82,7 +82,7 @@ export class StoreTable {
     decide: RowDecision,
   ): Promise<bigint | undefined> {
     if (this.#changes >= maxChanges) {
-      throw retriableError(`${maxChanges} changes of leases wait already; try again later`)
+      throw retriableError(`${maxChanges} lease changes are already queued; try again later`)
     }
     const name = rowName(key)
     const run = () => this.#repeat(deadline, () => this.#decideAndSwap(key, author, deadline, decide))

@@ -129,7 +129,9 @@ export class StoreWriter {
       const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, deadline, () => deadline)
       if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
       if (minted.kind === 'failed')
-        throw new OperatingFailure(`'${id}' was not minted: ${String(minted.cause)}`, { cause: minted.cause })
+        throw new OperatingFailure(`InitProducerId failed for the transactional id '${id}': ${String(minted.cause)}`, {
+          cause: minted.cause,
+        })
       throw new OperatingFailure(
         `The transactional id '${id}' is busy; try again, and give each process its own memberId`,
       )

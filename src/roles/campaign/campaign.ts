@@ -173,7 +173,7 @@ export class Campaign {
       case 'hold':
       case 'wait': {
         if (this.#isOnePass && state !== undefined && this.#isKnownToBeLed(state)) return undefined
-        if (state === undefined) this.#throwIfOverdue('its log is being read again')
+        if (state === undefined) this.#throwIfOverdue('the coordination topic is being reloaded')
         else this.#health.waits()
         if (this.#isLeaseLive()) this.#outage.clear()
         if (evaluation.reregister) await this.#untilRegistered(this.#register())

@@ -121,7 +121,7 @@ export class Campaigns {
       if (onePass) return undefined
       throw coordinationError(
         'CONFIG',
-        `This client campaigns for '${role}' already, or leads it; wait for that to end, or use a second client`,
+        `This client already leads '${role}' or waits to lead it; let that call end first, or use a second client`,
         { option: 'role' },
       )
     }
@@ -282,7 +282,7 @@ function withStallAlert(
       const seconds = Math.round(stalledForMs / 1_000)
       const problem =
         fleet === undefined
-          ? `Role '${role}' could not be led or waited for`
+          ? `This process could not take part in the election for '${role}'`
           : `This process could not get its lease as a member of '${fleet}'`
       diagnostics.alert({ role }, `${problem} in ${seconds} s: ${reason}; trying again`)
     },

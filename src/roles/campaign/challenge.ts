@@ -188,7 +188,7 @@ export class Challenge {
       const [described, read] = await Promise.allSettled([turn.describeTransaction(deadline), reading])
       if (read.status === 'rejected') throw read.reason
       if (described.status === 'rejected') throw described.reason
-      if (read.value === undefined) return { kind: 'over', reason: 'the registration takes long' }
+      if (read.value === undefined) return { kind: 'over', reason: 'joining the queue took too long' }
       const lookup = described.value
       const { begunAt, end, transactionVersion } = read.value
       isRead = true
@@ -213,7 +213,10 @@ export class Challenge {
       }
       if (!isFresh(ages, fastestBefore, this.#policy)) {
         if (now >= deadline.expiresAt)
-          return { kind: 'failed', cause: new LookupFailure('No lookup was answered fast enough', undefined) }
+          return {
+            kind: 'failed',
+            cause: new LookupFailure('The transaction coordinator answered too slowly for a safe takeover', undefined),
+          }
         readAgain()
         continue
       }
@@ -236,7 +239,11 @@ export class Challenge {
         this.#stranger = judgement.memory
         if (judgement.verdict === 'wait') {
           const pair = `${lookup.producerId}:${lookup.producerEpoch}`
-          return { kind: 'wait', until: judgement.until, reason: `somebody minted ${pair} just now (${lookup.state})` }
+          return {
+            kind: 'wait',
+            until: judgement.until,
+            reason: `another member has just taken the token ${pair} (${lookup.state})`,
+          }
         }
       }
       if (lookup.found && state.lease === undefined && !wasSoughtElsewhere) {
@@ -264,7 +271,8 @@ export class Challenge {
       if ((minted.kind === 'busy' || minted.kind === 'overtaken') && this.#view.mustYield(beganAt)) return yielded
       if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
       if (minted.kind === 'failed') return minted
-      if (minted.kind === 'overtaken') return { kind: 'over', reason: 'somebody else minted at the same time' }
+      if (minted.kind === 'overtaken')
+        return { kind: 'over', reason: 'another member tried to take over at the same time' }
       const { pair } = minted
       if (evaluation.by === 'head-start') this.#headStartMints += 1
       const mintedAt = runtime.monotonicNow()
@@ -307,7 +315,7 @@ export class Challenge {
     }
     const state = this.#log.stateOf(role)
     if (state === undefined) {
-      const message = `The log of '${role}' is being read again`
+      const message = `The state of '${role}' is being reloaded from the coordination topic; try again`
       return { kind: 'failed', cause: retriableError(message) }
     }
     const swept = sweepOf(state, self, {
@@ -369,7 +377,7 @@ export class Challenge {
       if (error instanceof TransactionFailure) {
         if (error.reason.kind === 'fenced') {
           if (this.#view.mustYield(succession.beganAt)) return yielded
-          return { kind: 'over', reason: 'somebody else minted before the first lease' }
+          return { kind: 'over', reason: 'another member took over before the first lease was written' }
         }
         if (error.reason.kind === 'commit-unknown') return { kind: 'failed', cause: error }
       }

@@ -65,11 +65,14 @@ export class Leads {
           thrown = error
           health.workThrew(error, leaseMs)
           if (!retriesWork) return
-          const message = `The work of role '${role}' threw; the role was resigned, and will be led again`
+          const message = `The work of role '${role}' threw; this process has resigned, and rejoins the election by itself`
           diagnostics.alert({ role, err: error }, message)
         },
         workThrewLate: (error) =>
-          diagnostics.warn({ role, err: error }, `The work of role '${role}' threw while it stopped`),
+          diagnostics.warn(
+            { role, err: error },
+            `The work of role '${role}' threw after its signal had aborted; the error is only logged`,
+          ),
       },
       run,
       { signal, abandoned: lead.abandoned.signal, retriesWork },

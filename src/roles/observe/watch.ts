@@ -190,7 +190,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const check = (error: unknown, attempt: number): void => {
       signal.throwIfAborted()
       if (isPermanent(error) || !isOperatingFailure(error)) throw error
-      if (attempt === 0) diagnostics.warn({ err: error }, 'a watch waits for the cluster')
+      if (attempt === 0) diagnostics.warn({ err: error }, 'watch() could not read from Kafka; trying again')
     }
     signal.throwIfAborted()
     return await retry(runtime, untilAborted(signal), { check }, () =>

@@ -70,7 +70,10 @@ export async function mintUntilAnswered(
       const stuck = stuckError(services, role, lookup, busySince)
       if (stuck?.code === 'WEDGED') throw stuck
       if (isPast(runtime, deadline)) {
-        throw stuck ?? new LookupFailure(`The last transaction of '${role}' is being finished`, undefined)
+        throw (
+          stuck ??
+          new LookupFailure(`Kafka is still completing the last transaction of '${role}'; try again`, undefined)
+        )
       }
       delayMs = concurrentTransactionsDelayMs(busy++)
     }
@@ -125,7 +128,7 @@ export async function vacateDeposed(
   await log.readToEnd(role, deadline)
   const state = log.stateOf(role)
   if (state === undefined) {
-    throw retriableError(`The log of '${role}' is being read again`)
+    throw retriableError(`The state of '${role}' is being reloaded from the coordination topic; try again`)
   }
   const member = holderOf(state)?.member
   try {

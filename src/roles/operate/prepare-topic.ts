@@ -200,7 +200,7 @@ async function pad(
       const { topic, partition } = lengthening
       throw coordinationError(
         'CONFIG',
-        `aboveTerm ${aboveTerm} would take ${missing} records in partition ${partition} of '${topic}', and at most ${maxPaddingRecords} are written; lead under a new role name instead, whose terms begin anew`,
+        `aboveTerm ${aboveTerm} would take ${missing} records in partition ${partition} of '${topic}', and at most ${maxPaddingRecords} are written; lead under a new role name instead, whose terms start over`,
         { option: 'aboveTerm' },
       )
     }

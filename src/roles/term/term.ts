@@ -310,7 +310,7 @@ export class Term {
       sealed = await seal(this.#services, this.#won, deadline).finally(() => this.#wedge.stop())
     } catch (error) {
       this.#state.noteFailure(error)
-      this.#state.endInDoubt('the seal of its resignation was not answered', error)
+      this.#state.endInDoubt('Kafka did not confirm its resignation', error)
       return 'already-ended'
     }
     if (sealed === undefined) {
@@ -320,7 +320,8 @@ export class Term {
     this.#state.end(resignedError(this.#state.details))
     await vacateSealed(this.#services, this.#won, sealed, deadline).catch((error: unknown) => {
       // The token is dead all the same. The next member waits until the lease has expired.
-      const message = 'the tombstone of a resignation was not confirmed'
+      const message =
+        'The term has ended, but Kafka did not confirm that the lease was deleted; the next leader may wait until it expires'
       this.#services.diagnostics.warn({ ...this.#state.fields, err: error }, message)
     })
     return 'resigned'

@@ -257,7 +257,7 @@ describe("the group's offset", () => {
 
   test.each([
     { offset: 500n, start: 1_000n, end: 1_010, words: '500 records were removed' },
-    { offset: 5_000n, start: 0n, end: 10, words: 'the topic was made again' },
+    { offset: 5_000n, start: 0n, end: 10, words: 'the topic was recreated' },
   ])(
     '$offset outside the log is reported and replaced at once (criteo/kafka-sharp#27)',
     async ({ offset, start, end, words }) => {
@@ -288,7 +288,7 @@ describe("the group's offset", () => {
     expect(copied()).toEqual(numbers(7))
   })
 
-  test('goes back to the cut when a new leader lacks records that were read', async () => {
+  test('goes back to the cut when a leader change truncated the partition', async () => {
     createTopics(1)
     write(0, numbers(5))
     const a = lead('a', 1, copy)
@@ -301,7 +301,7 @@ describe("the group's offset", () => {
     })
     await until(() => copied().length > 5)
     expect(copied().slice(5)).toEqual(['3', '4'])
-    expect(a.warnings.join()).toContain('a new leader lacks records that were read. Reading goes on at 3')
+    expect(a.warnings.join()).toContain('a leader change truncated the partition. Reading continues at 3')
   })
 
   test('may lie in a hole, and a partition may be empty (kafka4beam/brod#263)', async () => {
@@ -374,7 +374,9 @@ describe('reading waits, and says why,', () => {
     await clock.advance(10_000)
     write(0, ['0'])
     await clock.advance(6_000)
-    expect(a.warnings.filter((warning) => warning.includes("consumers of the group 'billing' run"))).toHaveLength(1)
+    expect(
+      a.warnings.filter((warning) => warning.includes("other consumers are active in the group 'billing'")),
+    ).toHaveLength(1)
     expect(copied()).toEqual([])
     await ask({ api: 'LeaveGroup', ...group, memberId })
     await until(() => copied().length === 1)
@@ -415,7 +417,7 @@ test.each<[string, string | string[], object]>([
   ['topics is an empty list', [], group],
   ['topic is "a b"', 'a b', group],
   ['groupId is undefined', 'in', {}],
-  ['fromBeginning of', 'in', { ...group, fromBeginning: true }],
+  ['Unknown option fromBeginning for shard.read', 'in', { ...group, fromBeginning: true }],
 ])('a bad argument of read ends lead: %s', async (words, topics, options) => {
   const { led } = lead('a', 1, collect([], topics, options as typeof group))
   expect(await failure(led)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining(words) })

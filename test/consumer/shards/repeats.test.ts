@@ -48,7 +48,7 @@ test.each([true, false])(
         .map(Number)
         .filter((number) => number < 1_000),
     ).toEqual(numbers(500).map(Number))
-    expect(a.warnings.join()).toContain('made again')
+    expect(a.warnings.join()).toContain('was recreated')
   },
 )
 

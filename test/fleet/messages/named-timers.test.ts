@@ -311,7 +311,7 @@ describe('a fake entity', () => {
     [{ at: now, afterMs: 1 }, 'when', 'either'],
     [undefined, 'when', 'third argument'],
     [1_000, 'when', '1000'],
-    [{ afterMs: 1, every: 5 }, 'every', 'not known'],
+    [{ afterMs: 1, every: 5 }, 'every', 'Unknown option every'],
   ])('refuses the time %o', async (when, option, text) => {
     const call = fake().update((_, turn) => turn.setTimer('bill', 1, when as TimerOptions))
     await expect(call).rejects.toMatchObject({ code: 'CONFIG', option, message: expect.stringContaining(text) })

@@ -143,7 +143,7 @@ test('refuses what cannot be done, and writes nothing', async () => {
   await refuses(operator.drain('on'), "no member 'on'")
   await refuses(operator.cancelDrain('on'), "no member 'on'")
   await refuses(operator.drain('one', { forGood: 'no' as never }), 'forGood is "no"')
-  await refuses(operator.move('t0', 'two' as never), 'options is a text')
+  await refuses(operator.move('t0', 'two' as never), 'options is a string')
   await refuses(operator.setWeight('one', 0), 'weight is 0')
   await refuses(operator.drain('m'.repeat(245), { forGood: true }), '241')
   await refuses(operator.drain(undefined as never), 'member id')

@@ -201,7 +201,7 @@ describe('lead', () => {
     ['from 1 to 10000', ['other', 1e9, idle]],
     ['topic or set', ['', 1, idle]],
     ['work is undefined', ['other', 1]],
-    ['singal of', ['other', 1, idle, { singal: 1 }]],
+    ['Unknown option singal', ['other', 1, idle, { singal: 1 }]],
     ["leads the set 'set' already", ['set', 1, idle]],
   ])('refuses bad arguments: %s', async (words, given) => {
     const { fleet } = lead('a', 1, idle)

@@ -27,7 +27,7 @@ function stories(brokers: () => readonly string[]): void {
     await underLoad(pipeline, async (flows) => {
       await flows()
       const members = [pipeline.lead(), pipeline.lead()]
-      await pipeline.warned(/consumers of the group .* run/)
+      await pipeline.warned(/other consumers are active in the group/)
       await consumer.disconnect()
       for (let pod = 0; pod < rounds(2, 10); pod++) {
         members.push(pipeline.lead())

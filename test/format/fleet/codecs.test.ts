@@ -277,7 +277,7 @@ describe('encoders refuse what no decoder would read', () => {
   const node = parseMemberId('node-1')
 
   it.each<[string, () => unknown, string, string]>([
-    ['a session below 0', () => encodeMemberRow({ ...member, session: -1n }), 'session', 'session -1 is no offset'],
+    ['a session below 0', () => encodeMemberRow({ ...member, session: -1n }), 'session', 'session -1 is not an offset'],
     ['a weight of 0', () => encodeMemberRow({ ...member, weight: 0 }), 'weight', 'weight 0 is out of range; use 0.001'],
     ['no number', () => encodeMemberRow({ ...member, weight: Number.NaN }), 'weight', 'weight NaN is out of range'],
     ['a high level', () => encodeMemberRow({ ...member, protocolLevel: 32768 }), 'protocolLevel', 'from 0 to 32767'],
@@ -307,10 +307,10 @@ describe('encoders refuse what no decoder would read', () => {
       'an owner without a session',
       () => encodeEntityRow({ ...entity, owner: { member: node, session: -1n } }),
       'session',
-      'session -1 is no offset',
+      'session -1 is not an offset',
     ],
     ['a time above int64', () => encodeEntityRow({ ...entity, since: 2n ** 63n }), 'since', 'signed 64-bit'],
-    ['a term below 0', () => encodeEntityRow({ ...entity, term: -1n }), 'term', 'term -1 is no offset'],
+    ['a term below 0', () => encodeEntityRow({ ...entity, term: -1n }), 'term', 'term -1 is not an offset'],
     [
       'a note that is no text',
       () => encodeEntityRow({ ...entity, note: '\ud83d' }),

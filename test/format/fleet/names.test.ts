@@ -24,22 +24,16 @@ describe("a fleet's name", () => {
   })
 
   it.each([
-    ['', 'fleet name "" is 0 bytes long; use 1 to 247 bytes of well-formed text without a slash'],
-    [
-      'a/b',
-      'fleet name "a/b" has a slash, which ends a fleet\'s name; use 1 to 247 bytes of well-formed text without a slash',
-    ],
-    [
-      'n'.repeat(248),
-      `fleet name "${'n'.repeat(248)}" is 248 bytes long; use 1 to 247 bytes of well-formed text without a slash`,
-    ],
+    ['', 'fleet name must not be empty'],
+    ['a/b', 'fleet name "a/b" must not contain a slash'],
+    ['n'.repeat(248), `fleet name "${'n'.repeat(248)}" is 248 bytes long; the limit is 247`],
   ])('may not be %j', (text, message) => {
     expect(refusal(() => parseFleetName(text))).toStrictEqual({ option: 'fleet', message })
   })
 })
 
 describe("an entity's name", () => {
-  const limit = 'use 1 to 242 bytes of well-formed text, because the name and "orders/" have 249 together'
+  const limit = 'the limit is 242 (249 minus the prefix "orders/")'
 
   it('is taken as it is: seven names are seven keys', () => {
     const names = ['a b', 'a/b', 'a%2Fb', 'a?b#c', 'A', 'a', 'ä']
@@ -50,10 +44,11 @@ describe("an entity's name", () => {
   })
 
   it.each([
-    ['', `entity name "" is 0 bytes long; ${limit}`],
-    ['/a', `entity name "/a" begins with a slash, which is reserved; ${limit}`],
+    ['', 'entity name must not be empty'],
+    [undefined as never, 'entity name must be a string, but is undefined'],
+    ['/a', 'entity name "/a" must not begin with a slash'],
     ['ä'.repeat(122), `entity name "${'ä'.repeat(122)}" is 244 bytes long; ${limit}`],
-    ['\ud83d', `entity name "\\ud83d" has a lone surrogate, which UTF-8 cannot hold; ${limit}`],
+    ['\ud83d', `entity name "\\ud83d" must be valid Unicode, but has a lone surrogate`],
   ])('may not be %j', (text, message) => {
     expect(refusal(() => parseEntityName(orders, text))).toStrictEqual({ option: 'entity', message })
   })
@@ -61,7 +56,7 @@ describe("an entity's name", () => {
   it('has as many bytes as its fleet leaves', () => {
     const longest = parseFleetName('n'.repeat(247))
     expect(entityRole(longest, parseEntityName(longest, 'a'))).toBe(`${longest}/a`)
-    expect(refusal(() => parseEntityName(longest, 'ab')).message).toContain('use 1 to 1 bytes')
+    expect(refusal(() => parseEntityName(longest, 'ab')).message).toContain('the limit is 1 (')
     expect(entityRole(orders, parseEntityName(orders, 'e'.repeat(242)))).toHaveLength(249)
   })
 })
@@ -90,7 +85,7 @@ describe("a member's role", () => {
     const member = parseMemberId('m'.repeat(243))
     expect(refusal(() => memberRole(orders, member))).toStrictEqual({
       option: 'memberId',
-      message: `member id "${member}" is 243 bytes long; use 1 to 242 bytes of well-formed text, because the name and "orders/" have 249 together`,
+      message: `member id "${member}" is 243 bytes long; the limit is 242 (249 minus the prefix "orders/")`,
     })
     const fleet: FleetName = orders
     expect(refusal(() => encodeFleetKey({ kind: 'member', fleet, member })).option).toBe('memberId')

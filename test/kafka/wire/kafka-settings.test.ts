@@ -50,10 +50,7 @@ test.each<[object, string]>([
   [{ brokers: 'SASL_SSL://a:1' }, 'needs kafka.sasl'],
   [{ brokers: 'SASL_SSL://a:1', ssl: false, sasl }, 'needs kafka.ssl'],
   [{ brokers: 'PLAINTEXT://a:1', sasl }, 'contradicts kafka.sasl'],
-  [
-    { 'bootstrap.servers': brokers },
-    'bootstrap.servers of the options of kafka is not known; there may be brokers, ssl, sasl',
-  ],
+  [{ 'bootstrap.servers': brokers }, 'Unknown option kafka.bootstrap.servers. Allowed: brokers, ssl, sasl'],
   [{ bootstrapBrokers: [brokers] }, "write brokers: ['host:9092']"],
   [{ kafkaJS: { brokers, sasl } }, 'give its content as kafka itself'],
   [{ brokers, 'sasl.password': secret }, 'write sasl: { mechanism, username, password }'],

@@ -63,7 +63,7 @@ test('without it each replica stops campaigning, and its health says so', async 
         {
           role: 'pump',
           activity: 'stopped',
-          problem: 'nothing campaigns for the role any more',
+          problem: 'this process has left the election; see lastError, and call lead() or acquire() again',
           lastError: { message: 'the database is away' },
         },
       ],
@@ -96,7 +96,7 @@ test('a program without a logger hears of each throw that is tried again', async
   await clock.advance(50)
   expect(warnings).toEqual([
     [
-      "The work of role 'pump' threw; the role was resigned, and will be led again",
+      "The work of role 'pump' threw; this process has resigned, and rejoins the election by itself",
       { type: 'MandateWarning', detail: expect.stringContaining('the database is away') },
     ],
   ])

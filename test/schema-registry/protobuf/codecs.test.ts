@@ -53,7 +53,7 @@ test('a codec has the types of the generated code, for send and for durable stat
 
 test.each([
   [{}, 'UNSUPPORTED', '{ protobuf: Order }'],
-  [{ protobuf: tsProto.Order }, 'CONFIG', 'does not tell its name'],
+  [{ protobuf: tsProto.Order }, 'CONFIG', 'has no message name'],
   [{ protobuf: OrderSchema }, 'CONFIG', 'toBinary and fromBinary'],
   [{ messageName: 'shop.Order' }, 'CONFIG', 'protobuf is missing'],
   [{ protobuf: raw, messageName: 'Order' }, 'CONFIG', 'shop.Order, shop.Order.Gift, shop.Order.Line, shop.Refund)'],

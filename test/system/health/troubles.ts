@@ -144,7 +144,7 @@ export const troubles: readonly Trouble[] = [
   ...(['silence', 'cut'] as const).flatMap((how) => [
     blindGateway(how),
     network(how, memberIds, /lease of this member has expired/),
-    network(how, ['leader', 'job'], /has failed for|has not answered|lease expired/),
+    network(how, ['leader', 'job'], /requests have failed for|has not answered|lease expired/),
     network(how, ['store'], /heartbeat of 'workers' have failed/),
   ]),
   refusal(

@@ -55,7 +55,7 @@ describe.each(ways)('a request that %s', (_, without) => {
     const { values } = follow(leadership.read('in', { ...group, from: 'earliest' }))
     await clock.advance(25_000)
     expect(values).toEqual(numbers(3))
-    expect(like(warnings, /has consumers could not be checked.*DescribeGroups/)).toHaveLength(1)
+    expect(like(warnings, /Could not check whether .* has other consumers.*DescribeGroups/)).toHaveLength(1)
   })
 
   test.each(['ConsumerGroupDescribe', 'StreamsGroupDescribe', 'ListGroups'] as const)(

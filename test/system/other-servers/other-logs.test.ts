@@ -61,7 +61,7 @@ describe.each(numbers(rounds(4, 100), 1).map(Number))('seed %i', (seed) => {
       fill(['999'], random)
       await until(() => values.includes('999'))
       expect(values).toEqual([...before, ...after, '999'])
-      expect(warnings.join()).toContain('made again')
+      expect(warnings.join()).toContain('was recreated')
     })
 
     test('is read from its start by the next leader', async () => {
@@ -72,7 +72,7 @@ describe.each(numbers(rounds(4, 100), 1).map(Number))('seed %i', (seed) => {
       fill(after, random)
       const { values, warnings } = await copyToEnd('b')
       expect(values).toEqual(after)
-      expect(warnings.join()).toContain('made again')
+      expect(warnings.join()).toContain('was recreated')
     })
   })
 

@@ -111,7 +111,7 @@ describeWithKafka('the profile of Redpanda', kind, (cluster) => {
       if (state === 'is down') pipeline.lead()
       await eventually(async () => (await pipeline.copied()).includes(String(99 + length)))
       expect(await pipeline.copied()).toEqual([...numbers(10), ...numbers(length, 100)])
-      expect(pipeline.warnings.join()).toContain('made again')
+      expect(pipeline.warnings.join()).toContain('was recreated')
     })
   })
 })

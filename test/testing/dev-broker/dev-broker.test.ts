@@ -81,9 +81,9 @@ describe('startDevBroker', () => {
   test.each([
     [
       { host: '0.0.0.0' },
-      'host: host of the options of startDevBroker is not known; there may be cluster, port, brokers, transactionVersion, logger; a dev broker has no passwords',
+      'host: Unknown option host for startDevBroker. Allowed: cluster, port, brokers, transactionVersion, logger; a dev broker has no passwords',
     ],
-    [{ ports: 1 }, 'ports: ports of the options of startDevBroker is not known; did you mean port?'],
+    [{ ports: 1 }, 'ports: Unknown option ports for startDevBroker. Did you mean port?'],
     [{ brokers: 0 }, 'brokers: brokers is 0, wanted a whole number from 1 to 9'],
     [{ brokers: 10 }, 'brokers: brokers is 10'],
     [{ port: -1 }, 'port: port is -1'],

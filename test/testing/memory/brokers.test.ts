@@ -174,9 +174,7 @@ test('a topic that is made while a broker is down is led by one that lives', () 
 
 test('what a cluster cannot be is refused with the value and the way out', () => {
   const bad: object = { broker: 3 }
-  expect(() => new MemoryCluster(bad)).toThrow(
-    'broker of the options of MemoryCluster is not known; did you mean brokers?',
-  )
+  expect(() => new MemoryCluster(bad)).toThrow('Unknown option broker for MemoryCluster. Did you mean brokers?')
   for (const brokers of [0, 1.5, 101]) {
     expect(() => new MemoryCluster({ brokers })).toThrow(`brokers is ${brokers}, wanted a whole number from 1 to 100`)
   }
@@ -184,7 +182,7 @@ test('what a cluster cannot be is refused with the value and the way out', () =>
   const never: object = { transactionVersion: 7 }
   expect(() => new MemoryCluster(never)).toThrow('transactionVersion is 7, wanted a whole number from 0 to 2')
   for (const [timings, words] of [
-    [{ marker: 5 }, 'marker of the options of timings is not known; did you mean markerMs?'],
+    [{ marker: 5 }, 'Unknown option timings.marker. Did you mean markerMs?'],
     [{ markerMs: 'soon' }, 'timings.markerMs is "soon", wanted milliseconds'],
   ] as const) {
     const given: object = { timings }
@@ -192,9 +190,7 @@ test('what a cluster cannot be is refused with the value and the way out', () =>
   }
   const cluster = new MemoryCluster({ timings: { markerMs: 5 } })
   const kafkajsWord: object = { numPartitions: 6 }
-  expect(() => cluster.createTopic(topic, kafkajsWord)).toThrow(
-    'numPartitions of the options of cluster.createTopic is not known',
-  )
+  expect(() => cluster.createTopic(topic, kafkajsWord)).toThrow('Unknown option numPartitions for cluster.createTopic')
   cluster.createTopic(topic)
   expect(() => cluster.createTopic(topic)).toThrow(
     "Topic 'topic' cannot be created: Topic 'topic' already exists. (36)",

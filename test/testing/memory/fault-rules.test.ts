@@ -85,10 +85,10 @@ test('a rule skips, counts, matches, and is told of what it met', async () => {
 })
 
 test.each([
-  [{ apis: 'EndTxn' }, { do: 'drop' }, 'apis of the options of cluster.rule is not known; did you mean api?'],
+  [{ apis: 'EndTxn' }, { do: 'drop' }, 'Unknown option apis for cluster.rule. Did you mean api?'],
   [{ api: 'EndTransaction' }, { do: 'drop' }, `api is "EndTransaction", wanted 'ApiVersions', `],
   [{}, { do: 'drop_answer' }, `fault.do is "drop_answer", wanted 'answer', 'delay', `],
-  [{}, { do: 'drop', ms: 5 }, "ms of the options of the fault 'drop' is not known; there may be do"],
+  [{}, { do: 'drop', ms: 5 }, "Unknown option ms for the fault 'drop'. Allowed: do"],
   [{}, { do: 'delay' }, 'ms is undefined, wanted milliseconds from 0'],
   [{}, { do: 'delay', ms: Number.NaN }, 'ms is NaN, wanted milliseconds from 0'],
   [{ times: 0 }, { do: 'drop' }, 'times is 0, wanted how many requests are treated, 1 or more'],
