@@ -118,13 +118,10 @@ export class Journal {
   async #persist<T>(step: () => Promise<T>): Promise<T> {
     const { runtime, diagnostics } = this.#services
     const { role } = this.#term
+    const message = `The job '${role}' is delayed, because its runs cannot be recorded in the notes topic; trying again`
     const check = (error: unknown, attempt: number): void => {
       if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
-      if (attempt === 0)
-        diagnostics.alert(
-          { role, err: error },
-          `The job '${role}' is delayed, because the notes topic, which records its runs, is unavailable; trying again`,
-        )
+      if (attempt === 0) diagnostics.alert({ role, err: error }, message)
     }
     return await retry(runtime, untilAborted(this.#signal), { check }, step)
   }

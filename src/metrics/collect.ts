@@ -112,8 +112,7 @@ function roleLabeller(
   const ownEnd = `/${settings.memberId}`
   let hasWarned = false
   const fallBack = (role: string, why: string, err?: unknown): string => {
-    if (!hasWarned)
-      diagnostics.alert({ role, err }, `The metrics of '${role}' get the role label ${otherRoles}: ${why}`)
+    if (!hasWarned) diagnostics.alert({ role, err }, `Metrics label the role '${role}' as ${otherRoles}: ${why}`)
     hasWarned = true
     return otherRoles
   }

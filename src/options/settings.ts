@@ -173,7 +173,7 @@ const checkOptions = optionChecker<ClientOptions>('CoordinationClient', {
   runtime: orNull(aRuntime),
   memberId: orNull(unchecked),
   topic: orNull(
-    rule('1 to 249 characters from a-z A-Z 0-9 . _ -', (value) => typeof value === 'string' && isTopicName(value)),
+    rule('1 to 249 characters of a-z A-Z 0-9 . _ -', (name) => typeof name === 'string' && isTopicName(name)),
   ),
   createTopic: aBoolean,
   partitions: wholeNumber(1, 10_000),

@@ -177,8 +177,7 @@ export class Call {
 /** @throws `CONFIG` if the options of an entity's `send` have a note. */
 export function checkNoNote(options: SendOptions | undefined): void {
   if (options?.note === undefined) return
-  const message =
-    'send() of an entity or a shard has no option note; only leadership.send() has. Write the state as a record'
+  const message = 'Only leadership.send() takes a note. In an entity or a shard, write the state as a record'
   throw coordinationError('CONFIG', message, { option: 'note' })
 }
 

@@ -75,10 +75,7 @@ export class GuardedTransaction implements TransactionScope {
     })
     const limitMs = this.#deadline.expiresAt - runtime.monotonicNow()
     const halfway = runtime.setTimer(limitMs / 2, () =>
-      diagnostics.warn(
-        state.fields,
-        'A transact() callback has used half of its timeout; do slow work before transact()',
-      ),
+      diagnostics.warn(state.fields, 'transact() has used half of its timeout; move slow work out of its callback'),
     )
     const timer = runtime.setTimer(limitMs, () =>
       overrun(

@@ -141,7 +141,7 @@ const noHeaders: readonly FieldHeader[] = []
 export function checkTopicName(topic: unknown, option = 'topic'): void {
   if (topic === lastValidTopic) return
   if (typeof topic !== 'string' || !topicName.test(topic))
-    throw badValueError(option, topic, '1 to 249 characters from a-z A-Z 0-9 . _ -')
+    throw badValueError(option, topic, '1 to 249 characters of a-z A-Z 0-9 . _ -')
   lastValidTopic = topic
 }
 

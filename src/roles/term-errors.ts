@@ -42,11 +42,7 @@ export function termEndedError(term: TermDetails, why: string, cause?: unknown):
 }
 
 export function resignedError(term: TermDetails): CoordinationError {
-  return coordinationError(
-    'RESIGNED',
-    `The leadership of '${term.role}' was resigned; stop the work of this term`,
-    term,
-  )
+  return coordinationError('RESIGNED', `The leadership of '${term.role}' was resigned; stop its work`, term)
 }
 
 export function supersededError(

@@ -348,9 +348,7 @@ export class HealthRegistry {
 const stoppedProblem = 'this process has left the election; see lastError, and call lead() or acquire() again'
 
 function cutOff({ isCutOff }: TrackedRole): string | undefined {
-  return isCutOff === true
-    ? 'its lease expired without a renewal, and no election request has succeeded since; check the connection to Kafka'
-    : undefined
+  return isCutOff === true ? 'its lease expired, and no election request has succeeded since; retrying' : undefined
 }
 
 /** Clocks count parts of a microsecond, which nobody wants to read. Down, so that no time is left where none is. */

@@ -30,9 +30,7 @@ export function exitOnSignals(signals: readonly NodeJS.Signals[], shutdown: Sign
       firstAt = now
       void runAndExit(shutdown, now + shutdown.timeoutMs)
     } else if (signal === 'SIGINT' && now - firstAt >= echoMs) {
-      shutdown.alert(
-        `SIGINT received during the shutdown, so the process exits at once. Requests cut off: ${shutdown.running()}`,
-      )
+      shutdown.alert(`SIGINT during the shutdown; exiting at once. Requests cut off: ${shutdown.running()}`)
       void exit(interruptedExitCode)
     }
   }

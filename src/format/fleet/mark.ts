@@ -37,10 +37,7 @@ export function decodeMark(bytes: Uint8Array): Mark {
   const offset = integerIn(document, 'offset', 0, Number.MAX_SAFE_INTEGER)
   const dueAt = integerIn(document, 'dueAt', 0, Number.MAX_SAFE_INTEGER)
   if (!Array.isArray(except) || except.length > maxExceptions || !except.every((one) => isWithin(one, 0, offset - 1))) {
-    throw document.refusal(
-      'except',
-      `it is not a list of at most ${maxExceptions} offsets below the deduplication watermark`,
-    )
+    throw document.refusal('except', `it is not a list of at most ${maxExceptions} offsets below the watermark`)
   }
   return { topicId, offset, dueAt, except }
 }

@@ -129,10 +129,7 @@ export class Swaps {
       } catch (err) {
         pauseMs = patienceMs
         if (!signal.aborted)
-          diagnostics.warn(
-            { err },
-            'The lease store waits for an open transaction that it could not abort; trying again',
-          )
+          diagnostics.warn({ err }, 'The lease store could not abort a transaction that blocks it; trying again')
       }
     }
   }

@@ -129,7 +129,7 @@ export class StoreWriter {
       const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, deadline, () => deadline)
       if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
       if (minted.kind === 'failed')
-        throw new OperatingFailure(`InitProducerId failed for the transactional id '${id}': ${String(minted.cause)}`, {
+        throw new OperatingFailure(`InitProducerId failed for '${id}': ${String(minted.cause)}`, {
           cause: minted.cause,
         })
       throw new OperatingFailure(

@@ -213,10 +213,7 @@ export class Challenge {
       }
       if (!isFresh(ages, fastestBefore, this.#policy)) {
         if (now >= deadline.expiresAt)
-          return {
-            kind: 'failed',
-            cause: new LookupFailure('The transaction coordinator answered too slowly for a safe takeover', undefined),
-          }
+          return { kind: 'failed', cause: new LookupFailure('The coordinator responded too slowly', undefined) }
         readAgain()
         continue
       }
@@ -239,11 +236,7 @@ export class Challenge {
         this.#stranger = judgement.memory
         if (judgement.verdict === 'wait') {
           const pair = `${lookup.producerId}:${lookup.producerEpoch}`
-          return {
-            kind: 'wait',
-            until: judgement.until,
-            reason: `another member has just taken the token ${pair} (${lookup.state})`,
-          }
+          return { kind: 'wait', until: judgement.until, reason: `a rival just took token ${pair} (${lookup.state})` }
         }
       }
       if (lookup.found && state.lease === undefined && !wasSoughtElsewhere) {
@@ -271,8 +264,7 @@ export class Challenge {
       if ((minted.kind === 'busy' || minted.kind === 'overtaken') && this.#view.mustYield(beganAt)) return yielded
       if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
       if (minted.kind === 'failed') return minted
-      if (minted.kind === 'overtaken')
-        return { kind: 'over', reason: 'another member tried to take over at the same time' }
+      if (minted.kind === 'overtaken') return { kind: 'over', reason: 'another member tried at the same time' }
       const { pair } = minted
       if (evaluation.by === 'head-start') this.#headStartMints += 1
       const mintedAt = runtime.monotonicNow()

@@ -69,10 +69,7 @@ export class Leads {
           diagnostics.alert({ role, err: error }, message)
         },
         workThrewLate: (error) =>
-          diagnostics.warn(
-            { role, err: error },
-            `The work of role '${role}' threw after its signal had aborted; the error is only logged`,
-          ),
+          diagnostics.warn({ role, err: error }, `The work of role '${role}' threw after its signal had aborted`),
       },
       run,
       { signal, abandoned: lead.abandoned.signal, retriesWork },

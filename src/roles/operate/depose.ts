@@ -70,10 +70,7 @@ export async function mintUntilAnswered(
       const stuck = stuckError(services, role, lookup, busySince)
       if (stuck?.code === 'WEDGED') throw stuck
       if (isPast(runtime, deadline)) {
-        throw (
-          stuck ??
-          new LookupFailure(`Kafka is still completing the last transaction of '${role}'; try again`, undefined)
-        )
+        throw stuck ?? new LookupFailure(`The last transaction of '${role}' is still ending; try again`, undefined)
       }
       delayMs = concurrentTransactionsDelayMs(busy++)
     }

@@ -320,8 +320,7 @@ export class Term {
     this.#state.end(resignedError(this.#state.details))
     await vacateSealed(this.#services, this.#won, sealed, deadline).catch((error: unknown) => {
       // The token is dead all the same. The next member waits until the lease has expired.
-      const message =
-        'The term has ended, but Kafka did not confirm that the lease was deleted; the next leader may wait until it expires'
+      const message = 'Resigned, but the lease may not be deleted; the next leader may have to wait until it expires'
       this.#services.diagnostics.warn({ ...this.#state.fields, err: error }, message)
     })
     return 'resigned'
