@@ -2,6 +2,7 @@
 import type { KafkaOptions } from '../index.js'
 import type { Logger } from '../telemetry/diagnostics.js'
 import type { KafkaSettings, TlsSettings } from './settings/configuration.js'
+import { withCommandLineNames } from './settings/setting-names.js'
 
 /** Options of a client, and the newest reason why a connection of that client failed. */
 export interface OpenedKafka {
@@ -15,20 +16,15 @@ export function openKafka(settings: Omit<KafkaSettings, 'warnings'>, logger: Log
   const watching: Logger = {
     debug({ stack, ...fields }: { readonly stack?: unknown; readonly namespace?: unknown }, message) {
       // kafkajs logs each failed connection attempt. The newest one explains why no broker answers.
-      if (fields.namespace === 'Connection' && stack !== undefined) problem = inWordsOfFiles(message.trim())
+      if (fields.namespace === 'Connection' && stack !== undefined) problem = withCommandLineNames(message.trim())
       logger.debug(fields, message)
     },
     info: (fields, message) => logger.info(fields, message),
-    warn: (fields, message) => logger.warn(fields, message),
+    warn: (fields, message) => logger.warn(fields, withCommandLineNames(message)),
     error: (fields, message) => logger.error(fields, message),
   }
   const kafka = { brokers, clientId, connectionTimeout, ssl: tls && sslOf(tls), sasl }
   return { options: { kafka, logger: watching }, lastProblem: () => problem }
-}
-
-/** Names a setting of kafkajs as the file of `--config` does, where it can be changed. */
-function inWordsOfFiles(message: string): string {
-  return message.replace('(connectionTimeout)', '(socket.connection.setup.timeout.ms)')
 }
 
 function sslOf({ checksHost, ...pems }: TlsSettings): object {

@@ -8,12 +8,13 @@ import { muteError } from './output/standard-error.js'
 import { outputWritten } from './output/standard-output.js'
 import { endProcess } from './process-end.js'
 import { callSubcommand } from './program.js'
+import { withCommandLineNames } from './settings/setting-names.js'
 
 const status = await callSubcommand(process.argv.slice(2), packageVersion).catch((error: unknown) => {
   const code = exitCodeOf(error)
   // `--log-level silent` does not hide what is wrong with flags and settings.
   if (code === exitCodes.usage) muteError(false)
-  printMessage(messageOf(error))
+  printMessage(withCommandLineNames(messageOf(error)))
   return code
 })
 const outputProblem = await outputWritten()

@@ -45,7 +45,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
   const unanswered = (afterMs: number): string => {
     const problems = new Set(attempts.flatMap(({ kafka }) => kafka.lastProblem() ?? []))
     const why = problems.size === 0 ? '' : `: ${[...problems].join('; ')}`
-    return `The cluster of ${brokers.join(', ')} gave no answer within ${afterMs / 1_000} s${why}`
+    return `Kafka at ${brokers.join(', ')} did not respond within ${afterMs / 1_000} s${why}`
   }
   const slow = systemRuntime.setTimer(explainAfterMs, () => {
     if (patienceMs > explainAfterMs) printMessage(`${unanswered(explainAfterMs)}. Still trying`)

@@ -19,6 +19,7 @@ export interface RequestObserver {
 
 export function closableConnection(cluster: ClusterConnection, observer: RequestObserver): ClusterConnection {
   let isClosed = false
+  let hasAnswer = false
   return {
     request(given, givenChannel, request, options) {
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; create a new one', {}))
@@ -27,12 +28,15 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
       observer.sent(node, channel, request.api)
       return cluster.request(node, channel, request, options).then(
         (answer) => {
+          hasAnswer = true
           observer.answered(node)
           return answer
         },
         (error: unknown) => {
-          const isSilent = error instanceof RequestFailure && (error.kind === 'timeout' || error.kind === 'unreachable')
-          if (isSilent) observer.silent(node, error)
+          if (!(error instanceof RequestFailure)) throw error
+          // A listener that requires SASL accepts the connection of a client without it, and closes it at the first request.
+          const isShutOut = error.kind === 'closed' && !hasAnswer && !isClosed
+          if (isShutOut || error.kind === 'timeout' || error.kind === 'unreachable') observer.silent(node, error)
           throw error
         },
       )

@@ -160,7 +160,9 @@ describe('the settings', () => {
     const environment = { ...login, KAFKA_SASL_USERNAME: `alice${end}`, KAFKA_SASL_PASSWORD: `${secret} ${end}` }
     const { sasl, warnings } = settingsOf(undefined, environment)
     expect(sasl).toMatchObject({ username: 'alice', password: `${secret} ` })
-    expect(warnings).toEqual(['The password in KAFKA_SASL_PASSWORD begins or ends with a blank, which is sent too'])
+    expect(warnings).toEqual([
+      'The password in KAFKA_SASL_PASSWORD begins or ends with whitespace, which is sent to the broker as part of it',
+    ])
   })
 
   test.each([
@@ -224,9 +226,9 @@ describe('the settings', () => {
     expect(settingsOf(undefined, { KAFKA_BROKERS: 'a:1', ...others }).warnings).toEqual([])
     const slips = { KAFKA_SASL_USER: 'a', KAFKA_SASL_PASWORD: secret, KAFKA_SASL_MECHANISMS: 'PLAIN' }
     expect(settingsOf(undefined, { KAFKA_BROKERS: 'a:1', ...slips }).warnings).toEqual([
-      'The variable KAFKA_SASL_USER is not read; did you mean KAFKA_SASL_USERNAME?',
-      'The variable KAFKA_SASL_PASWORD is not read; did you mean KAFKA_SASL_PASSWORD?',
-      'The variable KAFKA_SASL_MECHANISMS is not read; did you mean KAFKA_SASL_MECHANISM?',
+      'The variable KAFKA_SASL_USER is ignored; did you mean KAFKA_SASL_USERNAME?',
+      'The variable KAFKA_SASL_PASWORD is ignored; did you mean KAFKA_SASL_PASSWORD?',
+      'The variable KAFKA_SASL_MECHANISMS is ignored; did you mean KAFKA_SASL_MECHANISM?',
     ])
   })
 })
@@ -340,7 +342,7 @@ describe('the settings are refused', () => {
       { ...brokers, KAFKA_SSL_CA: certificate + certificate.replace('MII', 'MIJ') },
       ['KAFKA_SSL_CA', 'certificate 2 of 2'],
     ],
-    ['with a key for an authority', undefined, { ...brokers, KAFKA_SSL_CA: key }, ['KAFKA_SSL_CA', 'no certificate']],
+    ['with a key for an authority', undefined, { ...brokers, KAFKA_SSL_CA: key }, ['KAFKA_SSL_CA', 'no PEM certificate']],
     [
       'with a key whose passphrase is missing',
       undefined,

@@ -7,8 +7,8 @@ test.each(['orders', 'größe 角色', 'a\\b', '-'])('%j is plain', (name) => {
 })
 
 test.each([
-  ['orders ', 'The role "orders " is another one than "orders"'],
-  ['\torders', 'The role "\\u{9}orders" is another one than "orders"'],
+  ['orders ', 'The role "orders " is not the same as "orders"'],
+  ['\torders', 'The role "\\u{9}orders" is not the same as "orders"'],
   ['orders\r', 'Scripts that are saved with CR LF'],
 ])('%j is not', (name, warning) => {
   expect(nameWarning('role', name)).toContain(warning)

@@ -65,7 +65,7 @@ test('a Kafka that starts late is waited for as long as asked, and the user is t
   const told = await new Promise((resolve) => {
     reaching = reach([address], 600_000, resolve)
   })
-  expect(told).toMatch(/gave no answer within 0.2 s.* trying$/)
+  expect(told).toMatch(/did not respond within 0.2 s.* trying$/)
   const late = await startDevBroker({ port: Number(address.split(':')[1]) })
   undo.push(() => late.close())
   expect((await (await reaching)?.describe('orders'))?.state).toBe('vacant')
@@ -83,7 +83,7 @@ test('the wait outlasts the request timeouts of the client', async () => {
 test('a cluster that never answers ends the wait with 6 and the reason', async () => {
   await expect(reach([await silentBroker()], 300)).rejects.toMatchObject({
     exitCode: 6,
-    message: expect.stringMatching(/^The cluster of 127.0.0.1:\d+ gave no answer within 0.3 s/),
+    message: expect.stringMatching(/^Kafka at 127.0.0.1:\d+ did not respond within 0.3 s/),
   })
 })
 

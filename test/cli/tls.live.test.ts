@@ -20,7 +20,7 @@ describeUnless(missing, 'with certificates', () => describeWithBrokers('the comm
 
 /** On a busy machine, the first log-ins to a new broker take longer than the default of 5 s. */
 const patience = 'socket.connection.setup.timeout.ms=120000'
-const noComplaint = expect.stringMatching(/^(mandate: .* gave no answer within 5 s\. Still trying\n)?$/)
+const noComplaint = expect.stringMatching(/^(mandate: .* did not respond within 5 s\. Still trying\n)?$/)
 
 function suite(): void {
   let folder = ''
@@ -139,7 +139,7 @@ function suite(): void {
     [
       'no TLS where there is some',
       () => ({ KAFKA_SSL_CA: '', KAFKA_SSL_CERT: '', KAFKA_SSL_KEY: '' }),
-      'does it speak TLS?',
+      'if this listener uses TLS',
     ],
   ])('%s ends with 6 and is named', async (_case, more, named) => {
     const { code, stderr } = await mandate(['roles'], { environment: variables(more()) })

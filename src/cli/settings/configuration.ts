@@ -90,7 +90,7 @@ function brokersOf(
 ): { readonly brokers: readonly string[]; readonly protocol: Setting | undefined } {
   if (setting === undefined) {
     const missing =
-      'No brokers are named; give --brokers host:port, or set KAFKA_BROKERS, or bootstrap.servers in the file of --config'
+      'No brokers are configured; pass --brokers host:port, set KAFKA_BROKERS, or set bootstrap.servers in the --config file'
     throw usageError([missing, ...warnings].join('. '))
   }
   const { source } = setting
@@ -110,7 +110,7 @@ function protocolOf(settings: SourcedSettings, ofBrokers: Setting | undefined): 
   const named = protocol === undefined ? undefined : protocols[wordOf(protocol)]
   if (protocol !== undefined && named === undefined) {
     throw usageError(
-      `${protocol.source} is ${JSON.stringify(protocol.value)}, wanted ${Object.keys(protocols).join(', ')}`,
+      `${protocol.source} is ${JSON.stringify(protocol.value)}, but must be one of ${Object.keys(protocols).join(', ')}`,
     )
   }
   if (isEnabled === false && forTls !== undefined) throw contradiction(forTls, enabled)
@@ -127,7 +127,7 @@ function protocolOf(settings: SourcedSettings, ofBrokers: Setting | undefined): 
 
 function contradiction(asks: Setting | undefined, denies: Setting | undefined): Error {
   return usageError(
-    `${asks?.source} is given, and ${denies?.source} is ${denies?.value}: they contradict each other; leave one out`,
+    `${asks?.source} is set, but ${denies?.source} is ${denies?.value}: they contradict each other; remove one`,
   )
 }
 
@@ -135,20 +135,16 @@ function saslOf(settings: SourcedSettings): SaslSettings {
   const username = settings.get('username')
   const password = settings.get('password')
   const named = settings.get('mechanism')
-  if (named === undefined)
-    throw usageError('SASL is asked for and no mechanism is named; set KAFKA_SASL_MECHANISM or sasl.mechanism')
+  if (named === undefined) throw usageError('SASL needs a mechanism; set KAFKA_SASL_MECHANISM or sasl.mechanism')
   const mechanism = saslMechanisms[wordOf(named)]
   if (mechanism === undefined) {
     throw usageError(
-      `${named.source} is ${JSON.stringify(named.value)}, wanted ${Object.keys(saslMechanisms).join(', ')}`,
+      `${named.source} is ${JSON.stringify(named.value)}, but must be one of ${Object.keys(saslMechanisms).join(', ')}`,
     )
   }
-  if (username === undefined)
-    throw usageError('SASL is asked for and there is no user; set KAFKA_SASL_USERNAME or sasl.username')
+  if (username === undefined) throw usageError('SASL needs a username; set KAFKA_SASL_USERNAME or sasl.username')
   if (password === undefined) {
-    throw usageError(
-      'SASL is asked for and there is no password; set KAFKA_SASL_PASSWORD_FILE, KAFKA_SASL_PASSWORD or sasl.password',
-    )
+    throw usageError('SASL needs a password; set KAFKA_SASL_PASSWORD_FILE, KAFKA_SASL_PASSWORD or sasl.password')
   }
   return { mechanism, username: username.value, password: password.value }
 }
@@ -156,21 +152,21 @@ function saslOf(settings: SourcedSettings): SaslSettings {
 function tlsOf(settings: SourcedSettings, files: Files): TlsSettings {
   const [ca, cert, key] = [settings.get('ca'), settings.get('cert'), settings.get('key')]
   if ((cert === undefined) !== (key === undefined)) {
-    throw usageError(`${(cert ?? key)?.source} is given alone; a client certificate and its key go together`)
+    throw usageError(
+      `${(cert ?? key)?.source} is set alone; set both the client certificate (KAFKA_SSL_CERT) and its key (KAFKA_SSL_KEY)`,
+    )
   }
   const content = ({ value, source }: Setting): string | Uint8Array =>
     pemIn(value) ?? readFileOf(files, value.trim(), source)
   const passphrase = settings.get('keyPassword')?.value
   const hostCheck = settings.get('hostCheck')
   if (hostCheck !== undefined && !/^(?:HTTPS|NONE|)$/.test(wordOf(hostCheck))) {
-    throw usageError(
-      `${hostCheck.source} is ${JSON.stringify(hostCheck.value)}, wanted https, or none or nothing at all`,
-    )
+    throw usageError(`${hostCheck.source} is ${JSON.stringify(hostCheck.value)}, but must be https, none or empty`)
   }
   const certificateCheck = settings.get('certificateCheck')
   if (certificateCheck !== undefined && !flagOf(certificateCheck)) {
     throw usageError(
-      `${certificateCheck.source} is false, but certificates are always checked; name the broker's authority in ssl.ca.location`,
+      `${certificateCheck.source} is false, but certificates are always checked; remove it, and set ssl.ca.location to the certificate of the broker's CA`,
     )
   }
   const authorities = ca === undefined ? undefined : authoritiesOf(ca, files, content)
@@ -205,7 +201,7 @@ function authoritiesOf(
       return []
     }
   })
-  if (certificates.length === 0) throw usageError(`${source} is a folder without a certificate in PEM`)
+  if (certificates.length === 0) throw usageError(`${source} is a folder without a PEM certificate`)
   return certificates.join('')
 }
 
@@ -222,14 +218,16 @@ function timeoutOf(setting: Setting | undefined): number {
   if (setting === undefined) return defaultConnectionTimeoutMs
   const timeoutMs = Number(setting.value)
   if (Number.isInteger(timeoutMs) && timeoutMs >= 1 && timeoutMs <= 300_000) return timeoutMs
-  throw usageError(`${setting.source} is ${JSON.stringify(setting.value)}, wanted milliseconds from 1 to 300000`)
+  throw usageError(
+    `${setting.source} is ${JSON.stringify(setting.value)}, but must be a number of milliseconds from 1 to 300000`,
+  )
 }
 
 function flagOf(setting: Setting): boolean {
   const word = wordOf(setting)
   if (word === 'TRUE' || word === '1') return true
   if (word === 'FALSE' || word === '0') return false
-  throw usageError(`${setting.source} is ${JSON.stringify(setting.value)}, wanted true or false`)
+  throw usageError(`${setting.source} is ${JSON.stringify(setting.value)}, but must be true or false`)
 }
 
 /** The value as one of a few known words: upper case, without blanks around it. */

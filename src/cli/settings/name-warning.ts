@@ -6,5 +6,5 @@ export function nameWarning(kind: string, name: string): string | undefined {
   const plain = name.replace(/\p{Cc}/gu, '').trim()
   if (plain === name) return undefined
   const cause = name.endsWith('\r') ? ' Scripts that are saved with CR LF add a \\r to the last word of a line.' : ''
-  return `The ${kind} "${printable(name)}" is another one than "${printable(plain)}", because of its blanks or control characters.${cause}`
+  return `The ${kind} "${printable(name)}" is not the same as "${printable(plain)}", because of its spaces or control characters.${cause}`
 }

@@ -5,6 +5,7 @@
  * Its errors never show the text, which may be a key.
  */
 import { createSecureContext } from 'node:tls'
+import { binaryFormatOf } from '../../base/certificate-formats.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText } from '../text-file.js'
 
@@ -34,9 +35,9 @@ export function certificatesIn(content: string | Uint8Array, source: string): st
   const found = blocksOf(text).filter(({ label }) => certificateLabels.includes(label))
   if (found.length === 0) {
     const der = typeof content === 'string' ? undefined : derCertificate(content)
-    if (der === undefined)
-      throw usageError(`${source} holds no certificate in PEM: no line -----BEGIN CERTIFICATE-----`)
-    return der
+    if (der !== undefined) return der
+    const format = binaryFormatOf(Buffer.from(content).toString())
+    throw usageError(`${source} ${format ?? 'holds no PEM certificate: it has no line -----BEGIN CERTIFICATE-----'}`)
   }
   for (const [index, { pem }] of found.entries()) {
     try {
@@ -52,12 +53,13 @@ export function certificatesIn(content: string | Uint8Array, source: string): st
 export function keyIn(content: string | Uint8Array, passphrase: string | undefined, source: string): string {
   const text = typeof content === 'string' ? content : decodeText(content)
   const key = blocksOf(text).find(({ label }) => label.endsWith('PRIVATE KEY'))?.pem
-  if (key === undefined) throw usageError(`${source} holds no private key in PEM: no line -----BEGIN PRIVATE KEY-----`)
+  if (key === undefined)
+    throw usageError(`${source} holds no PEM private key: it has no line -----BEGIN PRIVATE KEY-----`)
   try {
     createSecureContext({ key, ...(passphrase === undefined ? {} : { passphrase }) })
   } catch (error) {
     const isLocked = passphrase === undefined && key.includes('ENCRYPTED')
-    const remedy = isLocked ? 'set KAFKA_SSL_KEY_PASSWORD or ssl.key.password' : reasonOf(error)
+    const remedy = isLocked ? 'it is encrypted: set KAFKA_SSL_KEY_PASSWORD or ssl.key.password' : reasonOf(error)
     throw usageError(`${source}: the private key cannot be read (${remedy})`)
   }
   return key

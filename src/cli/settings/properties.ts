@@ -11,12 +11,12 @@ const maxCharacters = 2_000_000
 /** The properties of a file. If a property is there twice, the last one counts, as in Java. `where` names the file in errors. */
 export function parseProperties(text: string, where: string): ReadonlyMap<string, string> {
   if (text.length > maxCharacters) {
-    throw usageError(`${where} has ${text.length} characters; give a properties file of at most ${maxCharacters}`)
+    throw usageError(`${where} has ${text.length} characters, but a properties file may have at most ${maxCharacters}`)
   }
   const properties = new Map<string, string>()
   for (const { line, number } of logicalLines(text)) {
     const match = /^((?:\\.|[^\\\s=:])+)(?:\s*[=:]\s*|\s+|$)(.*)$/s.exec(line)
-    if (match === null) throw usageError(`${where}, line ${number}: no property; write name=value`)
+    if (match === null) throw usageError(`${where}, line ${number}: expected name=value`)
     properties.set(unescaped(match[1] ?? ''), unescaped(match[2] ?? ''))
   }
   return properties
@@ -29,9 +29,7 @@ export function parseJaas(
 ): { readonly module: string; readonly options: ReadonlyMap<string, string> } {
   const entry = /^\s*([\w.$]+)\s+(required|requisite|sufficient|optional)\b(.*)$/is.exec(text)
   if (entry === null)
-    throw usageError(
-      `${where}: no JAAS entry; it reads like: ...PlainLoginModule required username="..." password="...";`,
-    )
+    throw usageError(`${where} is not a JAAS entry such as ...PlainLoginModule required username="..." password="...";`)
   const options = new Map<string, string>()
   const option = /\s*([\w.]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s"';]+))/sy
   const rest = (entry[3] ?? '').trimEnd().replace(/;$/, '').trimEnd()

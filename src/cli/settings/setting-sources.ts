@@ -4,6 +4,7 @@
  * It knows where each setting may stand, and not what its value means. An error names the setting, and never shows a value that may be secret.
  */
 import { readdirSync, readFileSync } from 'node:fs'
+import { jksToPem } from '../../base/certificate-formats.js'
 import { nameHint } from '../../base/config-errors.js'
 import { similarName } from '../../base/similar-name.js'
 import { usageError } from '../exit-codes.js'
@@ -152,7 +153,9 @@ function blanksIn(settings: SourcedSettings): readonly string[] {
     if (setting === undefined) return []
     const { value, source } = setting
     if (value === '') return [`The ${name} in ${source} is empty; if a template fills it in, check its variable`]
-    return value === value.trim() ? [] : [`The ${name} in ${source} begins or ends with a blank, which is sent too`]
+    return value === value.trim()
+      ? []
+      : [`The ${name} in ${source} begins or ends with whitespace, which is sent to the broker as part of it`]
   })
 }
 
@@ -162,7 +165,7 @@ export function readFileOf(files: Files, path: string, source: string): Uint8Arr
   } catch (error) {
     // The path is not shown: it may be the text of a key whose first line is missing.
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'no such file'
-    throw usageError(`${source} is not the name of a file that can be read (${code})`)
+    throw usageError(`${source} is not the path of a readable file (${code})`)
   }
 }
 
@@ -191,7 +194,9 @@ function fromEnvironment(environment: Environment, files: Files): SourcedSetting
 /** Folded YAML and misplaced quotes join lines. A password would then be shown, or looked up as a host, as part of another value. */
 function checkAlone(name: string, value: string, source: string): void {
   if (/password|key$|pem$/i.test(name) || !/password\s*=/i.test(value)) return
-  throw usageError(`${source} also holds the setting of a password; give each setting a line or a variable of its own`)
+  throw usageError(
+    `${source} contains "password=", so two settings seem to be joined; put each in its own line or variable`,
+  )
 }
 
 /** Variables of other programs are left alone. One whose name is almost ours is probably a slip. */
@@ -200,8 +205,14 @@ function slipsIn(environment: Environment): readonly string[] {
     if (!name.startsWith('KAFKA_') || variableNames.includes(name) || ofService.test(name)) return []
     const meant = similarName(name, variableNames)
     if (meant === undefined || environment[meant]) return []
-    return [`The variable ${name} is not read; did you mean ${meant}?`]
+    return [`The variable ${name} is ignored; did you mean ${meant}?`]
   })
+}
+
+const toPem = {
+  truststore: jksToPem,
+  keystore:
+    'keytool -importkeystore -srckeystore FILE -destkeystore client.p12 && openssl pkcs12 -nodes -in client.p12 -out client.pem',
 }
 
 function fromFile(text: string, path: string): SourcedSettings {
@@ -214,13 +225,13 @@ function fromFile(text: string, path: string): SourcedSettings {
     // Java's clients trim values too.
     for (const name of names ?? []) setOnce(settings, name, { value: value.trim(), source })
     if (names !== undefined || ignored.test(property) || !strictFamilies.test(property)) continue
-    throw usageError(`${source} is not known here; ${nameHint(property, new Set(Object.keys(properties)))}`)
+    throw usageError(`${source} is not a supported property; ${nameHint(property, new Set(Object.keys(properties)))}`)
   }
-  for (const store of ['truststore', 'keystore']) {
+  for (const store of ['truststore', 'keystore'] as const) {
     const type = given.get(`ssl.${store}.type`) ?? 'JKS'
     if (!given.has(`ssl.${store}.location`) || type.trim().toUpperCase() === 'PEM') continue
     throw usageError(
-      `ssl.${store}.location in ${path} is a ${store} of type ${type}, which cannot be read here; export it as PEM (keytool, then openssl) and set ssl.${store}.type=PEM`,
+      `ssl.${store}.location in ${path} is a ${store} of type ${type}, but only PEM is supported; convert it with \`${toPem[store]}\`, use the new file, and set ssl.${store}.type=PEM`,
     )
   }
   const jaas = given.get('sasl.jaas.config')
@@ -233,12 +244,16 @@ function addJaas(settings: Map<SettingName, Setting>, text: string, source: stri
   const className = module.split('.').at(-1) ?? ''
   const mechanism = Object.hasOwn(mechanismOfModule, className) ? mechanismOfModule[className] : undefined
   if (mechanism === undefined) {
-    throw usageError(`${source} names ${module}; there may be ${Object.keys(mechanismOfModule).join(' or ')}`)
+    throw usageError(
+      `${source} names ${module}, but only ${Object.keys(mechanismOfModule).join(' and ')} are supported`,
+    )
   }
   const named = settings.get('mechanism')
   if (named !== undefined && !mechanism.test(named.value)) {
     const value = JSON.stringify(named.value)
-    throw usageError(`${named.source} is ${value}, and ${source} is of another mechanism (${module})`)
+    throw usageError(
+      `${named.source} is ${value}, but ${source} names the login module of another mechanism (${module})`,
+    )
   }
   for (const name of ['username', 'password'] as const) {
     const value = options.get(name)
@@ -250,7 +265,7 @@ function addJaas(settings: Map<SettingName, Setting>, text: string, source: stri
 function setOnce(settings: Map<SettingName, Setting>, name: SettingName, setting: Setting): void {
   const known = settings.get(name)
   if (known !== undefined && known.value !== setting.value) {
-    throw usageError(`${known.source} and ${setting.source} contradict each other; leave one out`)
+    throw usageError(`${known.source} and ${setting.source} contradict each other; remove one`)
   }
   settings.set(name, setting)
 }

@@ -68,12 +68,9 @@ export function checkAnswer(api: ApiName, errorCode: number, attempted: Attempte
 export function permanentError(failure: RequestFailure, attempted: Attempted): CoordinationError | undefined {
   if (isCoordinationError(failure.cause, 'CONFIG')) return failure.cause
   if (failure.kind === 'authentication') {
-    return coordinationError(
-      'UNAUTHORIZED',
-      `${attempted.operation} on ${attempted.resource}: the broker refused the credentials: ${failure.message}; check the kafkajs sasl options`,
-      attempted,
-      { cause: failure },
-    )
+    return coordinationError('UNAUTHORIZED', `Kafka refused the credentials: ${failure.message}`, attempted, {
+      cause: failure,
+    })
   }
   if (failure.kind === 'unsupported') {
     return coordinationError('UNSUPPORTED', failure.message, { wanted: attempted.operation }, { cause: failure })

@@ -57,6 +57,8 @@ export type OnThrottled = (broker: string, pauseMs: number, api: string | undefi
 export interface LogIns {
   /** Whether a broker ever accepted them. A later refusal may pass, as while a password is changed. */
   accepted: boolean
+  /** Whether a broker ever responded to a request. From then on a lost connection is an outage, and no setting is blamed. */
+  answered: boolean
 }
 
 /** A queue of requests in front of one link. */
@@ -90,7 +92,7 @@ export class Channel {
     { expiresAt, onlyIfIdle }: RequestOptions,
   ): Promise<ApiResponse<A>> {
     this.#options.onTraffic()
-    const label = `${codec.name} to ${this.#target()} on channel ${this.#options.name}`
+    const label = `${codec.name} to ${this.#target()} (connection '${this.#options.name}')`
     const busy = onlyIfIdle === true ? this.#whyNotIdle() : undefined
     if (busy !== undefined) return rejected('not-idle', `${label} was not sent: ${busy}`)
     const startedAt = this.#runtime.monotonicNow()
@@ -154,23 +156,23 @@ export class Channel {
 
   #closeIfLeft(): void {
     if (this.#onClosed === undefined || this.#isAwaited) return
-    this.reset('closed', 'the channel was left for another broker')
+    this.reset('closed', 'the client switched to another broker')
   }
 
   #target(): string {
     const { destination } = this.#options
     if (this.#link !== undefined) return this.#link.address
-    if (destination === 'seed') return 'a broker of the list'
+    if (destination === 'seed') return 'a bootstrap broker'
     return `broker ${destination.id} (${addressOf(destination)})`
   }
 
   /** Why a request may not be sent in this very tick on a socket where nothing is in its way (I10). */
   #whyNotIdle(): string | undefined {
-    if (this.#link === undefined || !this.isConnected) return 'it is not connected'
-    if (this.#state !== 'sendable' && this.#state !== 'throttled') return 'it renews its SASL credentials'
-    if (this.#isThrottled()) return 'the broker asked for a pause (quota)'
+    if (this.#link === undefined || !this.isConnected) return 'the connection is not open'
+    if (this.#state !== 'sendable' && this.#state !== 'throttled') return 'SASL re-authentication is in progress'
+    if (this.#isThrottled()) return 'the broker is throttling this client (quota)'
     if (this.#inFlight.size > 0 || this.#waiting.length > 0 || !this.#link.isQuiet) return 'a request is in flight'
-    if (this.#link.isAuthenticationDue) return 'its SASL credentials are due for renewal'
+    if (this.#link.isAuthenticationDue) return 'SASL re-authentication is due'
     return undefined
   }
 
@@ -204,6 +206,7 @@ export class Channel {
 
   #dial(): void {
     const link: Link = new Link(this.#options.brokers, this.#runtime, this.#options.destination, {
+      isFirstContact: () => !this.#options.logIns.answered,
       onDown: (cause) => this.#onDown(link, cause),
       onThrottle: (throttleMs) => this.#throttle(throttleMs),
     })
@@ -211,9 +214,9 @@ export class Channel {
     this.#prepare(link, 'dialling', link.open(), (error) => {
       const { logIns } = this.#options
       if (!(error instanceof RequestFailure))
-        this.reset('unreachable', `no connection to ${link.address}: ${error}`, error)
+        this.reset('unreachable', `cannot connect to ${link.address}: ${error}`, error)
       else if (error.kind === 'authentication' && logIns.accepted) {
-        const message = `${error.message}; the next request tries again, because an earlier log-in was accepted`
+        const message = `${error.message}; the client keeps retrying, because it has authenticated successfully before`
         this.reset('unreachable', message, error.cause)
       } else {
         // Settings that have worked may work again, as while a tunnel or a certificate is replaced.
@@ -229,7 +232,7 @@ export class Channel {
    */
   #authenticate(link: Link): void {
     this.#prepare(link, 'authenticating', link.reauthenticate(), (error) => {
-      this.#disconnect('closed', `the session with ${link.address} could not be renewed: ${error}`, error)
+      this.#disconnect('closed', `SASL re-authentication with ${link.address} failed: ${error}`, error)
       this.#advance()
     })
   }
@@ -257,7 +260,7 @@ export class Channel {
   #onDown(link: Link, cause: Error): void {
     if (this.#link !== link) return
     if (this.#state === 'dialling')
-      this.reset('unreachable', `no connection to ${link.address}: ${cause.message}`, cause)
+      this.reset('unreachable', `cannot connect to ${link.address}: ${cause.message}`, cause)
     else this.reset('closed', `the connection to ${link.address} was lost: ${cause.message}`, cause)
   }
 
@@ -287,8 +290,10 @@ export class Channel {
     const version = commonVersion(api, served)
     if (version === undefined) {
       const found =
-        served === undefined ? `does not serve ${api.name}` : `serves ${api.name} in ${describeVersions(served)}`
-      const message = `${link.address} ${found}; mandate sends ${describeVersions(api)}: ${versionRemedy(api, served)}`
+        served === undefined
+          ? `does not support ${api.name}`
+          : `supports ${api.name} only in ${describeVersions(served)}`
+      const message = `${link.address} ${found}; mandate needs ${describeVersions(api)}: ${versionRemedy(api, served)}`
       this.#fail(exchange, 'unsupported', message)
       return
     }
@@ -315,13 +320,14 @@ export class Channel {
 
   #onAnswer(exchange: Exchange, version: number, payload: Buffer): void {
     this.#options.onTraffic()
+    this.#options.logIns.answered = true
     if (!this.#inFlight.delete(exchange)) return
     exchange.timer?.cancel()
     try {
       this.#throttle(exchange.succeed(version, payload), exchange.api.name)
     } catch (error) {
-      const message = `the answer of ${exchange.label} cannot be read: ${thrownMessage(error)}`
-      this.reset('closed', `the connection was reset: ${message}`, error)
+      const message = `the response to ${exchange.label} cannot be decoded: ${thrownMessage(error)}`
+      this.reset('closed', `the client closed the connection, because ${message}`, error)
       this.#fail(exchange, 'malformed', message, error)
       return
     }
@@ -333,7 +339,7 @@ export class Channel {
     const { idleCloseMs } = this.#options
     if (idleCloseMs === undefined || this.#isAwaited) return
     this.#idleTimer?.cancel()
-    this.#idleTimer = this.#runtime.setTimer(idleCloseMs, () => this.reset('closed', 'the channel was idle'))
+    this.#idleTimer = this.#runtime.setTimer(idleCloseMs, () => this.reset('closed', 'the connection was idle'))
   }
 
   #expire(exchange: Exchange): void {
@@ -341,7 +347,7 @@ export class Channel {
     const isWaiting = this.#waiting.indexOf(exchange)
     if (isWaiting >= 0) this.#waiting.splice(isWaiting, 1)
     else if (!this.#inFlight.has(exchange)) return
-    const outcome = exchange.written ? 'had no answer' : 'could not be sent'
+    const outcome = exchange.written ? 'got no response' : 'could not be sent'
     const message = `${exchange.label} ${outcome} within ${waitedMs} ms`
     if (exchange.written) this.#options.onSilence()
     // Keep it in flight: the broker still has to answer it.
@@ -351,7 +357,8 @@ export class Channel {
     }
     this.#inFlight.delete(exchange)
     // A request that only waited for the end of a quota's pause proves nothing against the link.
-    if (this.#state !== 'throttled' || exchange.written) this.reset('closed', `the connection was reset: ${message}`)
+    if (this.#state !== 'throttled' || exchange.written)
+      this.reset('closed', `the client closed the connection, because ${message}`)
     this.#fail(exchange, 'timeout', message)
     this.#closeIfLeft()
   }

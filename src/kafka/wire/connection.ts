@@ -57,7 +57,7 @@ class KafkaConnection implements ClusterConnection {
   readonly #channels = new Map<string, Channel>()
   /** Channels that `leaveSeed` replaced and that still have requests in flight. */
   readonly #left = new Set<Channel>()
-  readonly #logIns: LogIns = { accepted: false }
+  readonly #logIns: LogIns = { accepted: false, answered: false }
   #closed = false
   #lastTrafficAt: Instant | undefined
 
@@ -75,7 +75,7 @@ class KafkaConnection implements ClusterConnection {
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
     if (this.#closed) {
-      const message = `${request.api} was not sent: the connection to the cluster was closed`
+      const message = `${request.api} was not sent: the client was closed`
       return Promise.reject(new RequestFailure('closed', message, { written: false }))
     }
     const compressing = compressionOf(request)
@@ -108,7 +108,9 @@ class KafkaConnection implements ClusterConnection {
   }
 
   reset(node: Node, channel: ChannelName): void {
-    this.#channels.get(keyOf(node, channel))?.reset('closed', `channel ${channel} to broker ${node.id} was reset`)
+    this.#channels
+      .get(keyOf(node, channel))
+      ?.reset('closed', `the client closed its connection '${channel}' to broker ${node.id}`)
   }
 
   leaveSeed(): void {
@@ -124,7 +126,7 @@ class KafkaConnection implements ClusterConnection {
   close(): void {
     this.#closed = true
     for (const channel of [...this.#channels.values(), ...this.#left]) {
-      channel.reset('closed', 'the connection to the cluster was closed')
+      channel.reset('closed', 'the client was closed')
     }
     this.#channels.clear()
   }

@@ -3,6 +3,7 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import type { KafkaConfig } from 'kafkajs'
 import { brokerListOf, defaultConnectionTimeoutMs, protocols } from '../../base/broker-list.js'
+import { binaryFormatOf } from '../../base/certificate-formats.js'
 import { badValueError } from '../../base/config-errors.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { optionChecker } from '../../base/option-checks.js'
@@ -12,7 +13,7 @@ export const settingsForm = 'new CoordinationClient({ kafka: { brokers, ssl, sas
 
 /** What to write in place of the settings of librdkafka, Java, Confluent's client and Platformatic's. */
 const translations: readonly (readonly [RegExp, string])[] = [
-  [/^kafkaJS$/, 'give its content as kafka itself'],
+  [/^kafkaJS$/, 'move its fields up into kafka'],
   [/bootstrap|broker/i, "write brokers: ['host:9092']"],
   [/^sasl|^(username|password|mechanism)$/, 'write sasl: { mechanism, username, password }'],
   [/^security/, 'write ssl for SSL, sasl for SASL, and neither for PLAINTEXT'],
@@ -42,7 +43,8 @@ const checkSettings = optionChecker<Pick<KafkaConfig, 'brokers' | 'ssl' | 'sasl'
     isNested: true,
     blames: 'kafka',
     remedy: (name) =>
-      translations.find(([pattern]) => pattern.test(name))?.[1] ?? 'leave it out, or pass a kafkajs Kafka',
+      translations.find(([pattern]) => pattern.test(name))?.[1] ??
+      'remove it, or pass a kafkajs Kafka instance as kafka',
   },
 )
 
@@ -64,7 +66,9 @@ export function kafkajsConfigOf(settings: object): KafkaConfig {
   }
   for (const [name, isWanted] of [['ssl', implied?.tls] as const, ['sasl', implied?.sasl] as const]) {
     if (isWanted === undefined || isWanted === Boolean(config[name])) continue
-    const conflict = isWanted ? `needs kafka.${name}: give it` : `contradicts kafka.${name}: leave that out`
+    const conflict = isWanted
+      ? `requires kafka.${name}: set that option`
+      : `contradicts kafka.${name}: remove that option`
     throw refusal(`kafka.brokers begin with ${protocol}://, which ${conflict}, or change the prefix`)
   }
   return config
@@ -94,16 +98,19 @@ function sslOf(ssl: unknown): boolean | ConnectionOptions {
   }
   for (const name of ['ca', 'cert', 'key']) {
     // Node.js ignores a `ca` that is a path, and then trusts no broker.
-    if ([ssl[name]].flat().some((pem) => typeof pem === 'string' && pem !== '' && !pem.includes('-----BEGIN'))) {
-      throw refusal(`kafka.ssl.${name} is no PEM text: give the content of the file, as by readFileSync(path)`)
-    }
+    const text = [ssl[name]].flat().find((pem) => typeof pem === 'string' && pem !== '' && !pem.includes('-----BEGIN'))
+    if (text === undefined) continue
+    const format = name === 'ca' ? binaryFormatOf(String(text)) : undefined
+    throw refusal(
+      `kafka.ssl.${name} ${format ?? 'is not PEM text: pass the content of the file, such as readFileSync(path)'}`,
+    )
   }
   try {
     createSecureContext(ssl)
   } catch (error) {
     // Node.js quotes a value of the wrong type, which may be the passphrase.
     const [reason] = thrownMessage(error).split(' Received ')
-    throw refusal(`The TLS certificates and keys that are configured cannot be used: ${reason}`)
+    throw refusal(`The configured TLS certificates or keys cannot be used: ${reason}`)
   }
   return ssl
 }
@@ -148,7 +155,7 @@ function isFields(value: unknown): value is GivenFields {
 /** Names only the type of a value that may be a credential. */
 function hidden(name: string, value: unknown, wanted: string): Error {
   const isHarmless = value === undefined || value === null || value === '' || value === 'true' || value === 'false'
-  return refusal(`${name} is ${isHarmless ? JSON.stringify(value) : `of type ${typeof value}`}, wanted ${wanted}`)
+  return refusal(`${name} is ${isHarmless ? JSON.stringify(value) : `of type ${typeof value}`}, but must be ${wanted}`)
 }
 
 function refusal(message: string): Error {

@@ -42,6 +42,7 @@ export interface KafkajsRequestQueue {
 export interface SocketFactoryArguments {
   readonly host: string
   readonly port: number
+  readonly ssl?: unknown
   readonly onConnect: () => void
 }
 
@@ -93,7 +94,7 @@ export interface KafkajsBrokerPool {
 }
 
 const createClusterSymbol = 'private:Kafka:createCluster'
-const wayOut = `pass the settings of the connection, as in ${settingsForm}, or a \`Kafka\` of kafkajs 2.2.4`
+const wayOut = `pass connection settings, as in ${settingsForm}, or a \`Kafka\` instance of kafkajs 2.2.4`
 
 /** Whether `kafka` is meant as settings, and not as the client of kafkajs or of another package. */
 export function isSettings(kafka: unknown): kafka is object {
@@ -116,7 +117,7 @@ export function brokerPoolOf(kafka: unknown): KafkajsBrokerPool {
   }
   const createCluster = createClusterOf(kafka)
   if (typeof createCluster !== 'function') {
-    const message = `the option \`kafka\` is ${describe(kafka)}, but no client of kafkajs 2.2: ${wayOut}`
+    const message = `the option \`kafka\` is ${describe(kafka)}, which is not a kafkajs 2.2 client: ${wayOut}`
     if (has(kafka, 'producer', 'function')) {
       throw coordinationError('UNSUPPORTED', message, { wanted: `kafkajs ~2.2.4 with '${createClusterSymbol}'` })
     }
@@ -176,7 +177,7 @@ function part<Part>(owner: unknown, name: string, members: MemberTypes): Part {
 }
 
 function missing(name: string): Error {
-  const message = `this kafkajs has no '${name}', which mandate sends its requests through: install kafkajs 2.2.4`
+  const message = `the installed kafkajs lacks the internal '${name}', which mandate needs: install kafkajs 2.2.4`
   return coordinationError('UNSUPPORTED', message, { wanted: `kafkajs ~2.2.4 with '${name}'` })
 }
 

@@ -7,13 +7,13 @@
  * on the runtime's clock. The channel decides when to send.
  */
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
 import { addressOf } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
 import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.js'
 import type { ApiRange, Node } from '../requests/api-table.js'
 import { RequestFailure } from '../requests/connection.js'
 import { isLogInRefusal } from '../requests/error-table.js'
+import { saslHint, socketHint } from './first-contact.js'
 import {
   connectionOf,
   type KafkajsBroker,
@@ -41,6 +41,7 @@ export interface Sending {
 }
 
 export interface LinkObserver {
+  readonly isFirstContact: () => boolean
   /** The link went down by itself; called once, also while it is dialled, and before `open` rejects. */
   readonly onDown: (cause: Error) => void
   /** The broker asked for a pause of so many milliseconds while the link was dialled. */
@@ -57,6 +58,7 @@ export class Link {
   #connection: KafkajsConnection | undefined
   #queue: KafkajsConnection['requestQueue'] | undefined
   #versions: NonNullable<KafkajsBroker['versions']> = {}
+  #sasl: KafkajsConnection['sasl']
   #socket: Socket | undefined
   #connectTimer: Timer | undefined
   #address: string
@@ -72,7 +74,7 @@ export class Link {
     this.#destination = destination
     this.#observer = observer
     this.#address =
-      destination === 'seed' ? 'a broker of the list' : `broker ${destination.id} (${addressOf(destination)})`
+      destination === 'seed' ? 'a bootstrap broker' : `broker ${destination.id} (${addressOf(destination)})`
   }
 
   /** The `CONFIG` error if the dial failed because of a bug in this process. */
@@ -96,7 +98,7 @@ export class Link {
               host: destination.host.replace(/^\[(.+)\]$/, '$1'),
               port: destination.port,
             })
-      if (destination === 'seed') this.#address = `seed broker ${addressOf(pool)}`
+      if (destination === 'seed') this.#address = `bootstrap broker ${addressOf(pool)}`
       const connection = connectionOf(pool)
       this.#takeOver(connection)
       const broker = this.#brokers.createBroker({
@@ -107,7 +109,7 @@ export class Link {
       await broker.connect()
       if (this.#downBecause !== undefined) throw this.#downBecause
       // `connect` also resolves when its ApiVersions had no answer, and every later call of that broker object fails.
-      if (broker.versions === null) throw new Error('the broker did not say which versions it speaks')
+      if (broker.versions === null) throw new Error('the broker did not respond to ApiVersions')
       if (broker.versions[metadataApiKey] === undefined) throw new NotABrokerError()
       this.#versions = broker.versions
       this.#connection = connection
@@ -224,6 +226,7 @@ export class Link {
   #takeOver(connection: KafkajsConnection): void {
     const queue = connection.requestQueue
     this.#queue = queue
+    this.#sasl = connection.sasl
     queue.enforceRequestTimeout = false
     // Without a limit in flight and without kafkajs's throttle nothing is ever pending, so there is nothing to check.
     queue.maxInFlightRequests = null
@@ -245,7 +248,7 @@ export class Link {
         const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
         if (rest.length > 0) processData(rest)
       } catch (cause) {
-        this.#fail(new Error(`${this.#address} sent bytes that are no answer of Kafka`, { cause }))
+        this.#fail(new Error(`${this.#address} sent bytes that are not a Kafka response; check the port`, { cause }))
       }
     }
     const { socketFactory: create, connectionTimeout } = connection
@@ -267,9 +270,11 @@ export class Link {
   ): Socket {
     if (this.#downBecause !== undefined) throw this.#downBecause
     this.#connectTimer = this.#runtime.setTimer(connectionTimeout, () =>
-      this.#fail(new Error(`it was not there within ${connectionTimeout} ms (connectionTimeout)`)),
+      this.#fail(new Error(`connecting timed out after ${connectionTimeout} ms (connectionTimeout)`)),
     )
+    let stage: 'connecting' | 'greeting' = 'connecting'
     const onConnect = (): void => {
+      stage = 'greeting'
       this.#connectTimer?.cancel()
       options.onConnect()
     }
@@ -280,38 +285,37 @@ export class Link {
     const certificateProblem = certificateProblemOf(socket, this.#runtime.wallNow())
     const fail = (error: Error): void => {
       if (this.#downBecause !== undefined) return
-      this.#fail(explained(error, this.#connection === undefined ? certificateProblem : undefined))
+      const isOpen = this.#connection !== undefined
+      const attempt = { stage: isOpen ? 'open' : stage, ssl: options.ssl, sasl: this.#sasl } as const
+      const hint = this.#observer.isFirstContact() ? socketHint(error, attempt) : undefined
+      this.#fail(explained(error, (isOpen ? undefined : certificateProblem) ?? hint))
     }
-    socket.once('end', () => fail(new Error(`${this.#address} closed the connection${this.#hintFor(socket)}`)))
-    socket.once('close', () => fail(new Error(`the connection to ${this.#address} closed`)))
+    // Node.js turns an end during the TLS handshake into an error, which is the one that kafkajs logs.
+    socket.once('end', () => fail(socket.errored ?? new Error('the broker closed the connection')))
+    socket.once('close', () => fail(new Error('the connection closed')))
     socket.once('error', fail)
     return socket
-  }
-
-  /** A broker that expects TLS closes a plain connection without an error. */
-  #hintFor(socket: Socket): string {
-    const isDialling = this.#connection === undefined
-    return isDialling && !(socket instanceof TLSSocket) ? ' while it was being opened; does it speak TLS?' : ''
   }
 
   #dialFailure(error: unknown): RequestFailure {
     if (error instanceof RequestFailure) return error
     const kind = kindOfDialError(error)
-    const message = `${dialMessage[kind]} ${this.#address}: ${thrownMessage(error)}`
+    const hint = kind === 'authentication' ? `; ${saslHint(Object(error).code, this.#sasl?.mechanism)}` : ''
+    const message = `${dialMessage[kind]} ${this.#address}: ${thrownMessage(error)}${hint}`
     return new RequestFailure(kind, message, { written: false, cause: error })
   }
 }
 
 class NotABrokerError extends Error {
   constructor() {
-    super('it does not serve Metadata, as the listener of a KRaft controller does not: name the brokers instead')
+    super('it does not support Metadata requests, so it is probably a KRaft controller; use the address of a broker')
   }
 }
 
 const dialMessage = {
   authentication: 'SASL authentication was refused by',
   unsupported: 'cannot use',
-  unreachable: 'no connection to',
+  unreachable: 'cannot connect to',
 } as const
 
 function kindOfDialError(error: unknown): 'authentication' | 'unsupported' | 'unreachable' {

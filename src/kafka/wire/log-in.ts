@@ -19,7 +19,7 @@ export function guardLogIn(connection: KafkajsConnection): void {
   connection.send = async (request) => {
     const answer = await send.call(connection, request)
     const reason = answer?.authBytes?.toString('utf8', sizeBytes, longestReasonBytes)
-    if (reason) throw new Error(`the token was refused: ${reason}`)
+    if (reason) throw new Error(`the OAuth token was refused: ${reason}`)
     return answer
   }
 }

@@ -53,5 +53,5 @@ function remedyFor(why: string): string {
   if (/Dynamic require of|require is not defined|expose the `require`/.test(why)) {
     return `an ES module bundle has no \`require\`; give esbuild --banner:js="${banner}" (docs/guides/bundling.md)`
   }
-  return 'pass a `Kafka` of kafkajs 2.2.4; for a bundle see docs/guides/bundling.md; under Jest set NODE_OPTIONS=--experimental-vm-modules'
+  return 'pass a `Kafka` instance of kafkajs 2.2.4 as the option `kafka`; for a bundle see docs/guides/bundling.md; under Jest set NODE_OPTIONS=--experimental-vm-modules'
 }

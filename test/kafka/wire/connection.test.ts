@@ -693,7 +693,7 @@ describe('answers', () => {
     const unsupported = await failureOf(send())
     expect(unsupported).toMatchObject({ kind: 'unsupported', written: false })
     expect(unsupported.message).toMatch(
-      'serves EndTxn in versions 0 to 2; mandate sends versions 3 to 4: run Kafka 3.0 or later',
+      'supports EndTxn only in versions 0 to 2; mandate needs versions 3 to 4: run Kafka 3.0 or later',
     )
     const expiresAt = systemRuntime.monotonicNow() + 5000
     const lookup: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [] }
@@ -730,7 +730,7 @@ describe('answers', () => {
       socket.write(Buffer.from(hex, 'hex'))
       const failure = await failureOf(sent)
       expect(failure).toMatchObject({ kind: 'closed', written: true })
-      expect(failure.message).toContain('no answer of Kafka')
+      expect(failure.message).toContain('not a Kafka response')
       await broker.allClosed()
     },
   )

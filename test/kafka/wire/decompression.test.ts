@@ -34,7 +34,7 @@ test('a malformed record throws when it is reached, and at every later call', as
   const secondAt = headerLength + (bytes.length - headerLength) / 3
   const records = await recordsOf(sealBatch(bytes.fill(2, secondAt, secondAt + 1)))
   expect(records.next().value).toMatchObject({ offset: 0n })
-  for (let call = 0; call < 3; call += 1) expect(() => records.next()).toThrow('offset 1 has another length')
+  for (let call = 0; call < 3; call += 1) expect(() => records.next()).toThrow('offset 1 does not match its length')
 })
 
 test('bytes behind the last record throw in place of the end', async () => {

@@ -71,7 +71,7 @@ const codecs: readonly ((bytes: Buffer, decoders: Decoders) => Promise<Uint8Arra
 /** @throws `UNSUPPORTED`, naming the missing package; `MalformedError` for bytes that cannot be decompressed. */
 export async function decompress(codec: number, bytes: Buffer, decoders: Decoders = {}): Promise<Buffer> {
   const decoder = codecs[codec]
-  if (decoder === undefined) throw new MalformedError(`codec ${codec} is unknown`)
+  if (decoder === undefined) throw new MalformedError(`compression codec ${codec} is unknown`)
   try {
     const plain = bytesOnly(await decoder(bytes, decoders))
     checkLength(plain.length)
@@ -98,7 +98,7 @@ export async function missingCodec(codec: string, decoders: Decoders): Promise<M
 /** Anything else would be blamed on the batch, and a reader might skip that. */
 function bytesOnly(result: unknown): Uint8Array {
   if (types.isUint8Array(result)) return result
-  const message = `a function of the option decoders returned ${typeof result}; return a Buffer or a Uint8Array`
+  const message = `a function in the option decoders returned ${typeof result}; return a Buffer or a Uint8Array`
   throw coordinationError('UNSUPPORTED', message, { wanted: 'decoders' })
 }
 
@@ -172,7 +172,7 @@ async function load<Name extends keyof Packages>(codec: string, name: Name): Pro
     loaded[name] = found
     return found
   } catch (cause) {
-    const message = `it is compressed with ${codec}, which takes the package '${name}'; run: npm install ${name}. In a bundle, give the client a function as decoders.${codec}`
+    const message = `it is compressed with ${codec}, which needs the package '${name}'; run: npm install ${name}. In a bundle, give the client a function as decoders.${codec}`
     throw coordinationError('UNSUPPORTED', message, { wanted: name }, { cause })
   }
 }

@@ -78,7 +78,8 @@ export class FieldReader {
     const count = this.#flexible ? this.#reader.unsignedVarint() - 1 : this.#reader.int32()
     if (count === -1) return null
     // Each element takes a byte at least: a larger count is malformed and must not allocate memory.
-    if (count < 0 || count > this.#reader.remaining) throw new MalformedError(`an array of ${count} cannot fit`)
+    if (count < 0 || count > this.#reader.remaining)
+      throw new MalformedError(`an array claims ${count} elements, which cannot fit in the remaining bytes`)
     const elements: Element[] = []
     for (let index = 0; index < count; index += 1) elements.push(read(this))
     return elements

@@ -32,7 +32,7 @@ function* frames(bytes: Buffer): Generator<Reader> {
     const found = littleEndian(reader, 4)
     if (found === lz4Magic) yield reader
     else if ((found & ~0xf) === skippableMagic) reader.skip(littleEndian(reader, 4))
-    else throw new MalformedError(`no frame of its codec begins at byte ${reader.offset - 4}`)
+    else throw new MalformedError(`no LZ4 frame begins at byte ${reader.offset - 4}`)
   }
 }
 

@@ -77,7 +77,7 @@ export function passMarkers(
     if (!ended.has(producerOf(view, at)) || (marker === 'abort' && !passesAborts)) break
   }
   if (given > from && !haveRightChecksums(view, from, given, size)) {
-    throw new MalformedError(`a marker from offset ${view.getBigInt64(from)} on has a wrong checksum`)
+    throw new MalformedError(`a transaction marker at or after offset ${view.getBigInt64(from)} has a wrong checksum`)
   }
   return given
 }

@@ -288,7 +288,7 @@ function encodedBatch(
 
 async function decodeBatchRecords(batch: Buffer, decoders: Decoders | undefined): Promise<DecodedBatch> {
   const magic = batch.readInt8(magicAt)
-  if (magic !== currentMagic) throw new MalformedError(`it has message format ${magic}; only format 2 is read`)
+  if (magic !== currentMagic) throw new MalformedError(`it has message format ${magic}; only format 2 is supported`)
   if (batch.readUInt32BE(crcAt) !== crc32c(batch.subarray(checkedFrom)))
     throw new MalformedError('its checksum is wrong')
   const count = batch.readInt32BE(57)
@@ -349,7 +349,7 @@ class RecordIterator implements IterableIterator<DecodedRecord> {
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */
 function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
-  const undecodable = `written in message format ${magic}; only format 2 is read`
+  const undecodable = `written in message format ${magic}; only format 2 is supported`
   return { ...unreadBatch(baseOffset, baseOffset), undecodable }
 }
 

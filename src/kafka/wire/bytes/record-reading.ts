@@ -76,8 +76,7 @@ function readBehindOffset(reader: Reader, offset: bigint, end: number, countEntr
   const key = readBytes(reader)
   const value = readBytes(reader)
   const headers = readHeaders(reader, countEntries)
-  if (reader.offset !== end)
-    throw new MalformedError(`the record at offset ${offset} has another length than it claims`)
+  if (reader.offset !== end) throw new MalformedError(`the record at offset ${offset} does not match its length field`)
   return { offset, key, value, headers }
 }
 

@@ -31,7 +31,7 @@ export const consumerGroupDescribe: ApiCodec<'ConsumerGroupDescribe'> = {
       reader.end()
       return { errorCode, members }
     })
-    if (response === undefined) throw new MalformedError('one group was asked for, none was answered')
+    if (response === undefined) throw new MalformedError('expected one group in the response, but got none')
     reader.end()
     return { throttleMs, response }
   },

@@ -42,7 +42,7 @@ export const createTopics: ApiCodec<'CreateTopics'> = {
     reader.end()
     const [response] = topics
     if (response === undefined || topics.length !== 1) {
-      throw new MalformedError(`one topic was to be created, ${topics.length} were answered`)
+      throw new MalformedError(`expected one topic in the response, but got ${topics.length}`)
     }
     return { throttleMs, response }
   },

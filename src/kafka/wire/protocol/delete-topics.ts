@@ -26,7 +26,7 @@ export const deleteTopics: ApiCodec<'DeleteTopics'> = {
     reader.end()
     const [response] = topics
     if (response === undefined || topics.length !== 1) {
-      throw new MalformedError(`one topic was to be deleted, ${topics.length} were answered`)
+      throw new MalformedError(`expected one topic in the response, but got ${topics.length}`)
     }
     return { throttleMs, response }
   },

@@ -62,7 +62,7 @@ function decodeResource(reader: FieldReader): Decoded<ApiResponse<'DescribeConfi
   reader.end()
   const [response] = results
   if (response === undefined || results.length !== 1) {
-    throw new MalformedError(`one resource was described, ${results.length} were answered`)
+    throw new MalformedError(`expected one resource in the response, but got ${results.length}`)
   }
   return { throttleMs, response }
 }

@@ -28,7 +28,7 @@ export const describeGroups: ApiCodec<'DescribeGroups'> = {
       reader.end()
       return { errorCode, state, members }
     })
-    if (response === undefined) throw new MalformedError('one group was asked for, none was answered')
+    if (response === undefined) throw new MalformedError('expected one group in the response, but got none')
     reader.end()
     return { throttleMs, response }
   },

@@ -63,5 +63,5 @@ function readNode(reader: FieldReader): ApiResponse<'FindCoordinator'>['node'] {
 function onlyOne<Coordinator>(coordinators: readonly Coordinator[]): Coordinator {
   const [coordinator] = coordinators
   if (coordinator !== undefined && coordinators.length === 1) return coordinator
-  throw new MalformedError(`one coordinator was asked for, ${coordinators.length} were answered`)
+  throw new MalformedError(`expected one coordinator in the response, but got ${coordinators.length}`)
 }

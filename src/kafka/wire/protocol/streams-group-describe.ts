@@ -30,7 +30,7 @@ export const streamsGroupDescribe: ApiCodec<'StreamsGroupDescribe'> = {
       reader.end()
       return { errorCode, state }
     })
-    if (response === undefined) throw new MalformedError('one group was asked for, none was answered')
+    if (response === undefined) throw new MalformedError('expected one group in the response, but got none')
     reader.end()
     return { throttleMs, response }
   },

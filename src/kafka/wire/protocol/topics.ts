@@ -36,6 +36,6 @@ export function readPartitionsOfOneTopic<Partition>(
   readPartition: (reader: FieldReader) => Partition,
 ): Partition[] {
   const topics = readTopics(reader, readPartition)
-  if (topics.length > 1) throw new MalformedError(`one topic was asked for, ${topics.length} were answered`)
+  if (topics.length > 1) throw new MalformedError(`expected one topic in the response, but got ${topics.length}`)
   return topics[0]?.partitions ?? []
 }

@@ -1,0 +1,52 @@
+/**
+ * Names the setting that is the likely reason why a client has never had a response.
+ *
+ * A broker closes the connection of a client with wrong settings without a reason, as a proxy does whose broker is down. So those
+ * hints say "if". The command line replaces the names of the settings (`cli/settings/setting-names.ts`).
+ */
+import { binaryFormatOf } from '../../base/certificate-formats.js'
+
+/** A socket that failed. `greeting` lasts from the end of the TCP and TLS handshakes until ApiVersions and SASL are done. */
+interface Attempt {
+  readonly stage: 'connecting' | 'greeting' | 'open'
+  readonly ssl: unknown
+  readonly sasl: unknown
+}
+
+const restarting = 'Kafka may be restarting, but if this listener'
+
+export function socketHint(error: Error, { stage, ssl, sasl }: Attempt): string | undefined {
+  const code = String(Reflect.get(error, 'code'))
+  const { ca, cert, pfx } = Object(ssl)
+  if (/^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/.test(code)) return 'check that Kafka is running, and check kafka.brokers'
+  if (/ALTNAME/.test(code)) return "use a host name from the broker's certificate in kafka.brokers"
+  if (/SELF_SIGNED|^UNABLE_TO_|CERT_SIGNATURE/.test(code)) return caHint(ca)
+  if (stage === 'open') return sasl ? undefined : `${restarting} requires SASL, set kafka.sasl`
+  if (!ssl) return stage === 'greeting' ? `${restarting} uses TLS, set kafka.ssl` : undefined
+  if (stage === 'connecting' && !/ALERT.*(CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/.test(code)) {
+    return /ECONNRESET|WRONG_VERSION|PACKET_LENGTH/.test(code)
+      ? `${restarting} does not use TLS, remove kafka.ssl`
+      : undefined
+  }
+  const remedy = cert || pfx ? 'check that the broker trusts kafka.ssl.cert' : 'set kafka.ssl.cert and kafka.ssl.key'
+  return `${code.startsWith('ERR_SSL') ? 'if this listener' : restarting} requires a client certificate, ${remedy}`
+}
+
+function caHint(ca: unknown): string {
+  const texts = [ca || []].flat().map((entry) => Buffer.from(entry as string).toString())
+  const unread = texts.find((text) => !/^\ufeff?-----BEGIN [A-Z0-9 ]*CERTIFICATE-----\s*$/m.test(text))
+  if (unread === undefined) return "set kafka.ssl.ca to the certificate of the CA that signed the broker's certificate"
+  if (!unread.includes('CERTIFICATE-----')) {
+    return `kafka.ssl.ca ${binaryFormatOf(unread) ?? "holds no PEM certificate: pass the content of the CA's PEM file"}`
+  }
+  const repair = String.raw`String(ca).replace(/(\\[rn]|\s(?!CERTIFICATE-))+/g, '\n')`
+  return `kafka.ssl.ca is PEM with \\n or spaces in place of its line breaks: restore them with \`${repair}\``
+}
+
+/** For a SASL authentication that the broker refused with the Kafka error `code`, if any. */
+export function saslHint(code: unknown, mechanism: unknown): string {
+  if (code === 33) return 'set kafka.sasl.mechanism to one that this listener enables'
+  if (code === 34) return 'this listener does not use SASL, so remove kafka.sasl'
+  const hasPassword = /^(plain|scram)/i.test(String(mechanism))
+  return `check ${hasPassword ? 'kafka.sasl.username, kafka.sasl.password and kafka.sasl.mechanism' : 'kafka.sasl'}`
+}

@@ -1,0 +1,41 @@
+/** When a failed connection gets a hint at a setting. `test/system/security` has the hints themselves, on a real broker. */
+import { expect, onTestFinished, test } from 'vitest'
+import { systemRuntime } from '../../../src/base/runtime.js'
+import { withCommandLineNames } from '../../../src/cli/settings/setting-names.js'
+import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { answerVersions, endTxnAnswer, startScriptedBroker } from './scripted-broker.js'
+
+const endTxn = { api: 'EndTxn', transactionalId: 'role', producerId: 1n, producerEpoch: 0, committed: true } as const
+
+test.each([
+  ['ApiVersions', 'uses TLS, set kafka.ssl'],
+  ['EndTxn', 'requires SASL, set kafka.sasl'],
+])(
+  'a connection that closes at %s is blamed on a setting only with an "if", and only until a response',
+  async (api, hint) => {
+    let isRestarting = true
+    const broker = await startScriptedBroker((request) => {
+      if (isRestarting && request.api === api) request.socket.end()
+      else if (!answerVersions(request)) request.answer(endTxnAnswer(0))
+    })
+    onTestFinished(() => broker.stop())
+    const connection = openKafkaConnection({
+      kafka: { brokers: `127.0.0.1:${broker.port}`, connectionTimeout: 60_000 },
+      runtime: systemRuntime,
+    })
+    onTestFinished(() => connection.close())
+    const send = (channel: 'work' | 'read') =>
+      connection.request('seed', channel, endTxn, { expiresAt: systemRuntime.monotonicNow() + 60_000 })
+
+    await expect(send('work')).rejects.toThrow(`may be restarting, but if this listener ${hint}`)
+    isRestarting = false
+    await send('work')
+    isRestarting = true
+    await expect(send('read')).rejects.toThrow(/the broker closed the connection$/)
+  },
+)
+
+test('the command line leaves hosts and topics alone that are named like options', () => {
+  const message = "Kafka at kafka.brokers:9092, kafka.ssl.ca:9092 has no topic 'kafka.brokers'"
+  expect(withCommandLineNames(message)).toBe(message)
+})
