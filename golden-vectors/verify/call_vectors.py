@@ -67,6 +67,7 @@ def responses():
         ("an error of the library", "failed", {"error": raised}),
         ("no effect", "retry", {"why": "it is moving"}),
         ("in doubt", "unknown", {"why": "the commit had no response"}),
+        ("an error with a reason", "failed", {"error": {"name": "TypeError", "message": "fetch failed", "reason": "read ECONNRESET"}}),
     ):
         fields = {**CLOCK, "outcome": outcome, **more}
         body = text({"version": 0, **fields})
@@ -203,6 +204,10 @@ def loads():
         yield {"name": name, "messages": {**counts, "stuckMessages": [stuck], **due}, "value": value.hex()}
     messages = {**counts, "stuckMessages": [{**stuck, "method": "charge"}]}
     yield {"name": "with a method", "messages": messages, "value": load_bytes((3, report), (5, string("charge"))).hex()}
+    second = struct.pack(">q", stuck["attempts"]) + b"".join(string(text) for text in ("bob", stuck["id"], stuck["error"]))
+    messages = {**counts, "stuckMessages": [stuck, {**stuck, "entity": "bob", "reason": "E_RESET: é"}]}
+    value = load_bytes((3, report + second), (7, string("") + string("E_RESET: é")))
+    yield {"name": "with a reason", "messages": messages, "value": value.hex()}
 
 
 if __name__ == "__main__":

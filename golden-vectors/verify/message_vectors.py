@@ -356,6 +356,13 @@ def attempts():
             '{"version":0,"failures":0,"caused":0,"deaths":0,"unfinished":4,"isSoleSuspect":true,"aloneIn":"c0ffee",'
             '"isBesideSlow":true}',
         ),
+        (
+            "with reasons",
+            (2, 1, 0, 0),
+            {"error": "outage", "policy": {"step": 1, "error": "fetch failed", "reason": "E_RESET: é"}, "reason": "E_AWAY"},
+            '{"version":0,"failures":2,"caused":1,"deaths":0,"unfinished":0,"error":"outage",'
+            '"policy":{"step":1,"error":"fetch failed","reason":"E_RESET: é"},"reason":"E_AWAY"}',
+        ),
     ):
         fields = {**dict(zip(counts, given)), **more}
         expect(name, json.dumps({"version": 0, **fields}, separators=(",", ":"), ensure_ascii=False), text)

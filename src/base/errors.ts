@@ -4,7 +4,7 @@
  * A code is stable and the thing to branch on; messages are for people and may change. No file may throw another error class
  * to a caller for an operating error; a broken invariant throws a plain `Error`.
  */
-import { describeThrown } from './thrown.js'
+import { describeThrown, fieldOf } from './thrown.js'
 
 /** The `code` of a `CoordinationError`. Later versions may add codes. */
 export type ErrorCode = keyof ErrorDetails
@@ -319,8 +319,7 @@ export function isCoordinationError<Code extends ErrorCode>(
   code: Code,
 ): error is CoordinationErrorOf<Code>
 export function isCoordinationError(error: unknown, code?: ErrorCode): boolean {
-  if (typeof error !== 'object' || error === null || !(brand in error)) return false
-  return code === undefined || ('code' in error && error.code === code)
+  return fieldOf(error, brand) === true && (code === undefined || fieldOf(error, 'code') === code)
 }
 
 /** Whether trying again with the same program, settings and permissions can never help. */

@@ -2,8 +2,10 @@
  * Remembers calls that keep failing, so that `health` reports what their callers see, whatever the cause. Each subject,
  * such as an entity or a topic, has its own run of failures, because successes of other callers would hide it.
  */
+
 import { isCoordinationError } from './errors.js'
 import type { Runtime } from './runtime.js'
+import { thrownText } from './thrown.js'
 
 interface FailureRun {
   /** When the first failed call began, in monotonic ms. */
@@ -68,7 +70,7 @@ export class FailingCalls {
   failed(subject: string, cause: unknown, beganAt: number = this.#runtime.monotonicNow()): void {
     this.#dropOld()
     const lastAt = this.#runtime.monotonicNow()
-    const why = cause instanceof Error ? cause.message : typeof cause === 'string' ? cause : 'no Error was thrown'
+    const why = thrownText(cause)
     const fewest = isCoordinationError(cause, 'REFUSED') ? 2 : this.#fewestFailures
     const longer = (run?: FailureRun): FailureRun => ({
       since: run?.since ?? beganAt,

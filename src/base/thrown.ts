@@ -59,7 +59,7 @@ export function thrownText(thrown: unknown): string {
 export function thrownStack(thrown: unknown): string {
   const [stack, failure] = [fieldOf(thrown, 'stack'), describeThrown(thrown)]
   if (typeof stack !== 'string') return failureText(failure)
-  return safeText(stack) + (failure.reason === undefined ? '' : `\n  reason: ${failure.reason}`)
+  return [safeText(stack), failure.reason].filter(Boolean).join('\n  reason: ')
 }
 
 /** Undefined if a getter or a proxy throws. */

@@ -3,8 +3,10 @@
  *
  * Messages for people go through `print-message.ts`. Never log settings: redaction of passwords only catches mistakes.
  */
+
 import { type Logger as PinoLogger, pino } from 'pino'
 import { isCoordinationError } from '../base/errors.js'
+import { describeThrown, fieldOf, thrownStack } from '../base/thrown.js'
 import { usageError } from './exit-codes.js'
 import { printableJson } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
@@ -33,5 +35,7 @@ export function openLogger(level: string): PinoLogger {
 /** Errors of this project have their own JSON form. Any other error is logged with its stack. */
 function errorFields(error: unknown): unknown {
   if (isCoordinationError(error)) return error.toJSON()
-  return error instanceof Error ? pino.stdSerializers.err(error) : error
+  if (Object(error) !== error) return error
+  const { error: message, reason } = describeThrown(error)
+  return { type: fieldOf(error, 'name'), message, code: fieldOf(error, 'code'), reason, stack: thrownStack(error) }
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-/** The entry point of `mandate`: runs the subcommand, prints its error, and exits with its code. */
 import { isCoordinationError } from '../base/errors.js'
+/** The entry point of `mandate`: runs the subcommand, prints its error, and exits with its code. */
+import { thrownStack } from '../base/thrown.js'
 import { packageVersion } from '../version.js'
 import { CommandError, exitCodeOf, exitCodes } from './exit-codes.js'
 import { printMessage } from './output/print-message.js'
@@ -24,6 +25,5 @@ await endProcess(outputProblem === undefined ? status : exitCodes.failed)
 
 /** The message of an error of this project. Any other error is a fault of the program, so its stack is printed. */
 function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error)
-  return error instanceof CommandError || isCoordinationError(error) ? error.message : (error.stack ?? error.message)
+  return error instanceof CommandError || isCoordinationError(error) ? error.message : thrownStack(error)
 }

@@ -4,10 +4,11 @@
  * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
  */
 
-import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
 import { Notifier } from '../base/notifier.js'
 import { sleep } from '../base/runtime.js'
+import { thrownText } from '../base/thrown.js'
 import { partitionCountOf } from '../kafka/requests/partition-count.js'
 import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/requests/source.js'
 import { Cursor, offsetsOf } from './cursor.js'
@@ -163,7 +164,7 @@ export class Loop {
     const { error: cause } = failedSend
     const message =
       `A send with the offsets of ${nameOf(feed.source)} has failed, so reading on would skip its messages. ` +
-      `To skip them, call send([], { offsets }). The failure: ${thrownMessage(cause)}`
+      `To skip them, call send([], { offsets }). The failure: ${thrownText(cause)}`
     throw coordinationError('TRANSACTION_ABORTED', message, { role: this.#owner.writer?.name ?? '' }, { cause })
   }
 

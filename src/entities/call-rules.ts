@@ -1,6 +1,9 @@
 /** How long a call may take, and how its error reaches the caller. Pure. */
-import { CoordinationError, type ErrorCode, isCoordinationError, thrownMessage } from '../base/errors.js'
+
+import { CoordinationError, type ErrorCode, isCoordinationError } from '../base/errors.js'
+import { describeThrown, fieldOf } from '../base/thrown.js'
 import type { DurableSettings } from '../fleet/durable/options.js'
+import { reasonIn } from '../format/fleet/attempts.js'
 import type { CallError } from '../format/fleet/call.js'
 
 /** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
@@ -30,11 +33,13 @@ export function isInTime(deadline: number, now: number, idMs: number): boolean {
 
 /** Even an error of the library loses its details here, because they would describe another call than the caller's. */
 export function thrownByMethod(thrown: unknown): CallError {
-  const { name, message, code }: Readonly<Record<string, unknown>> = Object(thrown)
+  const [name, code, { error, reason }] = [fieldOf(thrown, 'name'), fieldOf(thrown, 'code'), describeThrown(thrown)]
+  const isOnlyCode = reason === (typeof code === 'number' ? `code ${code}` : code)
   return {
     name: typeof name === 'string' ? name.slice(0, maxTextLength) : 'Error',
-    message: (typeof message === 'string' ? message : thrownMessage(thrown)).slice(0, maxTextLength),
+    message: error,
     code: typeof code === 'string' ? code.slice(0, maxTextLength) : Number.isFinite(code) ? Number(code) : undefined,
+    ...(!isOnlyCode && reasonIn({ reason })),
   }
 }
 
@@ -44,14 +49,23 @@ export function raisedByLibrary(error: unknown): CallError {
   return { ...thrownByMethod(error), details }
 }
 
-export function errorFrom({ name, message, code, details }: CallError): Error {
-  if (details !== undefined) return CoordinationError.of(code as ErrorCode, message, details, {})
-  return Object.assign(new Error(message), name !== 'Error' && { name }, code !== undefined && { code })
+/** The reason is also the `cause`, so that it survives if a message or another method fails with this error. */
+export function errorFrom({ name, message, code, reason, details }: CallError): Error {
+  const options = typeof reason === 'string' ? { cause: reason } : {}
+  if (details !== undefined) return CoordinationError.of(code as ErrorCode, message, details, options)
+  return Object.assign(
+    new Error(message, options),
+    name !== 'Error' && { name },
+    code !== undefined && { code },
+    reason && { reason },
+  )
 }
 
 /** An error with a code is meant for the caller, unless Node has raised it. */
 export function isMeantForCaller(thrown: unknown): boolean {
-  const { code, syscall, stack, [Symbol.toStringTag]: kind }: Readonly<Record<PropertyKey, unknown>> = Object(thrown)
+  const [code, syscall, stack, kind] = ['code', 'syscall', 'stack', Symbol.toStringTag].map((field) =>
+    fieldOf(thrown, field),
+  )
   if (thrownByMethod(thrown).code === undefined || syscall !== undefined || kind === 'DOMException') return false
   if (typeof stack !== 'string' || isCoordinationError(thrown)) return true
   // Node puts its code into the first line, or else has its own file in the first frame.

@@ -1,6 +1,7 @@
 /** Runs the user's function for a call, and turns its result or its error into what the caller gets. */
 
 import { coordinationError } from '../base/errors.js'
+import { thrownText } from '../base/thrown.js'
 import type { Services } from '../client/internals.js'
 import { type EntityNames, encodeResult, isThenable, named } from '../fleet/durable/encoding.js'
 import type { CallOutcome, CallRequest } from '../format/fleet/call.js'
@@ -73,7 +74,7 @@ export class Invoker {
     const isNews =
       !isExpected && now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
     if (isNews) this.#alertedAt.set(request.method, now)
-    const message = `${request.method ?? 'forget'} of ${named(names)} has thrown, and its caller gets the error: ${error.message}`
+    const message = `${request.method ?? 'forget'} of ${named(names)} has thrown, and its caller gets the error: ${thrownText(thrown)}`
     const fields = { ...names, err: thrown, isExpected }
     diagnostics[isNews ? 'alert' : 'warn'](fields, message)
     return new Ended({ outcome: 'failed', error })

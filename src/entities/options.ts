@@ -1,8 +1,10 @@
 /** Checks the options of `defineEntity`, `serve`, `connect` and a call. */
+
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { type OptionChecks, optionChecker } from '../base/option-checks.js'
 import { aBoolean, aClient, anObject, aSignal, aString, required, unchecked } from '../base/option-rules.js'
+import { hideCredentials } from '../base/thrown.js'
 import { durableTable } from '../fleet/durable/options.js'
 import { checkAddress } from '../fleet/options.js'
 import type { CallOptions, ConnectOptions, EntityOptions, ServeOptions } from './types.js'
@@ -51,6 +53,7 @@ export const checkOptionsOf: OptionChecks<Calls> = {
 export function secretsOf({ secret }: ConnectOptions): readonly string[] {
   if (secret === undefined) return []
   const secrets = [secret].flat().map((one) => (typeof one === 'string' ? one.trim() : ''))
+  hideCredentials('secret', ...secrets)
   if (secrets.length > 0 && secrets.every((one) => one.length >= minSecretLength)) return secrets
   const message = `secret must be a text of at least ${minSecretLength} characters, or a list of such texts; create one with \`openssl rand -hex 32\``
   throw coordinationError('CONFIG', message, { option: 'secret' })

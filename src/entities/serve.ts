@@ -1,6 +1,8 @@
 /** Puts a definition on a fleet, for a member or for a process that only calls. */
+
 import { badValueError } from '../base/config-errors.js'
 import { noOptions } from '../base/option-checks.js'
+import { hideCredentials } from '../base/thrown.js'
 import { internalsOf } from '../client/internals.js'
 import { Fleet } from '../fleet/index.js'
 import { internalsOfFleet } from '../fleet/internals.js'
@@ -45,6 +47,7 @@ export async function serve(
   const fleet = new Fleet({ ...fleetOptions, name, address, durable: durableOf(runs) })
   const internals = internalsOfFleet(fleet)
   const token = Buffer.from(services.runtime.randomBytes(tokenBytes)).toString('base64url')
+  hideCredentials('call token', token)
   const needsSecret = secrets.length > 0
   const host = options.address === undefined ? endpoint.network.host : undefined
   internals.participation.callAccess = { host, token, needsSecret, takesBatches: true }

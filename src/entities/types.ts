@@ -64,6 +64,8 @@ export interface EntityInbox {
   readonly attempts: number
   /** The message of the error with which the last attempt failed. */
   readonly error?: string | undefined
+  /** The first 300 characters of that error's code and causes, such as `connect ECONNREFUSED 10.0.0.7:443`. Absent if it has none. */
+  readonly reason?: string
   /** When the first message is tried again, in ms since 1970. Absent unless it pauses for a set time. */
   readonly retryAt?: number | undefined
 }

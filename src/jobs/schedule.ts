@@ -1,5 +1,7 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
+
 import { dateOf, sleep } from '../base/runtime.js'
+import { thrownText } from '../base/thrown.js'
 import type { Role } from '../format/names.js'
 import type { RunRow } from '../format/notes/rows.js'
 import type { AcquireOptions } from '../options/call-options.js'
@@ -72,7 +74,7 @@ export async function scheduledWork(
       const fields = { role, err: error }
       const subject = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()}`
       if (outcome === 'failed')
-        diagnostics.alert(fields, `${subject} failed, and is not retried; the schedule continues`)
+        diagnostics.alert(fields, `${subject} failed: ${thrownText(error)}. It is not retried; the schedule continues`)
       else if (!onlyReportsStop(error, leadership))
         diagnostics.warn(fields, `${subject} threw after its signal had aborted; the error is only logged`)
     }

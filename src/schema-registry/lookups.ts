@@ -1,5 +1,7 @@
 /** Fetches a schema with its references, and compiles it. */
+
 import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { thrownText } from '../base/thrown.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { compileAvro } from './avro-compile.js'
 import { avroSchema } from './avro-schema.js'
@@ -60,7 +62,7 @@ export async function lookUpSchema(
     return { schema, rules: rulesOf(name, answer, [answer.schema, ...references.map(({ text }) => text)], warn) }
   } catch (cause) {
     if (isCoordinationError(cause)) throw cause
-    const message = `${name} cannot be compiled (${String(cause)}); for Avro and JSON Schema, see the options avro and json`
+    const message = `${name} cannot be compiled (${thrownText(cause)}); for Avro and JSON Schema, see the options avro and json`
     throw coordinationError('UNSUPPORTED', message, { wanted: 'a schema that compiles' }, { cause })
   }
 }

@@ -20,6 +20,7 @@ import {
   withMethods,
 } from '../base/option-rules.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
+import { hideCredentials } from '../base/thrown.js'
 import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import { asLogger, isTextLogger } from '../telemetry/text-logger.js'
 import type { ProtobufOptions } from './protobuf-types.js'
@@ -197,6 +198,7 @@ function authorizationOf(auth: SchemaRegistryOptions['auth']): RegistrySettings[
     const message = 'auth is neither { username, password }, both as text, nor a function that gives a bearer token'
     throw coordinationError('CONFIG', message, { option: 'auth' })
   }
+  hideCredentials('registry', auth.password)
   return async () => `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`
 }
 

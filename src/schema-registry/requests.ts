@@ -1,7 +1,9 @@
 /** GET requests for schemas, repeated until a deadline. Nothing here writes to the registry. */
+
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
+import { hideCredentials, thrownText } from '../base/thrown.js'
 import { type Deadline, waitWithin } from '../kafka/requests/deadline.js'
 import { retry, untilAborted } from '../kafka/requests/retry.js'
 import type { RegistrySettings } from './options.js'
@@ -57,6 +59,7 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
     ...settings.headers,
     ...(authorization !== undefined && { authorization }),
   }
+  hideCredentials('registry token', headers.authorization?.split(' ').at(-1))
   const get = url.startsWith('https:') ? httpsGet : httpGet
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get(url, { headers, agent: settings.agent, signal }, resolve).on('error', reject)
@@ -71,7 +74,7 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
   }
   const body = fieldsOf(Buffer.concat(chunks))
   if (status !== 200) {
-    const words = typeof body.message === 'string' ? ` ${JSON.stringify(body.message.slice(0, 200))}` : ''
+    const words = typeof body.message === 'string' ? ` ${JSON.stringify(thrownText(body.message).slice(0, 200))}` : ''
     throw registryError(url, `answered ${status}${words}${remedies[status] ?? ''}`, status)
   }
   if (typeof body.schema !== 'string') throw registryError(url, 'answered with no schema; check the option url', status)
@@ -88,9 +91,7 @@ function fieldsOf(body: Buffer): Readonly<Record<string, unknown>> {
 }
 
 function unreachableError(url: string, cause: unknown): CoordinationError {
-  // For a name with several addresses Node throws an AggregateError without a message.
-  const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause
-  return registryError(url, `could not be reached: ${String(reason)}`, undefined, cause)
+  return registryError(url, `could not be reached: ${thrownText(cause)}`, undefined, cause)
 }
 
 function registryError(url: string, problem: string, status?: number, cause?: unknown): CoordinationError {

@@ -4,9 +4,11 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
+
 import { isCoordinationError } from '../base/errors.js'
 import { FailingCalls } from '../base/failing-calls.js'
 import type { Runtime } from '../base/runtime.js'
+import { describeThrown, fieldOf } from '../base/thrown.js'
 import type { LeasePolicy } from '../election/policy.js'
 import { type WithJson, withJson } from '../format/json.js'
 import type { MemberId, Role } from '../format/names.js'
@@ -66,6 +68,8 @@ export type RoleHealth = WithJson<{
     readonly message: string
     /** The `code` of the error, if it is a `CoordinationError`. */
     readonly code?: string
+    /** The codes and messages of the error's causes, if it has any. */
+    readonly reason?: string
     /** The time since the error happened, in ms. */
     readonly msAgo: number
   }
@@ -360,8 +364,7 @@ function inWholeMs<Fields extends object>(fields: Fields): Fields {
   return { ...fields, ...Object.fromEntries(whole) }
 }
 
-function wordsOf(error: unknown): { readonly message: string; readonly code?: string } {
-  if (!(error instanceof Error)) return { message: String(error) }
-  const code = 'code' in error && typeof error.code === 'string' ? { code: error.code } : {}
-  return { message: error.message, ...code }
+function wordsOf(error: unknown): Omit<NonNullable<RoleHealth['lastError']>, 'msAgo'> {
+  const [{ error: message, reason }, code] = [describeThrown(error), fieldOf(error, 'code')]
+  return { message, ...(typeof code === 'string' && { code }), ...(reason && reason !== code && { reason }) }
 }

@@ -3,7 +3,9 @@
  *
  * Names and fields of the messages are under semver. A logger that throws is ignored.
  */
+
 import diagnosticsChannel from 'node:diagnostics_channel'
+import { describeThrown, thrownStack } from '../base/thrown.js'
 import type { TraceObserver } from './tracing.js'
 
 /** A logger in pino's shape. It never gets the payload of a record. */
@@ -298,6 +300,10 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
       if (result instanceof Promise) result.catch(() => undefined)
     } catch {}
   }
+  const warn = (fields: object, message: string): void => {
+    const reason = 'err' in fields && describeThrown(fields.err).reason
+    log('warn', { component: 'mandate', ...(reason && { reason }), ...fields }, message)
+  }
   const observers = new Set<Observer>()
   return {
     observers,
@@ -310,16 +316,11 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
       log(levels[name], { component: 'mandate', event: name, ...message, ...cause }, `mandate ${name}`)
     },
     debug: (fields, message) => log('debug', fields, message),
-    warn: (fields, message) => log('warn', { component: 'mandate', ...fields }, message),
+    warn,
     alert(fields, message) {
-      if (logger !== undefined) log('warn', { component: 'mandate', ...fields }, message)
-      else process.emitWarning(message, { type: 'MandateWarning', ...detailOf(fields.err) })
+      if (logger !== undefined) return warn(fields, message)
+      const detail = fields.err !== undefined && { detail: thrownStack(fields.err) }
+      process.emitWarning(message, { type: 'MandateWarning', ...detail })
     },
   }
-}
-
-/** Printed below a warning of the process. */
-function detailOf(error: unknown): { readonly detail?: string } {
-  if (error === undefined) return {}
-  return { detail: error instanceof Error ? (error.stack ?? error.message) : String(error) }
 }

@@ -1,5 +1,8 @@
 /** Adapts a logger that takes one line of text, such as that of NestJS, to the library's `Logger`. */
+
 import { inspect } from 'node:util'
+import { isCoordinationError } from '../base/errors.js'
+import { thrownStack } from '../base/thrown.js'
 import type { Logger } from './diagnostics.js'
 
 /** A logger in the shape of NestJS: it has `log` and no `info`. It gets the message and its fields as one text. */
@@ -30,15 +33,19 @@ export function asLogger(logger: TextLogger): Logger {
   }
 }
 
-/** The message and `name=value` pairs on one line. Below it each error, with its stack, code and cause. */
+/** The message and `name=value` pairs on one line. Below it each error, with its stack and reason. */
 function textOf(fields: object, message: string): string {
   let line = message
-  const errors = new Set<Error>()
+  const errors = new Set<unknown>()
   for (const [name, value] of Object.entries(fields)) {
-    if (value instanceof Error) errors.add(value)
+    if ((name === 'err' && value !== undefined) || value instanceof Error) errors.add(value)
     else if (value !== undefined) line += ` ${name}=${shown(value)}`
   }
-  return [line, ...[...errors].map((error) => inspect(error))].join('\n')
+  return [line, ...[...errors].map(errorLines)].join('\n')
+}
+
+function errorLines(error: unknown): string {
+  return thrownStack(error) + (isCoordinationError(error) ? `\n  code: '${error.code}'` : '')
 }
 
 function shown(value: unknown): string {

@@ -19,7 +19,8 @@ test('gets an error below the line, with its stack, code and cause', () => {
   const logger = textLogger()
   const err = coordinationError('TRANSPORT', 'No answer', { retriable: true }, { cause: new Error('reset') })
   diagnosticsTo(settingsOf({ kafka: {}, logger }).logger).warn({ err, fleet: 'f' }, 'Failed')
-  const text = /^Failed component=mandate fleet=f\n.*No answer\n +at .*code: 'TRANSPORT'.*Error: reset/s
+  const text =
+    /^Failed component=mandate reason=reset fleet=f\n.*No answer\n +at .*reason: reset\n +code: 'TRANSPORT'$/s
   expect(logger.warn.mock.calls).toEqual([[expect.stringMatching(text)]])
 })
 

@@ -3,8 +3,10 @@
  *
  * The command gets TERM so early that it has its whole grace before another member may lead. `run` sends the signals.
  */
+
 import { linkedSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep, waitAtMost } from '../../base/runtime.js'
+import { thrownText } from '../../base/thrown.js'
 import type { Leadership } from '../../index.js'
 
 /** The command must get TERM now, and KILL at `killAt`. */
@@ -68,5 +70,5 @@ async function pause(runtime: Runtime, delayMs: number, signals: readonly AbortS
 }
 
 function errorOf({ reason }: AbortSignal): Error {
-  return reason instanceof Error ? reason : new Error(String(reason))
+  return reason instanceof Error ? reason : new Error(thrownText(reason))
 }

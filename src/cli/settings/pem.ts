@@ -4,8 +4,10 @@
  *
  * Its errors never show the text, which may be a key.
  */
+
 import { createSecureContext } from 'node:tls'
 import { binaryFormatOf } from '../../base/certificate-formats.js'
+import { describeThrown } from '../../base/thrown.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText } from '../text-file.js'
 
@@ -92,5 +94,5 @@ function pemOf(label: string, headers: readonly string[], base64: string): strin
 
 /** OpenSSL's words, such as `not enough data`, from `error:0680008E:asn1 encoding routines::not enough data`. */
 function reasonOf(error: unknown): string {
-  return error instanceof Error ? (error.message.split(':').at(-1) ?? error.message) : String(error)
+  return describeThrown(error).error.replace(/.*:/, '')
 }

@@ -1,8 +1,10 @@
 /** `mandate fleet call`: calls a method or a read of an entity, and prints its result. */
+
 import { readFileSync } from 'node:fs'
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { httpErrorOf } from '../../base/http-errors.js'
 import { systemRuntime } from '../../base/runtime.js'
+import { failureText } from '../../base/thrown.js'
 import { internalsOf } from '../../client/internals.js'
 import { connect, type EntityDefinition } from '../../entities/index.js'
 import { findStateTopic } from '../../fleet/observe/stored-state.js'
@@ -56,8 +58,9 @@ export async function callEntity(operands: readonly string[], flags: CallFlags):
         throw usageError(`${thrown.message}, in MANDATE_SECRET or by --secret-file`)
       }
       if (isCoordinationError(thrown)) throw thrown
-      const error = { name: Object(thrown).name, message: thrownMessage(thrown), code: Object(thrown).code }
-      const text = printable(`${error.name}: ${error.message}`)
+      const { name, message, code, reason } = Object(thrown)
+      const error = { name, message, code, reason }
+      const text = printable(`${name}: ${failureText({ error: message, reason })}`)
       output.print({ document: { fleet, entity, method, outcome: 'threw', error }, text })
       printMessage(
         `${method} has thrown, so ${Object(thrown).innerCallsStand ? 'only its calls to other entities stand' : 'nothing has changed'}`,

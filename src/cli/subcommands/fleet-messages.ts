@@ -176,14 +176,14 @@ function messagesTable(messages: readonly MessageJson[]): string {
 }
 
 function failureLines(messages: readonly MessageJson[]): readonly string[] {
-  return messages.flatMap(({ entity, id, attempts, error = '', retryAt, isPostponed }) => {
+  return messages.flatMap(({ entity, id, attempts, error = '', reason, retryAt, isPostponed }) => {
     if (isPostponed)
       return printable(
         `The message ${id} to '${entity}' is postponed until ${retryAt === undefined ? 'it is woken' : localTime(retryAt)}`,
       )
     if (attempts === undefined) return []
     const pause = retryAt === undefined ? '' : ` (not tried again before ${localTime(retryAt)})`
-    return printable(stuckText({ entity, id, attempts, error })) + pause
+    return printable(stuckText({ entity, id, attempts, error, ...(reason && { reason }) })) + pause
   })
 }
 

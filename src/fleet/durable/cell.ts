@@ -2,19 +2,15 @@
  * Runs the turns of one entity, one at a time and in call order, each on the state that the one before it left. Every
  * update, message, timer and retry enters through `update`.
  */
+
 import { Deadlines } from '../../base/deadlines.js'
-import {
-  coordinationError,
-  isCoordinationError,
-  overloadError,
-  retriableError,
-  thrownMessage,
-} from '../../base/errors.js'
+import { coordinationError, isCoordinationError, overloadError, retriableError } from '../../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { noteNoEffect } from '../../base/http-errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { innermostOwner, isCalledWithin, type TrackedCallback, trackCallback } from '../../base/reentrancy.js'
 import { nextTurn, nextTurnOf } from '../../base/runtime.js'
+import { thrownText } from '../../base/thrown.js'
 import type { RunningCall, UserWork } from '../../base/user-work.js'
 import { committedEntity } from './committed-entity.js'
 import { aTurnOf, encodeInitial, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
@@ -202,7 +198,7 @@ export class Cell implements WritesOwner {
       await onReplay()
     } catch (error) {
       const { names } = this.storage
-      const message = `onReplay of an update of ${named(names)} has thrown: ${thrownMessage(error)}`
+      const message = `onReplay of an update of ${named(names)} has thrown: ${thrownText(error)}`
       this.#context.warn({ ...names, err: error }, message)
     }
   }

@@ -4,9 +4,11 @@
  * Updates that end meanwhile merge into the next write, and their answers wait for its commit. Group commit never gets
  * two writes of one entity, because it could abort the first and commit the second.
  */
+
 import { type Deferred, deferred } from '../../base/deferred.js'
-import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
+import { thrownText } from '../../base/thrown.js'
 import { bytesOfSends, noStamp, type PreparedSend } from '../../client/internals.js'
 import type { StoredTimer } from '../../format/fleet/timers.js'
 import { type CommittedEntity, type PlannedWrite, planWrite } from './committed-entity.js'
@@ -233,7 +235,7 @@ export class EntityWrites {
 
   #fail(write: Write, error: unknown): void {
     const { names } = this.#owner.storage
-    const why = thrownMessage(error)
+    const why = thrownText(error)
     const message = `${aTurnOf(this.#context.settings, names)} had no effect, because a write that it waited for failed; retry it. ${why}`
     const role = `${names.fleet}/${names.entity}`
     const behind = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: error })

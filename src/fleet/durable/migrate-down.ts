@@ -1,5 +1,5 @@
 /** Brings a state to the oldest shape from which a load would give the same state back. Pure. */
-import { thrownMessage } from '../../base/errors.js'
+import { thrownText } from '../../base/thrown.js'
 import { differences } from './differences.js'
 import { maxPathLength, stateJson } from './json-faults.js'
 import { checkedState, type MigrationSettings } from './migrations.js'
@@ -40,7 +40,7 @@ function inShape(
     if (first === undefined) return older
     return { whyIrreversible: `down and then up would change state${first.path.slice(0, maxPathLength)}` }
   } catch (error) {
-    return { whyIrreversible: `${direction} has failed: ${thrownMessage(error)}` }
+    return { whyIrreversible: `${direction} has failed: ${thrownText(error)}` }
   }
 }
 

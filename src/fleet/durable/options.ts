@@ -29,6 +29,8 @@ export interface FailedMessage<Body = unknown> {
   readonly attempts: number
   /** The first 300 characters of the last error's message. */
   readonly error: string
+  /** The first 300 characters of that error's code and causes, such as `connect ECONNREFUSED 10.0.0.7:443`. Absent if it has none. */
+  readonly reason?: string
 }
 
 /** When a failed message or timer is tried again, and what happens after its last attempt. */

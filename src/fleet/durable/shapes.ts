@@ -1,6 +1,8 @@
 /** Decodes stored state, and brings it to the shape that this process works on. */
-import { coordinationError, thrownMessage } from '../../base/errors.js'
+
+import { coordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
+import { thrownText } from '../../base/thrown.js'
 import { decodeState, type Encoded, type EntityNames, encodeMigrated, named, type ShapedState } from './encoding.js'
 import { checkedState } from './migrations.js'
 import type { DurableSettings } from './options.js'
@@ -65,7 +67,7 @@ function migrated(settings: ShapeSettings, names: EntityNames, shape: number, st
     step = 'the result of migrations cannot be encoded'
     return encodeMigrated(settings, state)
   } catch (cause) {
-    const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because ${step}: ${thrownMessage(cause)}. Deploy a corrected migration; nothing is lost until then`
+    const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because ${step}: ${thrownText(cause)}. Deploy a corrected migration; nothing is lost until then`
     throw coordinationError('SCHEMA', message, names, { cause })
   }
 }

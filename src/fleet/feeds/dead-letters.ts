@@ -1,7 +1,7 @@
 /** Builds and reports the dead letters of one feed in one process. */
 
-import { thrownMessage } from '../../base/errors.js'
-import { errorTextOf } from '../../format/fleet/attempts.js'
+import { failureText } from '../../base/thrown.js'
+import { storedFailureOf } from '../../format/fleet/attempts.js'
 import type { GuardedRecord } from '../../index.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { FedRecord } from './options.js'
@@ -35,25 +35,29 @@ export class DeadLetters {
 
   letterOf({ record, error }: BadRecord, form: LetterForm = this.usualForm): GuardedRecord {
     const { topic, partition, offset, key, value, headers } = record
+    const failure = storedFailureOf(error)
+    // A letter that was fed again must not keep the reason of its earlier error.
+    const { 'mandate-reason': _earlier, ...kept } = headers
     const origin = {
       'mandate-origin-topic': topic,
       'mandate-origin-partition': String(partition),
       'mandate-origin-offset': offset,
-      'mandate-error': errorTextOf(thrownMessage(error)),
+      'mandate-error': failure.error,
+      ...(failure.reason && { 'mandate-reason': failure.reason }),
     }
     const ownKey = form === 'whole' ? null : `${topic}-${partition}@${offset}`
     const bytes = [key, value, ...Object.entries(headers).flat(2)].reduce((sum, part) => sum + (part?.length ?? 0), 0)
     const letter =
       form === 'short' || bytes > maxCopiedBytes
         ? { key: ownKey, value: '', headers: { ...origin, 'mandate-omitted-bytes': String(bytes) } }
-        : { key: key ?? ownKey, value, headers: { ...headers, ...origin } }
+        : { key: key ?? ownKey, value, headers: { ...kept, ...origin } }
     return { topic: this.#topic, messages: [letter] }
   }
 
   noteWritten({ record: { topic, partition, offset }, error }: BadRecord): void {
     this.#measure(1)
     if (!Number.isInteger(Math.log2(++this.#count))) return
-    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${errorTextOf(thrownMessage(error))}`
+    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${failureText(storedFailureOf(error))}`
     this.#diagnostics.alert({ fleet: this.#feed.fleet, err: error }, message)
   }
 

@@ -1,5 +1,7 @@
 /** Tells by an error of a feed's function whether the record is at fault. Pure. */
+
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { fieldOf } from '../../base/thrown.js'
 import type { FedRecord } from './options.js'
 
 /** `unknown` leaves it to witnesses. */
@@ -12,7 +14,9 @@ const maxCauses = 8
 /** A reader that cannot handle a valid record counts as an outage. */
 export function faultOf(error: unknown, record: Pick<FedRecord, 'value'>, depth = 0): Fault {
   if (typeof error !== 'object' || error === null || depth > maxCauses) return 'unknown'
-  const { retriable, name, code, cause, status, message } = error as Readonly<Record<string, unknown>>
+  const [retriable, name, code, cause, status] = ['retriable', 'name', 'code', 'cause', 'status'].map((field) =>
+    fieldOf(error, field),
+  )
   // A registry that has lost its data, or a proxy before it, also gives 404.
   if (isOfRegistry(error)) return status === 404 ? 'unknown' : 'outage'
   if (isCoordinationError(error)) return isOfBadValue(error) ? 'record' : 'outage'
@@ -20,7 +24,7 @@ export function faultOf(error: unknown, record: Pick<FedRecord, 'value'>, depth 
     return 'outage'
   const ofCause = faultOf(cause, record, depth + 1)
   if (ofCause !== 'unknown') return ofCause
-  return retriable === false || (name === 'SyntaxError' && !isOfOtherJson(String(message), record))
+  return retriable === false || (name === 'SyntaxError' && !isOfOtherJson(thrownMessage(error), record))
     ? 'record'
     : 'unknown'
 }
@@ -34,8 +38,7 @@ export function isOfBadValue(error: unknown): boolean {
 /** `@kafkajs/confluent-schema-registry` throws its `ResponseError` for a refused connection too. */
 function isOfRegistry(error: object): boolean {
   return (
-    isCoordinationError(error, 'REGISTRY') ||
-    (Reflect.get(error, 'name') === 'ResponseError' && 'unauthorized' in error)
+    isCoordinationError(error, 'REGISTRY') || (fieldOf(error, 'name') === 'ResponseError' && 'unauthorized' in error)
   )
 }
 

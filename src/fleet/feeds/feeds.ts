@@ -3,9 +3,11 @@
  *
  * The name of a shard does not depend on their number. So a partition has one reader, also while members disagree on that.
  */
-import { isCoordinationError, isPermanent, isRetriableTransport, thrownMessage } from '../../base/errors.js'
+
+import { isCoordinationError, isPermanent, isRetriableTransport } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
+import { thrownText } from '../../base/thrown.js'
 import type { Services } from '../../client/internals.js'
 import { Stalls, warnOnce } from '../../client/internals.js'
 import { partitionCountOf } from '../../kafka/requests/partition-count.js'
@@ -170,7 +172,7 @@ export class Feeds {
       await feed.run()
     } catch (error) {
       if (isPermanent(error) && !shard.signal.aborted) {
-        const text = `The feed has stopped in ${context.topic}-${shard.number}: ${thrownMessage(error)}`
+        const text = `The feed has stopped in ${context.topic}-${shard.number}: ${thrownText(error)}`
         this.#failure = { text, until: this.#services.runtime.monotonicNow() + failureMs }
       }
       throw error

@@ -1,7 +1,7 @@
 /** The work of one shard of a feed: runs the user's function for each record of its partition, until that has a result. */
 
-import { thrownMessage } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
+import { thrownText } from '../../base/thrown.js'
 import type { LoopBudget } from '../durable/loop-budget.js'
 import type { Batch, Shard } from '../shards/shard.js'
 import { type Fault, faultOf } from './faults.js'
@@ -104,7 +104,7 @@ export class PartitionFeed {
     const remedy =
       hasLetters || fault === 'outage' ? ' until the cause is gone' : '; correct the function, or set deadLetters'
     await this.#hold.pause(
-      `its function threw: ${thrownMessage(error)}. The record is tried again${remedy}`,
+      `its function threw: ${thrownText(error)}. The record is tried again${remedy}`,
       error,
       this.#shard.signal,
       fault === 'unknown' ? this.#context.witnesses.msLeft : undefined,

@@ -5,8 +5,8 @@
  * begins. A message whose announced attempt has not ended is a *suspect*. Suspects run in groups, so each further death
  * leaves fewer of them. The last one runs alone, and only a death during that attempt counts against it.
  */
-import { isCoordinationError, isRetriableTransport, thrownMessage } from '../../base/errors.js'
-import { type Attempts, errorTextOf } from '../../format/fleet/attempts.js'
+import { isCoordinationError, isRetriableTransport } from '../../base/errors.js'
+import { type Attempts, reasonIn, storedFailureOf } from '../../format/fleet/attempts.js'
 
 /** The other work that may run in the process during an announced attempt. */
 export type Company = 'any' | 'sole suspect' | 'slow calls' | 'none'
@@ -99,7 +99,7 @@ export function afterFailure(attempts: Attempts, error: unknown, isCaused: boole
     deaths,
     ...counts,
     cutOff,
-    error: errorTextOf(thrownMessage(error)),
+    ...storedFailureOf(error),
     ...onlyCounted(attempts.postponed),
   }
 }
@@ -109,7 +109,7 @@ function onlyCounted(postponed: Attempts['postponed']): Pick<Attempts, 'postpone
 }
 
 export function afterPostponement(
-  { failures, caused, deaths, error, policy, postponed, cutOff }: Attempts,
+  { failures, caused, deaths, error, reason, policy, postponed, cutOff }: Attempts,
   until: number,
 ): Attempts {
   return {
@@ -119,6 +119,7 @@ export function afterPostponement(
     unfinished: 0,
     cutOff,
     error,
+    ...reasonIn({ reason }),
     policy,
     postponed: { count: (postponed?.count ?? 0) + 1, until },
   }

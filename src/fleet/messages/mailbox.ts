@@ -8,6 +8,7 @@ import {
   nextAttemptAt,
   noAttempts,
   pauseEndOf,
+  reasonIn,
   unplannedFailures,
 } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
@@ -41,6 +42,7 @@ export interface InboxStatus {
   readonly due: number
   readonly attempts: number
   readonly error: string | undefined
+  readonly reason?: string
   readonly retryAt: number | undefined
 }
 
@@ -102,7 +104,13 @@ export class Mailbox implements BatchOwner {
   get status(): InboxStatus {
     const attempts = this.#failure?.attempts ?? noAttempts
     const retryAt = this.#isRunning ? undefined : (nextAttemptAt(attempts) ?? this.#retryAt)
-    return { due: this.#due.count(), attempts: attempts.failures, error: attempts.error, retryAt }
+    return {
+      due: this.#due.count(),
+      attempts: attempts.failures,
+      error: attempts.error,
+      ...reasonIn(attempts),
+      retryAt,
+    }
   }
 
   /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */

@@ -1,9 +1,18 @@
 /** Tells operators about the messages of a member: its health, its figures and its warnings. */
+
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { shellWord } from '../../base/shell-word.js'
+import { failureText } from '../../base/thrown.js'
 import type { MessageStats } from '../../client/internals.js'
-import { type Attempts, isPostponed, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
+import {
+  type Attempts,
+  isPostponed,
+  isStuck,
+  nextAttemptAt,
+  reasonIn,
+  unplannedFailures,
+} from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import {
   type DueEntity,
@@ -106,6 +115,7 @@ export class MessageHealth {
       ...(method !== undefined && { method }),
       attempts: attempts.failures,
       error: attempts.error ?? '',
+      ...reasonIn(attempts),
     }))
     const due = indexed.reduce((sum, { inbox }) => sum + inbox.dueCountAt(now), 0)
     const mostDue = mostDueOf(indexed.flatMap(({ inbox }) => inbox.longQueues))
@@ -135,7 +145,7 @@ export class MessageHealth {
     if (deaths === 0 && policy?.nextAt !== undefined) {
       this.#failing.delete(mailbox)
       const next = isExhausted(retry, failure.attempts) ? 'it is given up' : 'it is tried again after its pause'
-      const message = `Attempt ${policy.step} of the message ${messageText(failure)} has failed, and ${next}: ${policy.error}`
+      const message = `Attempt ${policy.step} of the message ${messageText(failure)} has failed, and ${next}: ${failureText(policy)}`
       if (error !== undefined) diagnostics.warn(fields, message)
       return
     }
@@ -225,11 +235,11 @@ export class MessageHealth {
   }
 
   #explain({ attempts, ...message }: MessageFailure): string {
-    const { failures, error } = attempts
+    const { failures, error = '', reason } = attempts
     const retryAt = nextAttemptAt(attempts)
     const times = failures === 1 ? 'once' : `${failures} times`
     const restMs = retryAt === undefined ? 0 : retryAt - this.#options.membership.brokerNow()
     const when = restMs > 0 ? ` in ${Math.ceil(restMs / 1_000)} s` : ''
-    return `The message ${messageText(message)} has failed ${times}: ${error}. It is tried again${when}, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
+    return `The message ${messageText(message)} has failed ${times}: ${failureText({ error, reason })}. It is tried again${when}, and the entity's later messages wait; correct the cause, or use \`mandate fleet discard\``
   }
 }

@@ -1,7 +1,14 @@
 /** Reads the pending messages of durable entities, for a process that need not be a member. It writes nothing. */
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
-import { type Attempts, attemptsIn, isPostponed, nextAttemptAt, noAttempts } from '../../format/fleet/attempts.js'
+import {
+  type Attempts,
+  attemptsIn,
+  isPostponed,
+  nextAttemptAt,
+  noAttempts,
+  reasonIn,
+} from '../../format/fleet/attempts.js'
 import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
 import { covers } from '../../format/fleet/mark.js'
 import {
@@ -54,6 +61,8 @@ export interface MessageStatus<Body = unknown> {
   readonly attempts?: number
   /** The first 300 characters of the last error's message. It may hold your users' data. Absent if no attempt has failed. */
   readonly error?: string
+  /** The first 300 characters of that error's code and causes, such as `connect ECONNREFUSED 10.0.0.7:443`. Absent if it has none. */
+  readonly reason?: string
   /** If the message pauses, or has ended a process: when it is tried again, in ms since 1970. */
   readonly retryAt?: number
   /** Set if its last run has called `turn.postpone`. Without `retryAt`, it waits until it is woken. */
@@ -184,7 +193,7 @@ export function statusOfMessage(message: StoredMessage): MessageStatus {
   return {
     ...{ id, entity, ...(name !== undefined && { name }) },
     ...{ body: trusted(decoded(value, decodeMessageValue).value), sentAt, dueAt, sender, isDiscardRequested },
-    ...(attempts !== undefined && { attempts, error: error ?? '' }),
+    ...(attempts !== undefined && { attempts, error: error ?? '', ...reasonIn(message) }),
     ...(retryAt !== undefined && { retryAt }),
     ...(message.isPostponed && { isPostponed: true }),
   }
@@ -212,7 +221,7 @@ function withAttempts(message: KeptMessage, attempts: Attempts = noAttempts): Ke
   const retryAt = nextAttemptAt(attempts)
   return {
     ...message,
-    ...(failures > 0 && { attempts: failures, error }),
+    ...(failures > 0 && { attempts: failures, error, ...reasonIn(attempts) }),
     ...(retryAt !== undefined && { retryAt }),
     ...(isPostponed(attempts) && { isPostponed: true }),
   }

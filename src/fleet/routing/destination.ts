@@ -33,9 +33,7 @@ export interface Refusal {
 }
 
 export function refusalText({ member, origin, error }: Refusal): string {
-  // For a name with several addresses, Node gives an AggregateError without a message.
-  const causes: readonly unknown[] = 'errors' in error && Array.isArray(error.errors) ? error.errors : [error]
-  return `The member '${member}' takes no connection at ${origin}: ${causes.map(thrownMessage).join(', ')}`
+  return `The member '${member}' takes no connection at ${origin}: ${thrownMessage(error)}`
 }
 
 export interface RouteContext {

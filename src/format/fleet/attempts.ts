@@ -3,6 +3,7 @@
  *
  * It has a key of its own, because writing the message again would change its order and its due time.
  */
+import { describeThrown, type Failure } from '../../base/thrown.js'
 import { formatVersion } from '../version.js'
 import { type Document, documentIn, integerIn } from './document.js'
 import { keyKind } from './key-kind.js'
@@ -30,6 +31,8 @@ export interface Attempts {
   readonly retryAt?: number | undefined
   /** The start of the message of the last failure's error. It may hold users' data. */
   readonly error?: string | undefined
+  /** The start of the codes and causes of that error. Release 0.7.0 skips and drops it. */
+  readonly reason?: string | undefined
   /** Release 0.5.0 drops this field, and the policy then starts anew. */
   readonly policy?: PolicyProgress | undefined
   /** Release 0.6.0 skips this field, and so runs the message. */
@@ -42,6 +45,7 @@ export interface PolicyProgress {
   readonly step: number
   /** As `error`, for the last of them. */
   readonly error: string
+  readonly reason?: string | undefined
   /** When its pause ends, on the brokers' clock. Absent after a later failure that has not advanced the policy. */
   readonly nextAt?: number | undefined
 }
@@ -92,6 +96,17 @@ export function errorTextOf(message: string): string {
   return [...message.slice(0, 2 * maxErrorCharacters)].slice(0, maxErrorCharacters).join('')
 }
 
+/** What a record holds of a thrown value. */
+export function storedFailureOf(thrown: unknown): Failure {
+  const failure = describeThrown(thrown)
+  return { error: errorTextOf(failure.error), ...reasonIn(failure) }
+}
+
+/** To be spread, so that a failure without a reason has no such field. */
+export function reasonIn({ reason }: { readonly reason?: unknown }): { readonly reason?: string } {
+  return typeof reason === 'string' && reason !== '' ? { reason: errorTextOf(reason) } : {}
+}
+
 export function encodeAttemptsKey(message: MessageKey): string {
   return `/a/${messagePath(message)}`
 }
@@ -116,6 +131,7 @@ export function encodeAttempts(attempts: Attempts): string {
     policy,
     postponed: attempts.postponed,
     cutOff: attempts.cutOff,
+    reason: attempts.reason,
   })
 }
 
@@ -141,6 +157,7 @@ export function decodeAttempts(bytes: Uint8Array): Attempts {
     ...(fields.isBesideSlow === true && { isBesideSlow: true }),
     retryAt: fields.retryAt === undefined ? undefined : count('retryAt'),
     error: error && errorTextOf(error),
+    ...reasonIn(fields),
     ...(fields.policy !== undefined && { policy: policyIn({ fields: Object(fields.policy), refusal }) }),
     ...(fields.postponed !== undefined && { postponed: postponedIn({ fields: Object(fields.postponed), refusal }) }),
   }
@@ -152,6 +169,7 @@ function policyIn(document: Document): PolicyProgress {
   return {
     step: integerIn(document, 'step', 1, Number.MAX_SAFE_INTEGER),
     error: errorTextOf(error),
+    ...reasonIn(document.fields),
     nextAt: nextAt === undefined ? undefined : integerIn(document, 'nextAt', 0, Number.MAX_SAFE_INTEGER),
   }
 }

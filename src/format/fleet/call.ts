@@ -37,6 +37,8 @@ export interface CallError {
   readonly name: string
   readonly message: string
   readonly code?: string | number | undefined
+  /** The codes and messages of the error's causes. Release 0.7.0 skips it. */
+  readonly reason?: string | undefined
   /** The further fields of an error that the library has raised. Absent if the method threw the error. */
   readonly details?: object | undefined
 }

@@ -24,12 +24,12 @@ import {
   encodeDueEntities,
   encodeDueReport,
   encodeMessageReport,
-  encodeStuckMethods,
+  encodeStuckTexts,
   type MessageReport,
   readDueEntities,
   readDueReport,
   readMessageReport,
-  readStuckMethods,
+  readStuckTexts,
 } from './message-report.js'
 import {
   atLeast,
@@ -78,7 +78,7 @@ export function utilisationOf(row: Pick<LoadRow, 'axes'> | undefined): number {
 const steps = 1000
 const entitySteps = 1_000_000
 /** The golden vectors use the tag 2 as one that no reader knows. */
-const tags = ['stranded', 'hottest', undefined, 'messages', 'due', 'methods', 'paused'] as const
+const tags = ['stranded', 'hottest', undefined, 'messages', 'due', 'methods', 'paused', 'reasons'] as const
 
 /** The bytes of a load row. Throws `CONFIG` for a field that does not fit. */
 export function encodeLoadRow(row: LoadRow): Uint8Array {
@@ -88,8 +88,9 @@ export function encodeLoadRow(row: LoadRow): Uint8Array {
     undefined,
     row.messages && encodeMessageReport(row.messages),
     row.messages && encodeDueReport(row.messages),
-    row.messages && encodeStuckMethods(row.messages),
+    row.messages && encodeStuckTexts(row.messages, 'method'),
     row.messages?.pausedEntities && encodeDueEntities(row.messages.pausedEntities),
+    row.messages && encodeStuckTexts(row.messages, 'reason'),
   ])
   const writer = byteWriter(34 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -124,10 +125,15 @@ export function decodeLoadRow(bytes: Uint8Array): LoadRow {
   const hottest = contentOf(fields, 'hottest', readHottest) ?? []
   const messages = contentOf(fields, 'messages', readMessageReport)
   const due = contentOf(fields, 'due', readDueReport)
-  const methods = contentOf(fields, 'methods', readStuckMethods) ?? []
+  const methods = contentOf(fields, 'methods', readStuckTexts) ?? []
   const pausedEntities = contentOf(fields, 'paused', readDueEntities)
+  const reasons = contentOf(fields, 'reasons', readStuckTexts) ?? []
   if (messages === undefined) return { ...row, stranded, hottest }
-  const stuckMessages = messages.stuckMessages.map((one, at) => (methods[at] ? { ...one, method: methods[at] } : one))
+  const stuckMessages = messages.stuckMessages.map((one, at) => ({
+    ...one,
+    ...(methods[at] && { method: methods[at] }),
+    ...(reasons[at] && { reason: reasons[at] }),
+  }))
   return {
     ...row,
     stranded,

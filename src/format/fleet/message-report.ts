@@ -1,4 +1,5 @@
 /** The report of pending and stuck messages in a member's load row. `golden-vectors/fleet.md` describes it. */
+import { failureText } from '../../base/thrown.js'
 import { type ByteReader, byteWriter, readInt64, utf8, writeBytes, writeInt64, writeString } from '../bytes.js'
 import { readName, readText } from '../names.js'
 import { errorTextOf } from './attempts.js'
@@ -16,6 +17,8 @@ export interface StuckMessage {
   readonly attempts: number
   /** The first 300 characters of the last error's message. It may hold your users' data. */
   readonly error: string
+  /** The first 300 characters of that error's code and causes, such as `connect ECONNREFUSED 10.0.0.7:443`. Absent if it has none. */
+  readonly reason?: string
 }
 
 /** An entity that has many due messages. */
@@ -133,20 +136,20 @@ export function readDueEntities(reader: ByteReader, field: string): readonly Due
   return entities
 }
 
-/** The methods of the stuck messages, in their order. A message without one has an empty text. */
-export function encodeStuckMethods({ stuckMessages }: MessageReport): Uint8Array | undefined {
-  if (stuckMessages.every(({ method }) => method === undefined)) return undefined
-  const names = stuckMessages.map(({ method = '' }) => utf8(method))
+/** The methods or the reasons of the stuck messages, in their order. A message without one has an empty text. */
+export function encodeStuckTexts({ stuckMessages }: MessageReport, field: 'method' | 'reason'): Uint8Array | undefined {
+  if (stuckMessages.every((one) => one[field] === undefined)) return undefined
+  const names = stuckMessages.map((one) => utf8(one[field] ?? ''))
   const writer = byteWriter(names.reduce((size, name) => size + 2 + name.byteLength, 0))
   for (const name of names) writeString(writer, name)
   return writer.bytes
 }
 
 /** Uses up the reader. @throws `FORMAT` */
-export function readStuckMethods(reader: ByteReader, field: string): readonly string[] {
-  const methods: string[] = []
-  while (reader.offset < reader.end) methods.push(readText(reader, field, maxErrorBytes))
-  return methods
+export function readStuckTexts(reader: ByteReader, field: string): readonly string[] {
+  const texts: string[] = []
+  while (reader.offset < reader.end) texts.push(readText(reader, field, maxErrorBytes))
+  return texts
 }
 
 /** Names a message for people, as in `4fQz (deposit) to 'carol'`. */
@@ -167,8 +170,8 @@ export function mostDueOf(entities: readonly DueEntity[], most: number = maxMost
 }
 
 /** A sentence without its full stop, for people. */
-export function stuckText({ attempts, error, ...message }: StuckMessage): string {
-  return `The message ${messageText(message)} has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${error}`
+export function stuckText({ attempts, ...message }: StuckMessage): string {
+  return `The message ${messageText(message)} has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${failureText(message)}`
 }
 
 /** A sentence without its full stop, for people. */

@@ -4,8 +4,10 @@
  * Nothing is produced to a partition before AddPartitionsToTxn answered 0 for it (I11). The sequence numbers of the epoch and its taint
  * (I9) are kept here. The caller runs one transaction at a time and decides what a failure means for the term.
  */
+
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Instant, instantOf } from '../../base/runtime.js'
+import { thrownText } from '../../base/thrown.js'
 import type { ApiRequest } from './api-table.js'
 import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
 import type { Cluster } from './cluster.js'
@@ -807,7 +809,7 @@ export function asFailure(error: unknown): Error {
   if (error instanceof Error && isOperatingFailure(error)) {
     return new TransactionFailure({ kind: 'failed' }, error.message, transportError(error))
   }
-  return error instanceof Error ? error : new Error(String(error))
+  return error instanceof Error ? error : new Error(thrownText(error))
 }
 
 /** After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry nothing else (I9). */

@@ -49,6 +49,7 @@ export interface SocketFactoryArguments {
 /** One socket. */
 export interface KafkajsConnection {
   readonly clientId: string | null
+  readonly ssl?: unknown
   readonly sasl: { readonly mechanism?: unknown } | null | undefined
   /** Milliseconds as a 64-bit number object; 0 = without an end. */
   readonly sessionLifetime: object
@@ -64,7 +65,9 @@ export interface KafkajsConnection {
   nextCorrelationId(): number
   authenticate: () => Promise<void>
   /** Sends the requests of the dial and of log-ins. Only an answer to SaslAuthenticate has `authBytes`. */
-  send: (request: unknown) => Promise<{ readonly authBytes?: Buffer } | undefined>
+  send: (request: {
+    readonly request?: { encode(): Promise<{ readonly buffer: Buffer }> }
+  }) => Promise<{ readonly authBytes?: Buffer } | undefined>
 }
 
 /** Two sockets to one broker, of which only the first is used. */

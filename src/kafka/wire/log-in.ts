@@ -1,4 +1,5 @@
 /** Corrects the SASL log-in of kafkajs on one connection: a refused token is a failure, and no credential reaches a log or an error. */
+import { fieldOf, hideCredentials, thrownStack, thrownText } from '../../base/thrown.js'
 import type { KafkajsConnection } from './kafkajs-internals.js'
 
 /** kafkajs puts their size in front of the bytes of a SASL answer. */
@@ -6,8 +7,11 @@ const sizeBytes = 4
 const longestReasonBytes = 500
 
 export function guardLogIn(connection: KafkajsConnection): void {
-  const { sasl, logDebug, send, authenticate } = connection
+  const { ssl, sasl, logDebug, send, authenticate } = connection
+  const keys = [ssl, fieldOf(ssl, 'key'), fieldOf(ssl, 'pfx')].flat()
+  hideCredentials('tls', ...keys.map((key) => fieldOf(key, 'passphrase')))
   if (!sasl) return
+  hideCredentials('sasl', ...['password', 'secretAccessKey', 'sessionToken'].map((name) => fieldOf(sasl, name)))
   // The answers of SCRAM hold the salt and a signature, with which a reader of the log could test guessed passwords.
   connection.logDebug = (message, extra) => logDebug(message, message.includes('SaslAuthenticate') ? {} : extra)
   connection.authenticate = () =>
@@ -17,6 +21,8 @@ export function guardLogIn(connection: KafkajsConnection): void {
   if (String(sasl.mechanism).toUpperCase() !== 'OAUTHBEARER') return
   // A broker refuses a token by a challenge without an error code (RFC 7628, 3.2.2), which kafkajs takes for success.
   connection.send = async (request) => {
+    const bytes = await request.request?.encode()
+    hideCredentials('sasl token', /auth=Bearer ([!-~]+)/.exec(String(bytes?.buffer))?.[1])
     const answer = await send.call(connection, request)
     const reason = answer?.authBytes?.toString('utf8', sizeBytes, longestReasonBytes)
     if (reason) throw new Error(`the OAuth token was refused: ${reason}`)
@@ -26,7 +32,10 @@ export function guardLogIn(connection: KafkajsConnection): void {
 
 /** The error of a token provider often comes from an HTTP client, which attaches the request with the client's secret. */
 function withoutAttachments(error: unknown): Error {
-  if (!(error instanceof Error)) return new Error(String(error))
-  const { name, message, stack } = error
-  return Object.assign(new Error(message), { name, stack }, 'code' in error ? { code: error.code } : {})
+  const [name = 'Error', code] = [fieldOf(error, 'name'), fieldOf(error, 'code')]
+  return Object.assign(
+    new Error(thrownText(error)),
+    { name, stack: thrownStack(error) },
+    code !== undefined && { code },
+  )
 }

@@ -31,9 +31,6 @@ export function localFaultOf(error: unknown): Error | undefined {
 
 /** Changes the error itself, because kafkajs logs the same object, and the command line reports that log line. */
 export function explained(error: Error, certificateProblem: string | undefined): Error {
-  // For a name with several addresses, Node.js gives an AggregateError without a message.
-  const causes: readonly unknown[] = 'errors' in error && Array.isArray(error.errors) ? error.errors : []
-  const reasons = [error.message.trim(), ...causes.map(thrownMessage), certificateProblem ?? '']
-  Reflect.set(error, 'message', reasons.filter((reason) => reason !== '').join('; '))
+  Reflect.set(error, 'message', [thrownMessage(error).trim(), certificateProblem].filter(Boolean).join('; '))
   return error
 }

@@ -7,7 +7,9 @@
  *
  * A malformed request ends its own connection and no other; the log says why.
  */
+
 import type { Socket } from 'node:net'
+import { thrownText } from '../../base/thrown.js'
 import type { Node } from '../../kafka/requests/api-table.js'
 import { MalformedError } from '../../kafka/wire/bytes/reader.js'
 import type { ServedName, ServedRequest, ServedResponse, ServingCluster } from '../memory/served.js'
@@ -113,5 +115,5 @@ function reasonOf(error: unknown): string | undefined {
   if (error instanceof MalformedError) return `malformed: ${error.message}`
   const code: unknown = error instanceof Error && 'code' in error ? error.code : undefined
   if (code === 'ECONNRESET' || code === 'EPIPE' || code === 'ERR_STREAM_PREMATURE_CLOSE') return undefined
-  return error instanceof Error ? `${error.name}: ${error.message}` : String(error)
+  return thrownText(error)
 }

@@ -6,6 +6,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { systemRuntime } from '../../../src/base/runtime.js'
+import { thrownText } from '../../../src/base/thrown.js'
 import type { ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
 import type { ChannelName, ClusterConnection, RequestOptions } from '../../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
@@ -924,7 +925,7 @@ describe('SASL', () => {
     let isAway = true
     const oauthBearerProvider = async () => {
       if (isAway) throw new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') })
-      return { value: 'token' }
+      return { value: 'eyJ.bearer-token' }
     }
     const script: Script = (request) => {
       if (request.api !== 'SaslHandshake') return saslScript(0n)(request)
@@ -934,10 +935,17 @@ describe('SASL', () => {
     const { send } = await setUp({ script, config: { sasl: { mechanism: 'oauthbearer', oauthBearerProvider } } })
     const failure = await failureOf(send())
     expect(failure).toMatchObject({ kind: 'unreachable', written: false })
-    expect(failure.message).toContain('fetch failed')
+    expect(failure.message).toContain('fetch failed (connect ECONNREFUSED)')
     expect(failure.cause).not.toMatchObject({ code: 'CONFIG' })
     isAway = false
     expect(await send()).toEqual({ errorCode: 0 })
+    expect(thrownText('refused eyJ.bearer-token')).toBe('refused ***')
+  })
+
+  test('no later error text shows the password', async () => {
+    const { send } = await setUp({ script: saslScript(0n), config: { sasl: { ...sasl, password: 'quoted-later' } } })
+    await send()
+    expect(thrownText('refused quoted-later')).toBe('refused ***')
   })
 
   test('a session without an end is never due', async () => {

@@ -161,8 +161,8 @@ function stoppedBanners(members) {
 }
 
 /** @param {string} fleet @param {import('./model.js').StuckMessage} message */
-function stuckBanner(fleet, { entity, id, method, attempts, error }) {
-  const failed = ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(error)}`
+function stuckBanner(fleet, { entity, id, method, attempts, error, reason }) {
+  const failed = ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(reason && reason !== error ? `${error} (${reason})` : error)}`
   return banner(
     'error',
     `The message ${messageName(id, method)} to `,

@@ -8,7 +8,7 @@
 
 /**
  * @typedef {{ readonly code: string, readonly severity: 'error' | 'warning' | 'info' }} Finding
- * @typedef {{ readonly entity: string, readonly id: string, readonly method?: string, readonly attempts: number, readonly error: string }} StuckMessage
+ * @typedef {{ readonly entity: string, readonly id: string, readonly method?: string, readonly attempts: number, readonly reason?: string, readonly error: string }} StuckMessage
  * @typedef {{ readonly entity: string, readonly due: number }} PausedEntity
  * @typedef {{ readonly pending: number, readonly overdueMs: number, readonly stuck: number, readonly stopped: number, readonly paused?: number, readonly pausedEntities?: readonly PausedEntity[], readonly stuckMessages: readonly StuckMessage[] }} Messages
  * @typedef {{
