@@ -76,5 +76,5 @@ export function isMeantForCaller(thrown: unknown): boolean {
 export function withInnerCalls(error: CallError): CallError {
   if (error.details === undefined) return error
   const message = error.message.replace(/ha[sd] no effect/, 'has not changed its own entity')
-  return { ...error, message: `${message}. Its inner calls to other entities stand` }
+  return { ...error, message: `${message}. Its calls to other entities are not rolled back` }
 }

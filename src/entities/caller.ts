@@ -170,7 +170,7 @@ export class Caller {
     // A caller that repeats at once then does not block the event loop.
     await nextTurnOf(runtime)
     if (this.#client.refusesCalls) throw this.#stoppingError()
-    const why = `Too many calls of this process wait for ${named({ fleet: this.#fleet, entity })} or for its owner; await some first`
+    const why = `Too many calls of this process wait for ${named({ fleet: this.#fleet, entity })} or for its owner; limit how many calls are in flight`
     this.#internals.participation.calls.noteFailed(entity, why, runtime.monotonicNow())
     throw overloadError(why)
   }
@@ -285,7 +285,7 @@ export class Caller {
       call.isInDoubt = true
       this.#giveUp(
         call,
-        `${maxLostOwners} owners have died or lost their lease while they had it, so it may be the cause`,
+        `${maxLostOwners} owners crashed or lost their lease while handling it, so check whether it crashes or blocks the process`,
       )
     }
     return !call.isOver

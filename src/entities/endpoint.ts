@@ -36,7 +36,7 @@ type Withdraw = () => void
 const withdrawn: CallOutcome = { outcome: 'unknown', why: 'its caller has stopped waiting' }
 const repeated: CallOutcome = {
   outcome: 'unknown',
-  why: 'its request has come twice, or was meant for an earlier process',
+  why: 'its request arrived twice, or was addressed to a process that has restarted since',
 }
 const loopback = 'http://127.0.0.1:0'
 const endpoints = new WeakMap<ClientInternals, Endpoint>()
@@ -103,13 +103,13 @@ export class Endpoint {
 
   readonly respond: Responder = async ({ path, signature, body }, connection) => {
     const served = this.#byPath.get(path)
-    if (served === undefined) return refused(421, 'target', 'This process is not that member of that fleet.')
+    if (served === undefined) return refused(421, 'target', 'This process is not that member; check its address.')
     const refuse = (status: number, refusal: string, text: string): WireResponse => {
       const plain = refused(status, refusal, text)
       return { ...plain, signature: signatureOf(served.token, refusalSubject(refusal, signature), plain.body) }
     }
     const key = served.keys.find((one) => isSignedWith(one, path, body, signature))
-    if (key === undefined) return refuse(401, 'signature', 'The signature fits no secret of this member.')
+    if (key === undefined) return refuse(401, 'signature', 'Wrong signature; give callers the secret of this member.')
     let request: CallBatch
     try {
       request = decodeCallBatch(body)

@@ -190,7 +190,7 @@ export class Exchange {
 function refusalError({ fleet }: ExchangeTarget, member: string, { refusal, body }: WireResponse): Error {
   const subject = `The member '${member}' of '${fleet}'`
   if (refusal === 'signature') {
-    const message = `${subject} has refused the secret; the first secret of a caller must be among those of each member`
+    const message = `${subject} has refused the secret; give callers and members the same secret. With a list, each member must have the caller's first one`
     return coordinationError('UNAUTHORIZED', message, { operation: 'Call', resource: fleet })
   }
   const message = `${subject} cannot read the call; upgrade members before their callers. ${Buffer.from(body).toString().trim()}`

@@ -44,7 +44,7 @@ export function callHandler(
     const take = (chunk: Buffer): void => {
       chunks.push(chunk)
       unverifiedBytes += chunk.length
-      if (unverifiedBytes > maxUnverifiedBytes) stop(refused(503, 'busy', 'Too many bodies are arriving at once.'))
+      if (unverifiedBytes > maxUnverifiedBytes) stop(refused(503, 'busy', 'Too many requests at once; retry later.'))
     }
     const end = (): void => {
       const body = Buffer.concat(chunks)
@@ -96,7 +96,7 @@ function refusalOfHead({ method, headers, readableDidRead }: IncomingMessage): W
   if (length === undefined) return refused(411, 'size', 'The header content-length is missing.')
   if (Number(length) > maxCallBytes) return refused(413, 'size', `A body may have ${maxCallBytes} bytes.`)
   return readableDidRead
-    ? refused(500, 'parsed', 'Other code has read the body; mount the handler before it.')
+    ? refused(500, 'parsed', 'Other code has read the body; mount the handler before any body parser.')
     : undefined
 }
 

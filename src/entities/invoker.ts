@@ -85,7 +85,7 @@ export class Invoker {
     if (this.#hasWarnedOfOptions) return
     this.#hasWarnedOfOptions = true
     const fleet = this.#fleet
-    const message = `${method} of '${fleet}' seems to take no input, and has got { id } as one; to pass an idempotency key, call ${method}(undefined, { id })`
+    const message = `${method} of '${fleet}' seems to take no input, but got { id } as its input; to pass an idempotency key, call ${method}(undefined, { id })`
     this.#services.diagnostics.alert({ fleet }, message)
   }
 

@@ -118,7 +118,7 @@ export class MethodRun implements MethodHooks {
 
   givenUpError(): Error {
     const names = { fleet: this.#host.behaviour.fleet, entity: this.turn.name }
-    return abortedError(names, `A call was cancelled, because the method of ${named(names)} that made it was given up`)
+    return abortedError(names, `A call was cancelled, because the method of ${named(names)} that made it was aborted`)
   }
 
   checkTimerBody(body: unknown): void {
@@ -126,7 +126,7 @@ export class MethodRun implements MethodHooks {
     const instruction = instructionIn(body)
     if (instruction !== undefined && instruction.kind !== 'method') return void checkIsData(body)
     if (instruction ? methods.has(instruction.method) : receive) return
-    const wanted = `a method of '${fleet}', as its definition's timer.${[...methods.keys()][0] ?? 'method'}() returns it`
+    const wanted = `a method of '${fleet}', such as the result of its definition's timer.${[...methods.keys()][0] ?? 'method'}()`
     throw badValueError('body', instruction?.method ?? body, wanted)
   }
 

@@ -55,7 +55,7 @@ export function secretsOf({ secret }: ConnectOptions): readonly string[] {
   const secrets = [secret].flat().map((one) => (typeof one === 'string' ? one.trim() : ''))
   hideCredentials('secret', ...secrets)
   if (secrets.length > 0 && secrets.every((one) => one.length >= minSecretLength)) return secrets
-  const message = `secret must be a text of at least ${minSecretLength} characters, or a list of such texts; create one with \`openssl rand -hex 32\``
+  const message = `secret must be a string of at least ${minSecretLength} characters, or a list of such strings; create one with \`openssl rand -hex 32\``
   throw coordinationError('CONFIG', message, { option: 'secret' })
 }
 
@@ -68,7 +68,7 @@ export function checkListening({ address, secret, listen = true }: ServeOptions)
   checkAddress(address)
   if (secret === undefined) {
     const wanted =
-      'a text that members and callers share, because address is set; create one with `openssl rand -hex 32`'
+      'a string that members and callers share, because address is set; create one with `openssl rand -hex 32`'
     throw badValueError('secret', secret, wanted)
   }
   if (listen && new URL(address).protocol === 'https:') {

@@ -50,7 +50,7 @@ const late: CallOutcome = {
   outcome: 'retry',
   why: "by the brokers' clock, its deadline has passed or is too far ahead",
 }
-const overdue = { outcome: 'retry', why: 'it waited at its owner until then, and did not begin' } as const
+const overdue = { outcome: 'retry', why: 'it was still queued at its owner' } as const
 const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
 /** A caller has at most a few attempts of one call open. */
@@ -152,7 +152,7 @@ export class Owner {
     if (!this.#mustStoreFailure(work)) return void this.#end(work, overdue)
     const error = raisedByLibrary(
       retriableError(
-        `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began`,
+        `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`,
       ),
     )
     this.#storeFailure(work, error, { ...overdue, isSettled: true })
@@ -295,7 +295,7 @@ export class Owner {
 
 function join(work: Work, request: CallRequest, done: Done): Work | undefined {
   if (work.waiters.length >= maxWaiters || work.request.entity !== request.entity) {
-    return void done({ outcome: 'retry', why: 'other attempts with its id wait already' })
+    return void done({ outcome: 'retry', why: 'other attempts with the same id are already waiting' })
   }
   work.waiters = [...work.waiters, done]
   work.isInDoubt = true

@@ -37,7 +37,7 @@ export class RemoteMembers {
     if (calls === undefined)
       return void attempt.reply({
         outcome: 'retry',
-        why: `the member '${member}' serves no definition of defineEntity`,
+        why: `the member '${member}' serves no definition of defineEntity; call serve() there`,
       })
     let link = this.#links.get(calls.token)
     if (link === undefined) {

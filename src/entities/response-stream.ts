@@ -17,7 +17,7 @@ const maxCharacters = 256 * 1024
 /** Past this, a large outcome is left for the caller's retry, which gets the stored result. */
 const maxUnsentBytes = 32 * 1024 * 1024
 const smallCharacters = 1_024
-const withheld: CallOutcome = { outcome: 'unknown', why: 'its caller takes results too slowly' }
+const withheld: CallOutcome = { outcome: 'unknown', why: 'its caller reads results too slowly' }
 
 export class ResponseStream implements OutcomeWriter {
   readonly #runtime: Runtime

@@ -131,7 +131,7 @@ export const aWeight: ValueRule = rule(
   (value) => typeof value === 'number' && value >= 0.001 && value <= 1_000_000,
 )
 const aLabel = rule(
-  'a text of 1 to 512 bytes',
+  'a string of 1 to 512 bytes',
   (value) => typeof value === 'string' && value !== '' && Buffer.byteLength(value) <= 512,
 )
 
@@ -232,7 +232,7 @@ export function checkAddress(address: unknown): void {
   const origin = typeof address === 'string' ? originOf(address) : undefined
   if (origin === undefined) throw badValueError('address', address, wanted + remedyFor(String(address)))
   const { hostname, href, username, password } = new URL(String(address))
-  if (wildcards.has(hostname)) throw badValueError('address', address, `${wanted}; nobody can call a wildcard`)
+  if (wildcards.has(hostname)) throw badValueError('address', address, `${wanted}; a wildcard is not reachable`)
   if (hostname === 'undefined') throw badValueError('address', address, `${wanted}; the host's variable is not set`)
   if (username + password !== '') throw badValueError('address', origin, `${wanted}, without a user or password`)
   if (href !== `${origin}/`) throw badValueError('address', address, `${wanted}, without a path or query`)

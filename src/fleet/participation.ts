@@ -213,7 +213,7 @@ export class Participation<State> {
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
     if (this.#parts !== undefined) return this.#parts.entities
     const { runtime, settings, firstReads } = this.#client.services
-    const noMember = `This process is no member of the fleet '${this.#settings.fleet}'`
+    const noMember = `This process is not a member of the fleet '${this.#settings.fleet}'`
     this.#client.closing.throwIfAborted()
     if (this.#attempt === undefined) {
       if (this.#leftEntities !== undefined) return this.#leftEntities
@@ -348,12 +348,12 @@ export class Participation<State> {
     const waitedMs = longest?.ms ?? 0
     const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
     const lapse =
-      member !== undefined && !hasSession ? 'The lease of this member has expired, so it serves nothing' : undefined
+      member !== undefined && !hasSession ? 'The lease of this member has expired; it is trying to rejoin' : undefined
     const log = this.#source.current
     const problem =
       (waitedMs > workTimeoutMs(leaseMs)
         ? (workloads.find((workload) => workload instanceof Feeds)?.problem ??
-          `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`)
+          `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served; look for work of it that hangs, or a slow Kafka`)
         : undefined) ??
       member?.ended?.message ??
       lapse ??
@@ -546,15 +546,15 @@ function problemOfCapacity(log: FleetLog): string | undefined {
   const { view } = log
   const work = drainedWork(view)
   if (work !== undefined) {
-    return `Nobody serves ${work}: every member that could is draining or leaving; start a member, or cancel a drain`
+    return `Nobody serves ${work}: every eligible member is draining or leaving; start a member, or cancel a drain`
   }
   const joined = joinedIn(view, { isOut: () => false })
   if (joined.length === 0) return undefined
   const alive = joined.filter(({ member }) => !isSeenExpired(log, member))
-  if (alive.length === 0) return 'Nobody serves the entities: the lease of every member that could has expired'
+  if (alive.length === 0) return 'Nobody serves the entities: every eligible member has lost its lease; start one'
   const newest = ofNewestShape(alive)
   if (!newest.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))) return undefined
-  const who = newest.length < alive.length ? 'every member of the newest shape' : 'every member'
+  const who = newest.length < alive.length ? 'every member with the newest state version' : 'every member'
   return `Nobody takes new entities: ${who} is full; add members`
 }
 

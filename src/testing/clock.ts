@@ -111,7 +111,7 @@ export class ManualClock implements Runtime {
     await this.#advanceUntil(
       () => isSettled,
       withinMs,
-      `The task has not settled within ${withinMs} ms of this clock; if it waits for a file, a socket or a timer of the real time, replace that or await it before`,
+      `The task has not settled within ${withinMs} ms of this clock; if it waits for a file, a socket or a real timer, mock that or await it first`,
     )
     return await noted
   }

@@ -60,10 +60,10 @@ const origin = 'https://example.com'
 
 test.each<[string, number, string, (body: string) => Promise<Answer>]>([
   ['no key', 401, 'is missing', (body) => post(body, {})],
-  ['a wrong key', 401, 'fits no secret', (body) => post(body, signed(body, 'wrong'))],
-  ['the key as its signature', 401, 'fits no secret', (body) => post(body, { 'mandate-signature': secret })],
-  ['a changed body', 401, 'fits no secret', (body) => post(bodyOf({ input: 6 }), signed(body))],
-  ["another member's signature", 401, 'fits no secret', (body) => post(body, signed(body, secret, `${path}b`))],
+  ['a wrong key', 401, 'Wrong signature', (body) => post(body, signed(body, 'wrong'))],
+  ['the key as its signature', 401, 'Wrong signature', (body) => post(body, { 'mandate-signature': secret })],
+  ['a changed body', 401, 'Wrong signature', (body) => post(bodyOf({ input: 6 }), signed(body))],
+  ["another member's signature", 401, 'Wrong signature', (body) => post(body, signed(body, secret, `${path}b`))],
   ["another member's path", 421, 'not that member', (body) => post(body, signed(body, secret, `${path}b`), `${path}b`)],
   ['a foreign path', 404, 'only calls', (body) => post(body, {}, '/')],
   ["a browser's origin", 403, 'browser', (body) => post(body, { ...signed(body), origin })],

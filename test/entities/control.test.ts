@@ -147,7 +147,7 @@ describe.each([
     const scripts = [script((_, turn) => turn.retryNow()), script((_, turn) => runs++ === 0 && wait(turn))]
     await asBob(accounts, (_, turn) => turn.send(scripts.map((one) => Account.message('bob').run(one))))
     await clock.advance(1_000)
-    await expect(asBob(accounts, (_, turn) => [turn.retryNow(), turn.postpone()])).rejects.toThrow('in a call')
+    await expect(asBob(accounts, (_, turn) => [turn.retryNow(), turn.postpone()])).rejects.toThrow('direct call')
     await clock.advance(1_000)
     expect([runs, await command({ kind: 'retry' })]).toEqual([1, 'retried'])
     await until(() => runs === 2, 200)

@@ -128,7 +128,10 @@ test('a copy refuses a group that its source has gone on with', async () => {
   await imported((await exported({}, 'accounts')).text)
   writeTen()
   await run('accounts', options)
-  expect(await run('copy', options)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining('has moved') })
+  expect(await run('copy', options)).toMatchObject({
+    code: 'CONFIG',
+    message: expect.stringContaining('offsets have changed'),
+  })
 })
 
 test('an export that may not read the offsets succeeds, and says so', async () => {

@@ -250,7 +250,7 @@ describe('the bound for due messages', { timeout: 60_000 }, () => {
     expect(fleet.health()).toMatchObject({
       isHealthy: true,
       notices: [
-        expect.stringContaining('Paused entities hold 200'),
+        expect.stringContaining('in backoff or postponed hold 200'),
         expect.stringMatching(/'in' has paused.*'bob' \(200\)/),
       ],
     })
@@ -297,7 +297,7 @@ describe('the bound for due messages', { timeout: 60_000 }, () => {
     write(0, numbers(500))
     feedBounded(accounts, () => Account.message('bob').deposit(1))
     await clock.advance(90_000)
-    expect([fed(), accounts.fleet.health().notices]).toEqual([bound, [expect.stringContaining('no owner')]])
+    expect([fed(), accounts.fleet.health().notices]).toEqual([bound, [expect.stringContaining('is unknown')]])
     await clock.settle(accounts.fleet.leave())
     feedBounded(await served(processOf('b')), () => Account.message('bob').deposit(1))
     await until(() => fed() === 500, 30_000)

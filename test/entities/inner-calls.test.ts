@@ -132,7 +132,7 @@ describe.each([1, 2])('in %d processes', (count) => {
     expect(overdue).toMatchObject({
       code: 'TRANSACTION_ABORTED',
       innerCallsStand: true,
-      message: expect.stringMatching(/^(?!.*no effect).*entities stand/),
+      message: expect.stringMatching(/^(?!.*no effect).*entities are not rolled back/),
     })
     expect(
       await errorOf((_, turn) =>

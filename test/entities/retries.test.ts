@@ -155,5 +155,5 @@ test('a caller that cannot connect warns that its calls wait', async () => {
   await served({ client, warnings: [] })
   const caller = processOf('caller')
   expect(await failure(connected(caller).get('carol').deposit(1))).toMatchObject({ code: 'TRANSPORT' })
-  expect(caller.warnings).toContainEqual(expect.stringMatching(/takes no connection.* Calls wait for it/))
+  expect(caller.warnings).toContainEqual(expect.stringMatching(/accepts no connection.* Calls wait for it/))
 })

@@ -149,7 +149,10 @@ test('health says that the mark has lapsed behind over 500 waiting messages, and
   await send(accounts, failing, ...Array<number>(600).fill(script(() => undefined)))
   await clock.settle(accounts.get('carol').run(script((_, turn) => turn.send(Account.message('dave').deposit(1)))))
   await clock.advance(90_000)
-  expect(accounts.fleet.health()).toMatchObject({ isHealthy: true, notices: [expect.stringContaining('has lapsed')] })
+  expect(accounts.fleet.health()).toMatchObject({
+    isHealthy: true,
+    notices: [expect.stringMatching(/watermark .* lags/)],
+  })
   await clock.advance(30_000)
   expect(accounts.fleet.health().notices).toBeUndefined()
 })

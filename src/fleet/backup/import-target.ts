@@ -88,7 +88,7 @@ export class ImportTarget {
         ? lastImport.isDone
         : !(await this.#ask((deadline) => isEmptyTopic(services.cluster, topic, count, deadline)))
     ) {
-      throw this.#refusal(`it is not empty, and even a member's start or \`mandate init\` writes to it; ${anew}`)
+      throw this.#refusal(`it is not empty (even starting a member or \`mandate init\` writes to it); ${anew}`)
     }
     const needed = lastImport?.partitions ?? wanted ?? count
     if (count !== needed || count !== (wanted ?? count)) {

@@ -80,7 +80,7 @@ export async function importFleet(
   const { head, identity: file, isSnapshot, messageLine } = backup
   const { placement = head.placement } = options
   if (placement === 'entity' && messageLine !== undefined) {
-    const message = `Line ${messageLine} of the backup has a message or a timer, which a fleet that is owned by entity cannot hold; use --placement partition`
+    const message = `Line ${messageLine} of the backup has a message or a timer, which only a fleet with placement: 'partition' can hold; use --placement partition`
     throw coordinationError('CONFIG', message, { option: 'placement' })
   }
   const layout = { isByPartition: placement === 'partition', partitions, defaultPartitions: head.partitions }

@@ -54,7 +54,7 @@ export class LineReader {
       throw this.#error(
         isWhole
           ? 'has the wrong checksum: it was changed or moved, or a line before it is missing'
-          : 'does not end with a checksum: it was cut or changed',
+          : 'does not end with a checksum: it was truncated or modified',
       )
     }
     const entry = entryIn(jsonIn(text))
@@ -68,7 +68,7 @@ export class LineReader {
   /** Call it after the last line. Returns the identity of the file. @throws `CONFIG` */
   finish(): string {
     if (this.#hasEnded) return `${this.#id}-${hexOf(this.#crc)}`
-    const why = this.#id === undefined ? 'the file is empty' : 'the file was cut, or its export failed'
+    const why = this.#id === undefined ? 'the file is empty' : 'the file was truncated, or its export failed'
     throw lineError(this.number + 1, `is missing: ${why}`)
   }
 
@@ -77,7 +77,7 @@ export class LineReader {
     const { kind, version } = Object(jsonIn(text))
     if (kind !== 'backup') {
       throw this.#error(
-        'is not the first line that `mandate fleet export` writes: the file is cut, changed, no backup, or packed by something other than gzip',
+        'is not the first line that `mandate fleet export` writes: the file is truncated, modified, not a backup, or compressed with something other than gzip',
       )
     }
     if (isWithin(version, backupVersion + 1, Number.MAX_SAFE_INTEGER)) {

@@ -57,7 +57,7 @@ export class Balancer<State> {
 
   constructor(options: BalancerOptions<State>) {
     const { services, member, capacity } = options
-    const failed = (error: unknown): void => this.#warn({ err: error }, '`load` gave no number, so it counts as 0')
+    const failed = (error: unknown): void => this.#warn({ err: error }, 'load() must return 0 to 1; using 0 instead')
     this.#options = options
     this.#meter = new Meter({ runtime: services.runtime, member, capacity, failed })
     this.#tickLater()
@@ -187,7 +187,7 @@ export class Balancer<State> {
       load: loadElsewhere(one, survey.wallNow),
     }))
     if (stranded !== undefined && !wasStranded) {
-      const message = `This member is saturated, and no other can take any of its entities. Add members; if that does not help, '${stranded}' is too hot for any`
+      const message = `This member is saturated, and no other can take any of its entities. Add members; if that does not help, '${stranded}' is too busy for any one member, so split its work`
       this.#warn({ entity: stranded }, message)
     }
     if (moves.length > 0) void this.#handOff(moves, now)
@@ -252,7 +252,7 @@ export class Balancer<State> {
         throw badValueError(`cost() of '${name}'`, value, 'a number from 0')
       })
     } catch (error) {
-      if (!this.#hasCostFailed) this.#warn({ err: error }, '`cost` gave no number, so calls are counted instead')
+      if (!this.#hasCostFailed) this.#warn({ err: error }, 'cost() must return 0 or more; counting calls instead')
       return undefined
     }
   }

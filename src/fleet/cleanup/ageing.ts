@@ -55,7 +55,7 @@ export class Ageing {
         await this.#ageRegistrations()
       }
     } catch (error) {
-      const message = 'Old leftovers of the fleet could not be removed; trying again later'
+      const message = 'Orphaned records of the fleet could not be removed; trying again later'
       if (!this.#stopping.signal.aborted) services.diagnostics.warn({ fleet: membership.fleet, err: error }, message)
     }
     this.#roundLater()

@@ -121,6 +121,6 @@ async function fence(logs: FleetLogs, member: MemberId, isFormer: () => boolean,
     if (isFencedFailure(error)) return
     throw missingPermissionIn(error) ?? error
   }
-  const message = `The member '${member}' was fenced, because it had a token and '${log.topic}' has no row of it; if that topic was deleted, see docs/operations/runbooks.md#a-deleted-topic`
+  const message = `The member '${member}' was fenced, because Kafka knows its transactional id but '${log.topic}' has no record of it; if that topic was deleted, see docs/operations/runbooks.md#a-deleted-topic`
   services.diagnostics.warn({ fleet: log.view.fleet, member }, message)
 }

@@ -63,7 +63,7 @@ export class HangingTransactions {
       if (id?.startsWith(`${this.#log.view.fleet}/`) === true) own.set(id, [...(own.get(id) ?? []), transaction])
       else if (hanging !== undefined && !this.#reported.has(key)) {
         this.#reported.add(key)
-        this.#warn(transaction, id, 'holds committed readers back; if it stays, use `kafka-transactions.sh abort`')
+        this.#warn(transaction, id, 'blocks read_committed readers; if it stays, use `kafka-transactions.sh abort`')
       }
     }
     for (const [id, transactions] of own) await this.#abort(parseRole(id), transactions)
@@ -79,7 +79,7 @@ export class HangingTransactions {
     await abortHanging(services.cluster, role, pair, transactions, untilVacant(services))
     for (const one of transactions) {
       const { topic, partition } = one
-      this.#warn(one, role, 'was aborted, because Kafka had left it without a marker')
+      this.#warn(one, role, 'hung without a marker and was aborted; check your data, as its records may be lost')
       services.diagnostics.emit('healed', { transactionalId: role, topic, partition, cause: 'lost-marker' })
     }
     await vacateDeposed(services, coordination, role, pair)
@@ -99,7 +99,7 @@ export class HangingTransactions {
   #warnUnserved(reason: string): void {
     if (this.#hasWarnedUnserved) return
     this.#hasWarnedUnserved = true
-    const message = `Hanging transactions cannot be checked, so none will be aborted: ${reason}`
+    const message = `Hanging transactions cannot be checked, so none will be aborted: ${reason}. If readers stall, use \`kafka-transactions.sh find-hanging\``
     this.#services.diagnostics.warn({ fleet: this.#log.view.fleet }, message)
   }
 

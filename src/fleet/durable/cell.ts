@@ -320,7 +320,7 @@ export class Cell implements WritesOwner {
 
   #cancel(update: Update, outer: Call): void {
     const { names } = this.storage
-    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside ${this.#context.settings.isDefinition ? 'a method' : 'an update'} of ${named(outer.cell.storage.names)}, which was given up or waits for itself`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside ${this.#context.settings.isDefinition ? 'a method' : 'an update'} of ${named(outer.cell.storage.names)}, which was aborted or is in a call cycle; look for a timeout there, or for entities that await each other`
     const role = `${names.fleet}/${names.entity}`
     const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.update.signal.reason })
     this.#dequeue(update)
@@ -568,7 +568,7 @@ export class Cell implements WritesOwner {
     overdue?.fail(error)
     // Otherwise the last of a queue of such functions would wait for the time of all the others.
     const last = this.#waiting.findLastIndex(({ update }) => update.calledAt < (this.#gaveUpAt ?? update.calledAt))
-    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because two functions before it ran for more than ${settings.timeoutMs} ms each; retry it`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because two calls queued before it ran for more than ${settings.timeoutMs} ms each; retry it`
     for (const { update } of this.#waiting.splice(0, last + 1)) update.fail(abortedError(names, message))
     this.#gaveUpAt = runtime.monotonicNow()
     this.#stopWaiting()

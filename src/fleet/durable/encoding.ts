@@ -207,7 +207,7 @@ function jsonOf(names: EntityNames, root: keyof typeof refusals, value: unknown)
   if (fault === undefined) return JSON.stringify(value)
   const path = (root + fault.path).slice(0, maxPathLength)
   const { subject, ifNoJson: remedy } = refusals[root]
-  const message = `${subject} ${named(names)} was refused: ${path} is ${fault.found}, which JSON would not give back; ${remedy}`
+  const message = `${subject} ${named(names)} was refused: ${path} is ${fault.found}, which JSON cannot preserve; ${remedy}`
   throw coordinationError('SCHEMA', message, { ...names, path })
 }
 

@@ -52,7 +52,7 @@ export function refusalOfNewId(
   const { maxIds, idMs } = settings
   if (count < maxIds && characters < maxIdCharacters) return undefined
   const remedy = count < maxIds ? 'return smaller results' : 'raise the option maxIds'
-  const message = `${aTurnOf(settings, names)} was refused: the entity remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten idMs, or ${remedy}`
+  const message = `${aTurnOf(settings, names)} was refused: the entity's store of idempotency keys is full: it remembers ${count} ids of ${characters} characters with their results, each for ${idMs} ms; retry it later, shorten idMs, or ${remedy}`
   return finalRefusal(overloadError(message))
 }
 
@@ -70,7 +70,7 @@ async function readAnswer(storage: EntityStorage, id: string, record: number): P
   try {
     return JSON.parse((await storage.answersIn?.(record))?.get(id) ?? '')
   } catch (cause) {
-    const message = `The stored result of a call to ${named(names)} was not read: ${thrownMessage(cause)}`
+    const message = `The stored result of a call to ${named(names)} was not read: ${thrownMessage(cause)}. Retry the call with the same id`
     throw coordinationError('COMMIT_UNKNOWN', message, { role: `${names.fleet}/${names.entity}` }, { cause })
   }
 }

@@ -26,6 +26,6 @@ export function reportIfIrreversible(
   if (now - (context.warnedOfIrreversibleAt ?? Number.NEGATIVE_INFINITY) < warningIntervalMs) return
   context.warnedOfIrreversibleAt = now
   const { shape, whyIrreversible } = after.state
-  const message = `The state of ${named(names)} cannot be rolled back, and is stored in shape ${shape}, because ${whyIrreversible}. Nothing is lost, but code with fewer migrations refuses this entity; make down keep all of the state`
+  const message = `The state of ${named(names)} cannot be rolled back, and is stored in state version ${shape}, because ${whyIrreversible}. Nothing is lost, but code with fewer migrations refuses this entity; make the migration's \`down\` keep all of the state`
   context.warn(names, message)
 }

@@ -30,7 +30,7 @@ function faultInList(list: readonly unknown[], depth: number): JsonFault | undef
     if (fault !== undefined) return { ...fault, path: `[${index}]${fault.path}` }
   }
   const named = Object.keys(list)[list.length]
-  return named === undefined ? undefined : { path: stepTo(named), found: 'a named property of a list' }
+  return named === undefined ? undefined : { path: stepTo(named), found: 'a named property of an array' }
 }
 
 function faultInObject(object: object, depth: number): JsonFault | undefined {
@@ -57,5 +57,5 @@ export function stepTo(name: string): string {
 export function stateJson(state: object): string {
   const fault = jsonFaultIn(state)
   if (fault === undefined) return JSON.stringify(state)
-  throw new Error(`state${fault.path.slice(0, maxPathLength)} is ${fault.found}, which JSON would not give back`)
+  throw new Error(`state${fault.path.slice(0, maxPathLength)} is ${fault.found}, which JSON cannot preserve`)
 }

@@ -98,7 +98,7 @@ export class MemberStorage implements EntityStorage {
     const now = membership.latestBrokerNow()
     if (settings.isByPartition && Number.isFinite(now)) return now
     if (settings.isByPartition) throw noBrokerTimeError(this.#place.topic)
-    const message = `Named timers need placement: 'partition', and '${this.names.fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
+    const message = `Named timers need placement: 'partition', which '${this.names.fleet}' does not use; see docs/guides/durable.md#change-the-way-of-owning`
     throw coordinationError('CONFIG', message, { option: 'placement' })
   }
 
@@ -287,7 +287,7 @@ export class MemberStorage implements EntityStorage {
     const load = (): Promise<T> => {
       const deadline = store.loadDeadline()
       const late = (): Error =>
-        failure(`after ${settings.timeoutMs} ms Kafka is away, or a write of the entity is open`)
+        failure(`timed out after ${settings.timeoutMs} ms; Kafka is unreachable, or a transaction is still open`)
       const wait = waitWithin<T>(runtime, deadline, late)
       store
         .newest(partition, key, deadline)

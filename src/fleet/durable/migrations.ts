@@ -49,7 +49,7 @@ export function migrationSettingsOf(
   for (const [index, { up, down }] of pairs.entries()) {
     refuse(`[${index}]`, plainFaultOf(up))
     if (down === undefined) continue
-    const ofCodec = "cannot be used with a codec, which may drop the older shape's fields; remove down"
+    const ofCodec = 'cannot be used with a codec, which may drop the fields of the older state version; remove down'
     refuse(`[${index}].down`, hasCodec ? ofCodec : plainFaultOf(down))
   }
   const storedShape = pairs.findLastIndex(({ down }) => down === undefined) + 1

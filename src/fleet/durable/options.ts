@@ -261,7 +261,7 @@ export interface DurableSettings extends MigrationSettings {
 export const definitions: WeakMap<object, { readonly hasReceive: boolean }> = new WeakMap()
 
 const maxIdLength = 255
-const anId = `a text of 1 to ${maxIdLength} characters`
+const anId = `a string of 1 to ${maxIdLength} characters`
 const someMs = wholeNumber(1, 2 ** 31 - 1)
 
 export const durableDefaults = { idMs: 600_000, timeoutMs: 30_000 }
@@ -289,7 +289,7 @@ const checkRetry = optionChecker<RetryPolicy<unknown>>(
   {
     pausesMs: required(
       rule(
-        'a list of pauses in ms, each from 0 to a year',
+        'a list of backoff delays in ms, each from 0 to a year',
         (value) => Array.isArray(value) && [...value].every(isPause),
       ),
     ),
@@ -301,7 +301,7 @@ const checkRetry = optionChecker<RetryPolicy<unknown>>(
 const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
   id: rule(anId, (value) => typeof value === 'string'),
   // The error must not have the option `fingerprint`, because a service answers that one with 422.
-  fingerprint: { ...ofType('string', 'a text, such as JSON.stringify(request)'), name: 'update.fingerprint' },
+  fingerprint: { ...ofType('string', 'a string, such as JSON.stringify(request)'), name: 'update.fingerprint' },
   onReplay: ofType('function', 'a function without arguments'),
   signal: aSignal,
 })
@@ -340,7 +340,7 @@ function retryOf<Stored, Body>({ retry, receive }: DurableOptions<Stored, Body>)
   const { pausesMs, giveUp } = retry
   if (receive === undefined) throw badValueError('durable.receive', receive, 'a function, because retry is set')
   if (pausesMs.length === 0 && giveUp === undefined) {
-    throw badValueError('retry.pausesMs', pausesMs, 'at least one pause, or a function in retry.giveUp')
+    throw badValueError('retry.pausesMs', pausesMs, 'at least one backoff delay, or a function in retry.giveUp')
   }
   return { pausesMs: [...pausesMs], giveUp }
 }
@@ -356,5 +356,5 @@ export function checkUpdate(change: unknown, options: UpdateOptions): void {
   checkUpdateOptions(options)
   const { id, fingerprint } = options
   checkId(id)
-  if (fingerprint !== undefined && id === undefined) throw badInputError('id', id, 'a text, because fingerprint is set')
+  if (fingerprint !== undefined && id === undefined) throw badInputError('id', id, 'a string, as fingerprint is set')
 }

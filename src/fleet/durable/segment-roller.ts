@@ -126,7 +126,7 @@ export class SegmentRoller {
 
   #failed(error: unknown): number {
     const { membership, store } = this.#context
-    const message = `Erased state may stay in '${store.topic}' for longer, because no segment could be ended; trying again later`
+    const message = `Erased state may stay in '${store.topic}' for longer, because its log segment could not be rolled for compaction; trying again later`
     if (!this.#hasWarned && !this.#stopped.signal.aborted) {
       this.#services.diagnostics.warn({ fleet: membership.fleet, topic: store.topic, err: error }, message)
     }

@@ -44,7 +44,7 @@ export function currentState(
 ): object | Promise<object> {
   const { migrations } = settings
   if (shape > migrations.length) {
-    const message = `The state of ${named(names)} has shape ${shape}, and this process knows only shape ${migrations.length}; deploy code with ${shape} or more migrations. Nothing is lost until then`
+    const message = `The state of ${named(names)} has state version (shape) ${shape}, and this process knows only version ${migrations.length}; deploy code with ${shape} or more migrations. Nothing is lost until then`
     throw coordinationError('SCHEMA', message, names)
   }
   const state = decodeState(settings, names, encoded)
@@ -67,7 +67,7 @@ function migrated(settings: ShapeSettings, names: EntityNames, shape: number, st
     step = 'the result of migrations cannot be encoded'
     return encodeMigrated(settings, state)
   } catch (cause) {
-    const message = `The state of ${named(names)} cannot be migrated from shape ${shape} to shape ${migrations.length}, because ${step}: ${thrownText(cause)}. Deploy a corrected migration; nothing is lost until then`
+    const message = `The state of ${named(names)} cannot be migrated from state version ${shape} to ${migrations.length}, because ${step}: ${thrownText(cause)}. Deploy a corrected migration; nothing is lost until then`
     throw coordinationError('SCHEMA', message, names, { cause })
   }
 }

@@ -339,7 +339,7 @@ export class StateStore {
   #warnOfMisplaced(partition: number, offset: bigint): void {
     if (this.#hasWarnedOfMisplaced) return
     this.#hasWarnedOfMisplaced = true
-    const message = `The message at offset ${offset} of ${this.topic}-${partition} is never processed, because its entity lies in another partition. Further ones are not reported; if the topic was made again, restart the senders`
+    const message = `The message at offset ${offset} of ${this.topic}-${partition} is never processed, because its entity belongs to another partition. Further ones are not reported; if the topic was recreated, restart the senders`
     this.#services.diagnostics.warn({ fleet: this.#fleet, topic: this.topic, partition }, message)
   }
 

@@ -96,7 +96,7 @@ export class UpdateTurn implements ReceiveTurn {
       this.#checkOpen('postpone')
       checkPostponement(options)
       if (this.#update.caller.delivery === undefined) {
-        const message = `turn.postpone() of ${named(this.#storage.names)} was called in a call, whose caller cannot wait for that; send the method as a message, or throw`
+        const message = `turn.postpone() of ${named(this.#storage.names)} works only in a message, and was used in a direct call; send the method as a message, or throw`
         throw coordinationError('CONFIG', message, { option: 'postpone' })
       }
       const { afterMs } = options
@@ -159,7 +159,7 @@ export class UpdateTurn implements ReceiveTurn {
   #brokerNow(): number {
     const update = this.#update
     if (update.method !== undefined && update.isTurnOpen && this.#storage.isTimeInDoubt === true) {
-      update.reject(retriableError("The owner's wall clock has jumped, and it does not know the brokers' time yet"))
+      update.reject(retriableError("The owner's wall clock has jumped; retrying once it knows the brokers' time"))
     }
     return this.#storage.timersNow()
   }

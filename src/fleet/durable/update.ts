@@ -180,6 +180,6 @@ export function overdueError(
   const what = isDefinition ? 'A method' : plain
   return abortedError(
     names,
-    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was given up and has no effect; give turn.signal to what it awaits, or raise the option timeoutMs`,
+    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was aborted and has no effect; pass turn.signal to what it awaits, or raise the option timeoutMs`,
   )
 }

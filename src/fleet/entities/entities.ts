@@ -202,7 +202,7 @@ export abstract class Entities<State> {
     const who =
       owner === undefined
         ? why
-        : `'${owner.member}' has it${owner.address === undefined ? '' : `, at ${owner.address}`}`
+        : `'${owner.member}' owns it${owner.address === undefined ? '' : `, at ${owner.address}`}; send the request there`
     return coordinationError('NOT_OWNER', `This process does not serve the entity '${entity}' of '${fleet}': ${who}`, {
       fleet,
       entity,
@@ -239,7 +239,7 @@ export abstract class Entities<State> {
 }
 
 const words: { readonly [Reason in OpenRefusal]: string } = {
-  served: 'another member has it',
+  served: 'another member owns it; send the request there',
   moving: 'it is being started, or handed over; try again soon',
   expired: "its owner's lease has expired, and it can be taken when that member is evicted; try again soon",
   full: 'no member may take it; start more members',

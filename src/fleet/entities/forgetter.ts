@@ -84,6 +84,6 @@ export class Forgetter {
   #report(entity: EntityName, request: ForgetRequest, error: unknown): void {
     if (this.#failed.has(request) || this.#stopped.signal.aborted) return
     this.#failed.add(request)
-    this.#options.warn(entity, error, "An attempt at an operator's request to forget the entity has failed")
+    this.#options.warn(entity, error, "An operator's request to forget the entity has failed; trying again")
   }
 }

@@ -299,7 +299,7 @@ export class ServedEntities<State> {
     await this.#afterScan()
     const entity = this.longestWait?.entity ?? (signal.aborted ? this.#served.keys().next().value : undefined)
     if (entity === undefined) return
-    const message = `The time to leave is up. Entities that are released without a clean end: ${this.#served.size}, such as '${entity}'`
+    const message = `Leaving the fleet timed out. Entities released before their work had ended: ${this.#served.size}, such as '${entity}'. Look for work of that entity that is slow or hangs`
     this.#options.warn(entity, undefined, message)
     await this.#afterScan()
   }

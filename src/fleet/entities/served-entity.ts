@@ -364,7 +364,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     if (kind === 'exclusive') {
       const earlier = this.#exclusive
       this.#exclusive = handle
-      earlier?.end('another exclusive opener has taken its place')
+      earlier?.end('a later exclusive open() has replaced this handle')
     }
     return handle
   }
@@ -558,7 +558,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
       try {
         if (!this.isLost) await this.#traced('release', () => this.#writeLastRow())
       } catch (error) {
-        if (!this.isLost) this.#warn(error, 'The end of a term could not be written, so the entity stays here')
+        if (!this.isLost) this.#warn(error, 'The release could not be written, so this member keeps the entity')
       }
     }
     this.#keeper.endings.countUnwritten(-1)

@@ -35,7 +35,7 @@ export class Backpressure {
   get notice(): string | undefined {
     const [first] = this.#waiting
     if (first === undefined) return undefined
-    return `The feed of '${first.topic}' has paused for ${Math.round(this.#pausedMs / 1_000)} s, because a member may have ${this.#maxDue} due messages or more. ${this.#estimate.text}; see docs/guides/feeds.md#when-the-entities-fall-behind`
+    return `The feed of '${first.topic}' has paused for ${Math.round(this.#pausedMs / 1_000)} s, because a member may have a backlog of ${this.#maxDue} due messages or more. It resumes when that shrinks. ${this.#estimate.text}; see docs/guides/feeds.md#when-the-entities-fall-behind`
   }
 
   get problem(): string | undefined {

@@ -47,10 +47,10 @@ export class DueEstimate {
     const { member, due = 0, mostDue = [] } = this.#fullest ?? {}
     const named = dueEntitiesText(mostDue)
     return [
-      ...(due > 0 ? [`Due on '${member}': ${due}`] : []),
+      ...(due > 0 ? [`Backlog of '${member}': ${due}`] : []),
       ...(named === '' ? [] : [`Most are for ${named}`]),
-      ...(this.#unreported > 0 ? [`Sent since the members' reports: ${this.#unreported}`] : []),
-      ...(this.#incompleteSince === undefined ? [] : ['Some partitions have no owner that reports on them']),
+      ...(this.#unreported > 0 ? [`Sent since the members last reported: ${this.#unreported}`] : []),
+      ...(this.#incompleteSince === undefined ? [] : ['The backlog of some partitions is unknown']),
     ].join('. ')
   }
 

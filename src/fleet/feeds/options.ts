@@ -45,7 +45,7 @@ export function feedPlanOf(fleet: FleetName, topic: string, toMessages: ToMessag
   readPlanOf('shard.read', [topic], read)
   checkValue('toMessages', toMessages, aFunction)
   if (deadLetters !== undefined) checkTopicName(deadLetters, 'deadLetters')
-  if (deadLetters === topic) throw badValueError('deadLetters', topic, 'another topic than the one that the feed reads')
+  if (deadLetters === topic) throw badValueError('deadLetters', topic, 'a topic other than the one that the feed reads')
   return { topic, toMessages, read, deadLetters }
 }
 

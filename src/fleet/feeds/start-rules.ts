@@ -50,7 +50,7 @@ export function decideStart(facts: StartFacts): StartDecision {
     // An older release may have fed this fleet since.
     const isShared = sharesGroup(facts) && stored.offset !== offset
     return isShared
-      ? { kind: 'refuse', why: `its group has moved since, perhaps for the fleet '${origin?.fleet}'` }
+      ? { kind: 'refuse', why: `its group's offsets have changed since, perhaps for the fleet '${origin?.fleet}'` }
       : keep
   }
   if (typeof offset === 'bigint') return { kind: 'adopt', offset }

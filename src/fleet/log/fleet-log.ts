@@ -114,5 +114,5 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
 }
 
 export function staleView(ageMs: number): string {
-  return `This process's view of the fleet is ${Math.round(ageMs)} ms old, because it cannot read from Kafka`
+  return `This process's view of the fleet is ${Math.round(ageMs)} ms old, because it cannot read from Kafka; it keeps trying, so check the brokers and the network`
 }

@@ -32,7 +32,7 @@ export function lastTermIn(row: EntityRow | undefined, isHandoff = false): LastT
 export function cleanEnd(memberId: MemberId, note: unknown): LastTerm {
   if (note === undefined || note === null) return { memberId, isClean: true }
   if (typeof note !== 'string') {
-    const message = `\`finish\` returned a value of the type ${typeof note}; return a text as the note, or nothing`
+    const message = `\`finish\` returned a value of the type ${typeof note}; return a string as the checkpoint (note) for the next owner, or nothing`
     throw coordinationError('CONFIG', message, { option: 'note' })
   }
   const last = { memberId, isClean: true, note }

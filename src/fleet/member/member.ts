@@ -420,7 +420,7 @@ export class Member implements Membership {
       return
     }
     this.#leaseEnd = this.#client.services.runtime.setTimer(leaseRestMs, () => {
-      const message = `The lease of '${role}' expired before the member led again; others may serve its entities now`
+      const message = `The lease of '${role}' expired before the member could renew it; others may serve its entities now. Look for a blocked event loop or a Kafka outage`
       const details = { role, member: this.member, token: token.toString(), term }
       this.#lose(coordinationError('LEASE_EXPIRED', message, details, { cause: ended }))
     })
@@ -464,7 +464,7 @@ export class Member implements Membership {
     if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.updateRow({})
     const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))
     await Promise.all(entities.map((entity) => this.#changes.repeat(entity))).catch((error: unknown) => {
-      const message = 'Rows that a stray or aborted record may hide could not be written again'
+      const message = 'Could not rewrite fleet records that a stray or aborted record may hide; check the brokers'
       this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
     })
   }
@@ -474,7 +474,7 @@ export class Member implements Membership {
   }
 
   #overError(): CoordinationError {
-    return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
+    return this.#lastEnd ?? coordinationError('CLOSED', `This process is not a member of the fleet '${this.fleet}'`, {})
   }
 }
 

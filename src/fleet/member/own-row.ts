@@ -77,7 +77,7 @@ export class OwnRow {
     for (let attempt = 3; !this.isPublished && !signal.aborted; attempt++) {
       await inSession((roleTerm) => this.write(roleTerm)).catch(async (error: unknown) => {
         if (signal.aborted) return
-        diagnostics.warn({ fleet, err: error }, "The member's row could not be written; trying again")
+        diagnostics.warn({ fleet, err: error }, "The member's record could not be written; trying again")
         await sleep(runtime, backoffMs(runtime, attempt), signal).catch(() => undefined)
       })
     }

@@ -82,7 +82,7 @@ export class RoleTerms {
     const warn = (error: unknown): void =>
       services.diagnostics.warn(
         { role: this.#role, err: error },
-        'The term of a fleet member could not begin; it leads again',
+        'This member could not register in its fleet; trying again',
       )
     const tools: LeadTools = {
       runtime: services.runtime,

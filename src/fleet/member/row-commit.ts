@@ -31,7 +31,7 @@ export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommi
   } catch (error) {
     // The commit marker was not read, so this process's view of the log may lack these rows. End the role's term, so
     // that no write relies on that view. The next term reads the log to its end before it writes.
-    roleTerm.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
+    roleTerm.abandonInDoubt(`the commit marker of its records in ${log.topic}-${log.partition} was not read`, error)
     throw error
   }
   return offset

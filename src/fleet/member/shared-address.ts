@@ -46,7 +46,7 @@ export class SharedAddress {
     const live = [...this.#twins].filter(([member, twin]) => twin.wasLive && this.#isPresent(member, twin.session))
     if (live.length === 0) return undefined
     const names = live.map(([member]) => `'${member}'`).join(', ')
-    return `${names} ${live.length === 1 ? 'has' : 'have'} the same address as this member, ${this.#address}, so requests for entities reach the wrong process; give each process an address of its own, under PM2 or node:cluster by a port of its own`
+    return `${names} ${live.length === 1 ? 'has' : 'have'} the same address as this member, ${this.#address}, so requests for entities reach the wrong process; give each process an address of its own (under PM2 or node:cluster, its own port)`
   }
 
   /** Call it about once a second. It warns once for each session of another member. */

@@ -169,7 +169,7 @@ function checkReplacement(
   if (early !== undefined)
     throw coordinationError(
       'SCHEMA',
-      `its field ${JSON.stringify(early)} belongs to a later shape than ${before.shape}`,
+      `its field ${JSON.stringify(early)} belongs to a later state version than ${before.shape}`,
       names,
     )
 }

@@ -195,7 +195,7 @@ export class Mailbox implements BatchOwner {
     try {
       return void (await carryOutCommands(this.#context, this))
     } catch (err) {
-      const message = `A request to retry or repair '${this.entity}' is tried again: ${thrownMessage(err)}`
+      const message = `A request to retry or repair '${this.entity}' has failed, and is tried again: ${thrownMessage(err)}`
       if (!this.isClosed) diagnostics.warn({ fleet: membership.fleet, entity: this.entity, err }, message)
       this.#hasCommands = true
       return commandRetry

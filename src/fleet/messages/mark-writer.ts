@@ -22,7 +22,7 @@ const longestUncoveredMs = shortestRetentionMs / 4
 const lapseMs = 6 * markEveryMs
 
 export function lapseText(topic: string, partitions: readonly number[]): string {
-  return `The protection against stale replicas has lapsed for the newest processed messages of ${topic}, in the partitions ${partitions.join(', ')}. That is usual while over 500 older messages wait there; see docs/reference/messages.md#messages-that-come-back`
+  return `The deduplication watermark of ${topic} lags in the partitions ${partitions.join(', ')}, so a stale replica could make recent messages run twice. That is usual while over 500 older messages wait there; see docs/reference/messages.md#messages-that-come-back`
 }
 
 export class MarkWriter {
@@ -113,7 +113,7 @@ export class MarkWriter {
     const uncovered = this.#uncovered
     if (uncovered === undefined || uncovered.isReported || now - uncovered.since < longestUncoveredMs) return
     uncovered.isReported = true
-    const message = `Messages that were processed in ${store.topic}-${partition} have had no mark for ${longestUncoveredMs / 60_000} minutes, so a stale replica could bring them back; see docs/reference/messages.md#messages-that-come-back`
+    const message = `The deduplication watermark of ${store.topic}-${partition} has lagged for ${longestUncoveredMs / 60_000} minutes, so a stale replica could make processed messages run again; look for a backlog or an open transaction there, see docs/reference/messages.md#messages-that-come-back`
     diagnostics.warn({ fleet: membership.fleet, topic: store.topic, partition, err: this.#failure?.error }, message)
   }
 }

@@ -79,7 +79,7 @@ export class MessageHealth {
     const pending = this.#options.receive === undefined ? this.#sum('count') : 0
     return pending === 0
       ? (this.#longHold ?? this.#stoppedProblem)
-      : `Nobody receives the pending messages of this member's partitions (${pending}); set durable.receive`
+      : `This member has no handler for its pending messages (${pending}); set durable.receive`
   }
 
   get notice(): string | undefined {
@@ -87,7 +87,7 @@ export class MessageHealth {
     const crowding = this.#crowding
     if (crowding[0] === undefined) return undefined
     const operands = `${shellWord(membership.fleet)} ${shellWord(crowding[0].entity)}`
-    return `Paused entities hold ${this.#sum('pausedMessages')} due messages, and all feeds stop at ${maxDue()}: ${dueEntitiesText(crowding)}. Resume them, or use \`mandate fleet retry ${operands}\` or \`mandate fleet discard ${operands} --all\``
+    return `Entities in backoff or postponed hold ${this.#sum('pausedMessages')} due messages: ${dueEntitiesText(crowding)}. All feeds stop at ${maxDue()}. Resume or fix them, or use \`mandate fleet retry ${operands}\` or \`mandate fleet discard ${operands} --all\``
   }
 
   get stats(): MessageStats {
@@ -144,7 +144,7 @@ export class MessageHealth {
     const { deaths, policy } = failure.attempts
     if (deaths === 0 && policy?.nextAt !== undefined) {
       this.#failing.delete(mailbox)
-      const next = isExhausted(retry, failure.attempts) ? 'it is given up' : 'it is tried again after its pause'
+      const next = isExhausted(retry, failure.attempts) ? 'it is given up' : 'it is tried again after its backoff'
       const message = `Attempt ${policy.step} of the message ${messageText(failure)} has failed, and ${next}: ${failureText(policy)}`
       if (error !== undefined) diagnostics.warn(fields, message)
       return
@@ -169,7 +169,7 @@ export class MessageHealth {
     if (now < this.#nextSearchWarningAt) return
     this.#nextSearchWarningAt = now + searchWarningEveryMs
     const message =
-      'Searching for a message that ends its process: owners have died repeatedly while some messages were due, so these suspects run in groups and take longer; see docs/reference/messages.md#a-message-that-ends-its-process'
+      'Searching for a poison message: owners have died repeatedly while some messages were due, so these suspects run in groups and take longer; see docs/reference/messages.md#a-message-that-ends-its-process'
     diagnostics.warn({ fleet: membership.fleet }, message)
   }
 
@@ -191,7 +191,7 @@ export class MessageHealth {
       discarded: 'is discarded, as an operator has asked',
       'too-late':
         "was not discarded, because the operator's request came too late: it had been processed or discarded already",
-      stopped: 'was stopped, and is deleted now, as an operator has asked. It had been processed or discarded before',
+      stopped: 'is deleted, as an operator has asked. It was a duplicate that a stale replica had brought back',
     }[outcome]
     diagnostics.warn({ fleet: membership.fleet, entity }, `The message ${id} to '${entity}' ${what}`)
   }

@@ -34,7 +34,7 @@ export function messageRecord(
 /** @throws `CONFIG` */
 export function checkTakesMessages(fleet: FleetName, durable: DurableSettings | undefined): void {
   if (durable?.isByPartition === false) {
-    const message = `Only the entities of a fleet with placement: 'partition' take messages, and '${fleet}' is owned by entity; see docs/guides/durable.md#change-the-way-of-owning`
+    const message = `Only the entities of a fleet with placement: 'partition' take messages, and '${fleet}' does not use that placement; see docs/guides/durable.md#change-the-way-of-owning`
     throw coordinationError('CONFIG', message, { option: 'placement' })
   }
 }

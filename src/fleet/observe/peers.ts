@@ -96,7 +96,9 @@ export class Peers {
       .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > patienceMs)
       .reduce((sum, { session }) => sum + (this.#log.view.owned.get(session) ?? 0), 0)
     const owned = this.#log.view.partitions === undefined ? 'entities' : 'partitions and other units of work'
-    return count === 0 ? undefined : `Dead members own ${count} of the ${owned}, and no member has taken over`
+    return count === 0
+      ? undefined
+      : `Dead members own ${count} of the ${owned}, and no member has taken over; start one`
   }
 
   #update(member: MemberId): void {
@@ -124,7 +126,7 @@ export class Peers {
       for await (const { state } of statuses) this.#note(member, peer, state)
     } catch (error) {
       if (peer.over.signal.aborted || closing.aborted) return
-      services.diagnostics.warn({ fleet, member, err: error }, 'The lease of a member cannot be followed')
+      services.diagnostics.warn({ fleet, member, err: error }, "Cannot watch a member's lease; check Kafka")
       this.#note(member, peer, 'unknown')
     }
   }
@@ -145,7 +147,7 @@ export class Peers {
   async #outlast(peer: Peer): Promise<void> {
     const { services, closing } = this.#client
     await sleep(services.runtime, workTimeoutMs(services.settings.policy.leaseMs), closing).catch(() => undefined)
-    peer.silent.abort(new Error('it is no member any more'))
+    peer.silent.abort(new Error('it is no longer a member'))
   }
 
   #notify(member: MemberId): void {

@@ -176,7 +176,7 @@ export function limitOfWaits({ ask }: ClientInternals, topic: string, timeoutMs:
 export async function checkSameTopic(services: Services, fleet: FleetName, pass: Passes): Promise<void> {
   const { topic, signal, limit } = pass
   const { topicId } = await limit(withSignal(findStateTopic(services, fleet, untilAborted(signal)), signal))
-  if (isOtherTopic(pass.topicId, topicId)) throw retriableError(`Topic '${topic}' was made again during the listing`)
+  if (isOtherTopic(pass.topicId, topicId)) throw retriableError(`Topic '${topic}' was recreated meanwhile; list again`)
 }
 
 /** The first pass. It does not wait for the caller's loop, so it soon gets ahead of the cleaner. */

@@ -49,11 +49,11 @@ export function admitMove(
   const isPartition = partitionOfRow(entity) !== undefined
   if (isShard(entity) && !isPartition && (to !== undefined || !isForced)) {
     const remedy = 'change a weight or drain its owner. If its work hangs, force the move, without a target'
-    throw refusal('entity', `The fair share would take '${entity}' back; ${remedy}`)
+    throw refusal('entity', `Rebalancing would move '${entity}' back; ${remedy}`)
   }
   const owner = ownerOf(view, entity)
   if (owner === undefined) {
-    const next = isPartition ? 'members take vacant partitions by themselves' : 'it is placed at its next open'
+    const next = isPartition ? 'members take vacant partitions by themselves' : 'it gets one when it is next used'
     throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; ${next}`)
   }
   const targets = targetsIn(view).filter((member) => !isPartition || takesPartitions(view, member))
@@ -66,7 +66,7 @@ export function admitMove(
       (member) => member !== owner.member && !isOlder(member) && (!isPartition || isLive(member)),
     )
     if (others.length === 0 && !isForced) {
-      const ofShape = targets.some(isOlder) ? ` of shape ${newestShape}` : ''
+      const ofShape = targets.some(isOlder) ? ` with state version ${newestShape}` : ''
       throw refusal('to', `No other member${ofShape} can take '${entity}'; start one first`)
     }
     // The owner of an entity chooses by itself. The plan of partitions follows only a request that names its target.
@@ -79,12 +79,12 @@ export function admitMove(
     )
   } else if (to === owner.member) {
     if (requestedMove(view, entity) === undefined) return []
-    throw refusal('to', `'${entity}' is on its way from '${to}'; move it back when it has arrived`)
+    throw refusal('to', `'${entity}' is already moving away from '${to}'; move it back when it has arrived`)
   } else if (isOlder(to)) {
-    const remedy = `name a member of shape ${newestShape}, or drain those first`
+    const remedy = `name a member with state version ${newestShape}, or drain those first`
     throw refusal(
       'to',
-      `'${to}' has shape ${shapeOf(view, to)}, and could not load '${entity}' once a member of shape ${newestShape} has changed it; ${remedy}`,
+      `'${to}' has state version ${shapeOf(view, to)}, and could not load '${entity}' once a member with version ${newestShape} has changed it; ${remedy}`,
     )
   }
   return [{ kind: 'move', entity, row: { subject: owner.term, to: target, isForced } }]

@@ -31,7 +31,7 @@ export function watchLapsedMoves({ log, member }: Pick<Membership, 'log' | 'memb
     if (owner === undefined && mayGetOwner) return
     open.delete(entity)
     if (owner?.member !== member || to === undefined || to === member) return
-    const message = `The request to move '${entity}' to '${to}' has lapsed, because '${member}' became its owner first; repeat the move if you still want it`
+    const message = `The request to move '${entity}' to '${to}' was dropped, because '${member}' became its owner first; repeat the move if you still want it`
     warn(entity, message)
   }
 

@@ -59,7 +59,7 @@ export class Operator {
       const unserved = keepsServing ? undefined : unservedWork(view, member, (other) => isSeenExpired(log, other))
       if (unserved !== undefined) {
         const remedy =
-          drain.keepServing === true ? 'It is drained already' : 'With keepServing it would serve on until one can'
+          drain.keepServing === true ? 'It is drained already; start one' : 'Start one, or drain with keepServing'
         const message = `No other member can take ${unserved}, so nobody takes over from '${member}'. ${remedy}`
         this.#client.services.diagnostics.warn({ fleet: view.fleet, member }, message)
       }

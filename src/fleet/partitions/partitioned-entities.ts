@@ -254,7 +254,7 @@ function withoutNotes<State>({ hooks, warn }: PartitionedOptions<State>): Entity
       if (typeof note !== 'string' || hasWarned) return
       hasWarned = true
       const message =
-        "The note that `finish` returned is dropped, because an entity has no row with placement: 'partition'; store it with update()"
+        "The checkpoint (note) that `finish` returned is dropped, because placement: 'partition' stores none; store it with update()"
       warn(entity.name as EntityName, undefined, message)
     },
   }

@@ -10,7 +10,7 @@ export function problemOfPartitions(view: FleetView): string | undefined {
   const joined = joinedIn(view, { isOut: () => false })
   const claiming = joined.find(({ row }) => !row.shardSets.has(partitionSet))
   if (claiming !== undefined) {
-    return `'${claiming.member}' claims single entities, but the fleet is owned by partition; stop it, or give it the options of the others`
+    return `'${claiming.member}' claims single entities, but the fleet uses placement: 'partition'; stop it, or give it the options of the others`
   }
   const hidden = joined.find(({ row, session }) => row.address === undefined && view.ownedShards.has(session))
   if (hidden === undefined || joined.every(({ row }) => row.address === undefined)) return undefined
@@ -28,6 +28,6 @@ export function refusalOfJoin(
     return coordinationError('CONFIG', message, { option: 'durable' })
   }
   if (view?.partitions === undefined) return undefined
-  const message = `The fleet '${view.fleet}' is owned by partition; set placement: 'partition' and durable, as its members do`
+  const message = `The fleet '${view.fleet}' is placed by partition; set placement: 'partition' and durable, as its members do`
   return coordinationError('CONFIG', message, { option: 'placement' })
 }

@@ -200,7 +200,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     for (const served of left) served.force('its partition moves')
     if (unfinished[0] === undefined) return
     const { name } = unfinished[0]
-    const message = `The partition '${this.name}' cannot wait any longer. Entities that are released without a clean end: ${unfinished.length}, such as '${name}'`
+    const message = `The handover of the partition '${this.name}' timed out. Entities released before their work had ended: ${unfinished.length}, such as '${name}'. Look for work of that entity that is slow or hangs`
     this.#options.warn(name, undefined, message)
   }
 

@@ -83,7 +83,7 @@ export class CallHealth {
     const isAnswered = await forward()
     const subject = (): string => requestsFor(entity)
     if (isAnswered && hasBrokenOff(response)) {
-      this.#answers.failed(subject(), 'the owner broke off', beganAt)
+      this.#answers.failed(subject(), 'the connection to the owner broke off', beganAt)
     } else if (isAnswered && !response.headersSent) {
       this.#answers.failed(subject(), 'the owner had not answered when the caller gave up', beganAt)
     } else this.#answers.succeeded(subject)

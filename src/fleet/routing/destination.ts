@@ -33,7 +33,7 @@ export interface Refusal {
 }
 
 export function refusalText({ member, origin, error }: Refusal): string {
-  return `The member '${member}' takes no connection at ${origin}: ${thrownMessage(error)}`
+  return `The member '${member}' accepts no connection at ${origin}: ${thrownMessage(error)}`
 }
 
 export interface RouteContext {

@@ -66,5 +66,5 @@ export function hasBrokenOff(response: ServerResponse): boolean {
 
 export function replyBroken(exchange: HttpExchange): void {
   broken.add(exchange.response)
-  reply(exchange, 502, 'The owner broke off. It is unknown whether the request took effect.')
+  reply(exchange, 502, 'The connection to the owner broke off. It is unknown whether the request took effect.')
 }

@@ -56,12 +56,12 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     // failure to connect proves that the owner never saw the request, unless the owner may have redirected it.
     const isUnsent = dispatcher.isConnecting || (isConnectFailure(cause) && redirect !== 'follow')
     if (!isUnsent) {
-      const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
+      const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again; retry it only if it is idempotent`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })
     }
     hop.warnUnreachable(cause)
     if (typeof body === 'object' && body !== null && Symbol.asyncIterator in body) {
-      throw unservedError(entity, 'a stream is not sent twice', [{ member: hop.member, origin, error: cause }])
+      throw unservedError(entity, 'a stream cannot be resent', [{ member: hop.member, origin, error: cause }])
     }
     return undefined
   }

@@ -50,7 +50,7 @@ export function upgradeSettingsOf(options: ForwardUpgradeOptions): { given: Head
 // The errors do not show values, because headers hold credentials.
 function givenFields(headers: unknown): HeaderFields {
   if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
-    const message = 'headers is not a plain object, wanted names with their values, such as request.headers'
+    const message = 'headers must be a plain object of names and values, such as request.headers'
     throw coordinationError('CONFIG', message, { option: 'headers' })
   }
   const fields: HeaderFields = new Map()
@@ -58,7 +58,7 @@ function givenFields(headers: unknown): HeaderFields {
     const values: unknown[] = value === undefined ? [] : [value].flat()
     if (!values.every((line) => isValid(name, line))) {
       const wanted = 'a name without spaces, and a number or Latin-1 text without line breaks; encode other text'
-      throw coordinationError('CONFIG', `headers has a bad ${JSON.stringify(name)}, wanted ${wanted}`, {
+      throw coordinationError('CONFIG', `The header ${JSON.stringify(name)} is invalid: it needs ${wanted}`, {
         option: 'headers',
       })
     }

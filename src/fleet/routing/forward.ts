@@ -161,7 +161,7 @@ function entityOrRefusal(fleet: FleetName, name: string, exchange: HttpExchange)
 }
 
 export function checkEntity(name: unknown): void {
-  if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
+  if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a string')
 }
 
 function checkExchange({ request, response }: HttpExchange): void {

@@ -173,7 +173,7 @@ export class Router {
         const result = await carrier.here()
         if (result !== undefined) return { kind: 'delivered', result }
       } else if (trail.hops >= maxHops) {
-        return unserved(`the request was passed on ${maxHops} times; each member needs an address of its own`)
+        return unserved(`the request was forwarded ${maxHops} times; each member needs an address of its own`)
       } else if (url !== undefined) {
         const route = routeText(trail.hops + 1, session, log.position)
         const result = await carrier.there({

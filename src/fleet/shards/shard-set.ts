@@ -164,7 +164,7 @@ export class ShardSet {
     const plan = planOf(membership.log.view, shards, participants, this.#context)
     const { inForce = shards.length } = plan
     if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped && !this.definition.followsTopic) {
-      const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It begins when they have left`
+      const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It gets no shard until they have left; give all processes the same count`
       this.#services.diagnostics.alert({ fleet: membership.fleet }, message)
     }
     const comesIntoForce = inForce === shards.length && inForce !== (this.#inForce ?? inForce)

@@ -98,7 +98,7 @@ export class Worker {
     } finally {
       const ended = coordinationError(
         'CLOSED',
-        `The work that got the ${this.#noun} '${opened.shard.name}' has ended`,
+        `The function that was given the ${this.#noun} '${opened.shard.name}' has ended; await all work inside it`,
         {},
       )
       if (await opened.close(ended)) this.#failuresWithoutCommit += 1

@@ -101,9 +101,9 @@ export async function startDevBroker(
 function listenError(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error) || !('port' in error)) return error
   const refusal = (why: string): Error =>
-    coordinationError('CONFIG', `port names ${loopback}:${String(error.port)}, which ${why}`, { option: 'port' })
-  if (error.code === 'EADDRINUSE') return refusal('is in use: choose another one, or 0 for a free one')
-  return error.code === 'EACCES' ? refusal('this user may not listen on') : error
+    coordinationError('CONFIG', `Cannot listen on ${loopback}:${String(error.port)}: ${why}`, { option: 'port' })
+  if (error.code === 'EADDRINUSE') return refusal('the port is in use; choose another one, or 0 for a free one')
+  return error.code === 'EACCES' ? refusal('permission denied; choose a port above 1023') : error
 }
 
 /**

@@ -49,7 +49,7 @@ export class FrameSplitter {
     const length = this.#end - this.#start
     if (length < sizeLength) return undefined
     const size = this.#buffer.readInt32BE(this.#start)
-    if (size >>> 8 === tlsHandshake) throw new MalformedError('a TLS handshake; a dev broker speaks without TLS')
+    if (size >>> 8 === tlsHandshake) throw new MalformedError('a TLS handshake; turn ssl off for a dev broker')
     if (size < 0 || size > this.#largestFrameBytes) {
       throw new MalformedError(`a request of ${size} bytes; at most ${this.#largestFrameBytes} are taken`)
     }

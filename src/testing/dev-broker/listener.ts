@@ -101,7 +101,7 @@ export class Listener {
         if (signal.aborted) return
         this.#server = undefined
         if (tries >= maxRetries) {
-          this.#warn(`port ${this.#port} could not be had again: ${thrownMessage(error)}`)
+          this.#warn(`port ${this.#port} could not be reopened: ${thrownMessage(error)}; restart the dev broker`)
           return
         }
         await sleep(this.#options.runtime, retryMs, signal).catch(() => undefined)

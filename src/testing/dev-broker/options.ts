@@ -66,7 +66,7 @@ export function settingsOf(options: AnyOptions): DevBrokerSettings {
   const { cluster, port = 0, logger } = options
   const doubled = cluster === undefined ? undefined : ['brokers', 'transactionVersion'].find((name) => name in options)
   if (doubled !== undefined) {
-    const message = `${doubled} was given beside cluster, which has its own: leave one of the two out`
+    const message = `${doubled} cannot be combined with the option cluster; leave one of the two out`
     throw coordinationError('CONFIG', message, { option: doubled })
   }
   const { brokers = 1, transactionVersion = 2 } = cluster === undefined ? options : {}

@@ -29,7 +29,7 @@ test.each<[string, () => unknown]>([
   await use(a, 4)
   const b = await join('b')
   await clock.advance(45_000)
-  expect(a.warnings.filter((text) => text.includes('`cost`'))).toHaveLength(1)
+  expect(a.warnings.filter((text) => text.includes('cost()'))).toHaveLength(1)
   expect(b.starts).not.toEqual([])
 })
 

@@ -64,7 +64,10 @@ test.each([
 test('a state that cannot go back through all migrations is stored in the oldest shape that keeps it', async () => {
   const a = await joined('a', { migrations: [tenfold, plus20] })
   await clock.settle(add(a, 'acme', 1))
-  expect([await history(), a.warnings]).toEqual([[[1, { balance: 81 }]], [expect.stringContaining('in shape 1')]])
+  expect([await history(), a.warnings]).toEqual([
+    [[1, { balance: 81 }]],
+    [expect.stringContaining('in state version 1')],
+  ])
   expect(await balanceAfter(a, { migrations: [tenfold] })).toBe(81)
 })
 

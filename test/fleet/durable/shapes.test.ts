@@ -79,10 +79,10 @@ describe('a state that a member cannot bring to its shape', () => {
   }
 
   test.each([
-    ['is newer', [], /'acme'.*has shape 1.*only shape 0/],
-    ['throws in a migration', [broken, broken], /'acme'.*from shape 1 to shape 2.*\[1\].*No such field/],
+    ['is newer', [], /'acme'.*has state version \(shape\) 1.*only version 0/],
+    ['throws in a migration', [broken, broken], /'acme'.*from state version 1 to 2.*\[1\].*No such field/],
     ['gets nothing from a migration', [broken, () => undefined as never], /returned nothing/],
-    ['gets no JSON from a migration', [broken, () => ({ balance: Number.NaN })], /shape 1 to shape 2.*balance is NaN/],
+    ['gets no JSON from a migration', [broken, () => ({ balance: Number.NaN })], /version 1 to 2.*balance is NaN/],
     ['gets a promise from a migration', [broken, () => Promise.reject(new Error())], /must be synchronous/],
   ])('lets its timers wait if it %s', async (_, others, reason) => {
     const a = await receiving('a', { migrations: [broken] })
@@ -102,7 +102,7 @@ describe('a state that a member cannot bring to its shape', () => {
     await clock.settle(add(a, 'acme', 1).then(() => a.client.close()))
     const b = await receiving('b')
     expect(await outcomes([add(b, 'acme', 1), add(b, 'other', 1)])).toEqual(['SCHEMA', 101])
-    const named = expect.stringMatching(/'acme'.*has shape 1.*only shape 0/)
+    const named = expect.stringMatching(/'acme'.*has state version \(shape\) 1.*only version 0/)
     expect([b.fleet.health().problem, b.warnings]).toEqual([named, [named]])
     await clock.advance(61_000)
     expect(b.fleet.health().problem).toBeUndefined()

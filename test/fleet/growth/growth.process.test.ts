@@ -24,7 +24,7 @@ const outcomes: Record<Scenario, (count: number, figures: Figures) => void> = {
     expect(finished).toBeGreaterThan(count / 20)
     expect(virtualMs).toBeLessThanOrEqual(3_000)
     expect({ notes, members }).toEqual({ notes: finished, members: [] })
-    expect(warnings).toEqual([expect.stringContaining(`without a clean end: ${count - finished},`)])
+    expect(warnings).toEqual([expect.stringContaining(`before their work had ended: ${count - finished},`)])
   },
   'leave with open handles': (count, figures) =>
     expect(figures).toMatchObject({ ...allSaved(count), started: count, members: ['two'], owned: count }),

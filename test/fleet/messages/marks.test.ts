@@ -167,7 +167,7 @@ describe('marks', () => {
     await send(a, neighbour, ['credit'])
     await clock.advance(1_000_000)
     expect(marks().map(({ except }) => except.length)).toEqual([500])
-    expect(a.warnings.filter((text) => text.includes('no mark for 15 minutes'))).toHaveLength(1)
+    expect(a.warnings.filter((text) => text.includes('has lagged for 15 minutes'))).toHaveLength(1)
     isBroken = false
     await clock.advance(45_000)
     expect(marks().at(-1)).toMatchObject({ except: [], offset: expect.toSatisfy((offset: number) => offset > 1_200) })

@@ -222,7 +222,7 @@ test('a topic that is made again during the listing ends it with an error', asyn
   await topicWith({})
   expect(await failure(all(entities))).toMatchObject({
     code: 'TRANSPORT',
-    message: expect.stringContaining('made again'),
+    message: expect.stringContaining('was recreated'),
   })
 })
 

@@ -120,7 +120,7 @@ describe('the end of a partition', () => {
     await clock.advance(7_000)
     expect(await clock.settle(add(b, stuck, 1))).toBe(102)
     expect(finished.toSorted()).toEqual(others.toSorted())
-    expect(a.warnings.join()).toContain(`without a clean end: 1, such as '${stuck}'`)
+    expect(a.warnings.join()).toContain(`before their work had ended: 1, such as '${stuck}'`)
   })
 
   test('gives an open handle a second, and then lets it write nothing', async () => {

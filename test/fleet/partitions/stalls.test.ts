@@ -35,7 +35,8 @@ describe('a move', () => {
 })
 
 describe('a request to move', () => {
-  const lapses = (...pods: Pod[]): string[] => pods.flatMap(({ warnings }) => warnings.filter((w) => /lapsed/.test(w)))
+  const lapses = (...pods: Pod[]): string[] =>
+    pods.flatMap(({ warnings }) => warnings.filter((w) => /was dropped/.test(w)))
 
   test('that lapses with the death of the owner is reported once, by the new owner', async () => {
     const link = cluster.link()
@@ -46,7 +47,7 @@ describe('a request to move', () => {
     const operator = operatorOf('wallets')
     for (const partition of [0, 1]) await carryOut(operator.move(`/@state/${partition}`, { to: 'c' }))
     await clock.advance(30_000)
-    const kept = [0, 1].filter((partition) => lapses(b).join().includes(`'/@state/${partition}' to 'c' has lapsed`))
+    const kept = [0, 1].filter((partition) => lapses(b).join().includes(`'/@state/${partition}' to 'c' was dropped`))
     expect(kept.length).toBeGreaterThan(0)
     expect(lapses(b, c)).toHaveLength(kept.length)
     expect((await owners(b)).slice(0, 2).filter((owner) => owner !== 'c')).toHaveLength(kept.length)
@@ -64,7 +65,7 @@ describe('a request to move', () => {
     await carryOut(operator.move('/@state/0', { to: 'c' }), 100)
     await carryOut(operator.drain('c'), 100)
     await carryOut(operator.drain('a'), 20_000)
-    expect(lapses(a, b, c)).toEqual([expect.stringContaining("'/@state/0' to 'c' has lapsed, because 'b' became")])
+    expect(lapses(a, b, c)).toEqual([expect.stringContaining("'/@state/0' to 'c' was dropped, because 'b' became")])
   })
 })
 

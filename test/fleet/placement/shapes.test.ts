@@ -173,10 +173,10 @@ describe.each<Options>([byPartition, { placement: 'here' }])("an operator's move
     expect(await failure(young.fleet.move('acme', { to: 'old' }))).toMatchObject({
       code: 'CONFIG',
       option: 'to',
-      message: expect.stringMatching(/'old' has shape 1, .*name a member of shape 2/),
+      message: expect.stringMatching(/'old' has state version 1, .*name a member with state version 2/),
     })
     expect(await failure(young.fleet.move('acme'))).toMatchObject({
-      message: expect.stringContaining('No other member of shape 2'),
+      message: expect.stringContaining('No other member with state version 2'),
     })
     await carryOut(young.fleet.move('acme', { force: true }), 8_000)
     expect(await ownerOf(young, 'acme')).not.toBe('old')

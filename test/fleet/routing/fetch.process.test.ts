@@ -100,13 +100,13 @@ test.each([
   await expect(driven(fleet.fetch('acme', '/acme', { dispatcher }))).rejects.toMatchObject(wanted)
 })
 
-test('fails as retriable while the owner takes no connection, and gives vacant entities to others', async () => {
+test('fails as retriable while the owner accepts no connection, and gives vacant entities to others', async () => {
   const { owner, fleet } = await stage()
   stopListening(owner.server)
   await expect(driven(fleet.fetch('acme', '/acme'))).rejects.toMatchObject(notSent)
   await expect(driven(fleet.fetch('acme', '/acme', { redirect: 'follow' }))).rejects.toMatchObject(notSent)
   const stream = { method: 'POST', body: new Blob(['x']).stream(), duplex: 'half' } as const
-  await expect(driven(fleet.fetch('acme', '/acme', stream))).rejects.toThrow('a stream is not sent twice')
+  await expect(driven(fleet.fetch('acme', '/acme', stream))).rejects.toThrow('a stream cannot be resent')
   const bodies = tenants.map(async (name) =>
     (await fleet.fetch(name, `/${name}`, { method: 'POST', body: 'x' })).text(),
   )
@@ -118,7 +118,7 @@ test('names the address that refuses, be it the own one or that of the owner, fo
   await (await clock.settle(owner.fleet.open('acme'))).close()
   const gate = await gateway('gate')
   stopListening(owner.server)
-  const refusal = `'owner' takes no connection at ${owner.address}: connect ECONNREFUSED`
+  const refusal = `'owner' accepts no connection at ${owner.address}: connect ECONNREFUSED`
   for (const { fleet, warnings } of [owner, gate]) {
     for (const entity of ['acme', 'vacant']) {
       for (const init of [{}, { method: 'POST', body: new Blob(['x']).stream(), duplex: 'half' } as const]) {

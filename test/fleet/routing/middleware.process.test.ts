@@ -55,7 +55,10 @@ test.each([true, null, ['a', 'b'], new Headers(), { 'a b': 'c' }, { a: 'secret\n
   async (bad) => {
     const { owner } = await ownerAndOther({ headersOf: () => bad as never })
     const { status, body } = await driven(call(`${owner.address}/acme`))
-    expect([status, body]).toEqual([500, expect.stringMatching(/headers .* wanted/)])
+    expect([status, body]).toEqual([
+      500,
+      expect.stringMatching(/headers must be a plain object|The header .* is invalid: it needs/),
+    ])
     expect(body).not.toContain('secret')
   },
 )

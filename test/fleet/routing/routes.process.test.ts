@@ -132,13 +132,13 @@ describe('a member that leaves', () => {
   })
 })
 
-describe('a member that takes no connection', () => {
+describe('a member that accepts no connection', () => {
   test('keeps what it owns until it leaves, and others take the vacant entities with their whole bodies', async () => {
     const { owner, other } = await ownerAndOther()
     stopListening(owner.server)
     for (let count = 0; count < 2; count++)
       expect(await driven(ask(other))).toMatchObject(unserved('cannot be reached'))
-    expect(other.warnings).toEqual([expect.stringMatching(/'owner' takes no connection.*ECONNREFUSED/)])
+    expect(other.warnings).toEqual([expect.stringMatching(/'owner' accepts no connection.*ECONNREFUSED/)])
     expect(new Set(await ownersVia(await gateway('gate')))).toEqual(new Set(['other']))
     expect(other.seen.map(({ headers }) => headers['mandate-unreachable'])).toContain(owner.address)
     await clock.settle(owner.fleet.leave())

@@ -246,7 +246,7 @@ describe('a refusal', () => {
     expect([await untilEnd(served), served.bytesRead < 400]).toEqual(['', true])
   })
 
-  test('is 400 for a bad name or a body, 502 if the owner breaks off, and 503 if it takes no connection', async () => {
+  test('is 400 for a bad name or a body, 502 if the owner breaks off, and 503 if it accepts no connection', async () => {
     const { owner, other } = await pair()
     expect((await refusal(other, '/')).status).toBe(400)
     const posted = await driven(call(`${other.address}/acme`, { method: 'POST', headers: upgradeHeaders }, 'x'))
@@ -274,12 +274,12 @@ describe('a refusal', () => {
   })
 })
 
-test('a vacant entity goes round a member that takes no connection', async () => {
+test('a vacant entity goes round a member that accepts no connection', async () => {
   stopListening((await member('dead')).server)
   withSockets(await member('live'), 'live')
   const gate = withSockets(await gateway('gate'))
   for (const tenant of tenants) expect((await dial(gate, `/${tenant}`)).greeting).toBe('live')
-  expect(gate.warnings).toEqual([expect.stringContaining("'dead' takes no connection")])
+  expect(gate.warnings).toEqual([expect.stringContaining("'dead' accepts no connection")])
 })
 
 describe.each(['move', 'leave'] as const)('at a %s', (how) => {

@@ -68,8 +68,8 @@ test('each date is billed once, through a crash, a deploy, a rollback and a rest
   await deployed.program.end()
 
   const rolledBack = await start(41, '1')
-  await eventually(() => expect(rolledBack.program.output).toMatch(/ann.*shape 1.*shape 0/))
-  await expect(rolledBack.get('ann').status()).rejects.toThrow(/ann.*shape 1.*shape 0/)
+  await eventually(() => expect(rolledBack.program.output).toMatch(/ann.*\(shape\) 1.*version 0/))
+  await expect(rolledBack.get('ann').status()).rejects.toThrow(/ann.*\(shape\) 1.*version 0/)
   await eventually(() => invoices().length >= 2)
   await stop(rolledBack)
   expect(invoices()).toEqual([invoice('ann', 1, 10), invoice('bob', 1, 20)])

@@ -179,6 +179,6 @@ export const troubles: readonly Trouble[] = [
   ofAllMembers('barred', /decommissioned/, (service, id) => {
     service.operator.drain(service.ids[id], { forGood: true }).catch(ignore)
   }),
-  ofAllMembers('killed', /Dead members|lease of every member/, (service, id) => service.kill(id)),
+  ofAllMembers('killed', /Dead members|every eligible member has lost its lease/, (service, id) => service.kill(id)),
   overload,
 ]

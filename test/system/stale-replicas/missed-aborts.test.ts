@@ -118,7 +118,7 @@ describe('a lost claim', () => {
       request.api === 'Produce' && request.topics.some(({ topic }) => topic === fleetTopic)
     const refusal = cluster.rule({ when, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 87 })
     cluster.stopBroker(3)
-    await until(() => warnings.some((text) => text.includes('could not be written again')), 30_000)
+    await until(() => warnings.some((text) => text.includes('Could not rewrite fleet records')), 30_000)
     refusal.remove()
     cluster.startBroker(3)
     await clock.advance(15_000)

@@ -78,7 +78,7 @@ describe('a connection is closed, and the reason told,', () => {
     ['for a size below zero', Buffer.of(0xff, 0xff, 0xff, 0xff), 'a request of -1 bytes'],
     ['for a size above the limit', Buffer.of(0x7f, 0xff, 0xff, 0xff), 'at most 33554432 are taken'],
     ['for what is no Kafka at all', Buffer.from('GET / HTTP/1.1\r\n\r\n'), 'a request of 1195725856 bytes'],
-    ['for a client that speaks TLS', Buffer.of(0x16, 0x03, 0x01, 0x02, 0x00), 'a dev broker speaks without TLS'],
+    ['for a client that speaks TLS', Buffer.of(0x16, 0x03, 0x01, 0x02, 0x00), 'turn ssl off for a dev broker'],
     ['for a frame without a header', framed(Buffer.of(0, 18)), 'malformed'],
     ['for a body that ends too early', request('Metadata', 4, Buffer.of(0, 0, 0, 1, 0)), 'malformed: Metadata 4'],
     [

@@ -90,7 +90,10 @@ describe('startDevBroker', () => {
     [{ port: 65_535, brokers: 2 }, 'port: port is 65535, wanted 0 for free ports, or a whole number from 1 to 65534'],
     [{ port: '9092' }, 'port: port is "9092"'],
     [{ transactionVersion: 3 }, 'transactionVersion: transactionVersion is 3, wanted 0 or 2'],
-    [{ cluster: new ScriptedServing(() => apiVersions), brokers: 2 }, 'brokers: brokers was given beside cluster'],
+    [
+      { cluster: new ScriptedServing(() => apiVersions), brokers: 2 },
+      'brokers: brokers cannot be combined with the option cluster',
+    ],
   ])('refuses %j', async (options, reason) => {
     expect(await refusalOf(options)).toContain(reason)
   })
@@ -101,7 +104,7 @@ describe('startDevBroker', () => {
     await once(holder, 'listening')
     try {
       const refusal = await refusalOf({ port: taken - 1, brokers: 2 })
-      expect(refusal).toContain(`names 127.0.0.1:${taken}, which is in use: choose another one, or 0`)
+      expect(refusal).toContain(`Cannot listen on 127.0.0.1:${taken}: the port is in use; choose another one, or 0`)
       await expect(WireConnection.open(`127.0.0.1:${taken - 1}`)).rejects.toThrow('ECONNREFUSED')
     } finally {
       holder.close()

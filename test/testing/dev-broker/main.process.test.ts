@@ -60,7 +60,7 @@ describe('mandate dev-broker', () => {
       const second = new Program(program, undefined, [subcommand, '--port', port])
       expect(await second.ended).toBe(2)
       expect(second.stderr).toContain(
-        `names 127.0.0.1:${port}, which is in use: choose another one, or 0 for a free one`,
+        `Cannot listen on 127.0.0.1:${port}: the port is in use; choose another one, or 0 for a free one`,
       )
     } finally {
       await first.end()

@@ -10,7 +10,7 @@ const layoutKeys: readonly string[] = ['/partitions', '/placement']
 const markKey = '/received'
 /** Longer than the `idleMs` of every pod. */
 const surelyIdleMs = 2 * Math.max(...partitionProfiles.map(({ idleMs }) => idleMs))
-const forcedEnd = /^The partition '.*' cannot wait any longer/
+const forcedEnd = /^The handover of the partition '.*' timed out/
 
 const place = ({ topic, partition, offset }: Followed): string => `${topic}-${partition}@${offset}`
 const walletOf = ({ key }: Followed): string => key.replace(/^\/ids\/\d+\//, '')

@@ -264,7 +264,7 @@ test('coverage counts what the partitions met', () => {
       ...readAt(5_000, 'no'),
       ...readAt(6_000, 'no'),
       ...readAt(9_000, 'a small'),
-      logged("The partition '/@state/0' cannot wait any longer."),
+      logged("The handover of the partition '/@state/0' timed out."),
       logged('joined'),
     ),
   })
