@@ -43,7 +43,7 @@ describeWithKafka('a failing webhook beside release 0.7.0', { nodes: 1, transact
       return (await running).stdout
     }
     const failedCall = (build: Build): Promise<string> =>
-      fleetCommand(build, `call ${name} carol deliver`).catch(({ stdout }) => stdout)
+      fleetCommand(build, `call ${name} carol deliver -o table`).catch(({ stdout }) => stdout)
     await using client = new CoordinationClient({ kafka: { brokers } })
     const fleet = new Fleet({ client, name })
     const pending = async (of = fleet) => (await of.messages('acme')).messages
@@ -53,8 +53,8 @@ describeWithKafka('a failing webhook beside release 0.7.0', { nodes: 1, transact
     await eventually(async () => expect(await pending()).toMatchObject([{ attempts: 1, error, reason }]))
     expect(await failedCall('current')).toBe(`TypeError: ${error} (${reason})\n`)
     expect(await failedCall(released)).toBe(`TypeError: ${error}\n`)
-    expect(await fleetCommand('current', `messages ${name}`)).toContain(`${error} (${reason})`)
-    expect(await fleetCommand(released, `messages ${name}`)).toContain(`once: ${error} (not tried`)
+    expect(await fleetCommand('current', `messages ${name} -o table`)).toContain(`${error} (${reason})`)
+    expect(await fleetCommand(released, `messages ${name} -o table`)).toContain(`once: ${error} (not tried`)
     await member.kill('SIGTERM')
 
     for (const [from, to] of [['current', released] as const, [released, 'current'] as const]) {
