@@ -13,7 +13,8 @@ import { testWorlds } from './world-tests.js'
 
 describe('the simulation', () => {
   test('replays a seed byte for byte, and another seed is another world', async () => {
-    const [first, again, other] = [await runSeed(7), await runSeed(7), await runSeed(8)]
+    // Seed 6 makes this process's first call of `schedule`, which must not differ from later ones.
+    const [first, again, other] = [await runSeed(6), await runSeed(6), await runSeed(7)]
     expect(again.story).toEqual(first.story)
     expect(again.counts.entries).toEqual(first.counts.entries)
     expect(other.story).not.toEqual(first.story)

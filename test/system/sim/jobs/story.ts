@@ -2,6 +2,7 @@
  * A story of jobs: short-lived callers and schedulers under the faults of the world `roles`. Then the standing members go, and
  * callers come one at a time. Each of them must get the role, however the one before it ended.
  */
+import { parseCron } from '../../../../src/jobs/cron.js'
 import type { ApiName } from '../../../../src/kafka/requests/api-table.js'
 import { code } from '../../../../src/testing/memory/codes.js'
 import { seededRandom } from '../../../../src/testing/seeded-random.js'
@@ -14,7 +15,7 @@ import { audit } from './audit.js'
 import { keepSchedule, visit } from './callers.js'
 import { jobViolationsOf } from './checkers.js'
 import { JobHistory } from './history.js'
-import { cronMs, inputTopic, planOf, role, type Stage } from './plan.js'
+import { cron, cronMs, inputTopic, planOf, role, type Stage } from './plan.js'
 
 const faultMs = 15_000
 /** Whatever the story waits for after the faults comes within this time. */
@@ -33,6 +34,8 @@ const writingApis: ReadonlySet<ApiName> = new Set([
 ])
 
 export async function runJobStory(seed: number): Promise<Verdict> {
+  // The first call reads the parser from disk. Virtual time would run on meanwhile, by more on a slower machine.
+  await parseCron(cron)
   const plan = planOf(seed, seededRandom(seed ^ 0x1f83d9ab))
   let begin = (life: MemberLife): void => beginInFaults(stage, life)
   const world: World = new World(seed ^ 0x3c6ef372, {
