@@ -221,7 +221,8 @@ function unorderedLeases(leases: readonly CommittedLease[]): string[] {
 
 /** Nobody mints a role's id before the lease that it must know of has run out, but for its own and an operator's. */
 function earlyChallenges(history: History, leases: readonly CommittedLease[]): string[] {
-  return history.sentMints.flatMap(({ role, memberId, isPlain, isDeposal, at, life }) => {
+  return history.sentMints.flatMap((mint) => {
+    const { role, memberId, isPlain, isDeposal, at, life } = mint
     if (!isPlain || isDeposal) return []
     const known = leases.findLast((lease) => lease.role === role && lease.decidedAt <= at - knowledgeMs)
     if (known?.member === undefined || known.member === memberId) return []
@@ -229,6 +230,7 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
     if (at >= endsAt - roundingMs) return []
     // A forgotten id, or one that a stranger minted, is nobody's lease any more.
     if (history.forced.some((forcedAt) => forcedAt >= known.appendedAt && forcedAt <= at)) return []
+    if (isBeyondProof(history, known, mint)) return []
     // A tombstone or another member's lease may have come in between.
     const later = leases.filter((lease) => lease.role === role && lease.offset > known.offset && lease.decidedAt <= at)
     if (later.some(({ member }) => member !== known.member)) return []
@@ -236,6 +238,19 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
       `${life} minted ${role} ${(endsAt - at).toFixed(0)} ms before the lease of ${known.member} at ${known.offset} ran out`,
     ]
   })
+}
+
+/**
+ * Whether the sender of a mint cannot tell the lease from a forged one (I7). An earlier mint has fenced the holder and given the
+ * role a new producer id, and no coordinator has ever named the old id to the sender.
+ */
+function isBeyondProof({ minted }: History, lease: CommittedLease, { role, at, confirmedIds }: SentMint): boolean {
+  const idOf = (token: string): bigint => BigInt(token.slice(0, token.indexOf(':')))
+  const id = idOf(lease.token)
+  const isReplaced = minted.some(
+    (one) => one.role === role && one.at >= lease.appendedAt && one.at < at && idOf(one.token) !== id,
+  )
+  return isReplaced && !confirmedIds.includes(id)
 }
 
 /** Whoever registered later waits one stagger for each who stands in front, so that who comes back is last. */
@@ -249,6 +264,7 @@ function passedBy(world: World, leases: readonly CommittedLease[]): string[] {
     if (known.length === 0 || known.some(({ member }) => member === memberId)) return []
     const vacantAt = Math.min(...known.map(({ appendedAt, lengthMs }) => appendedAt + lengthMs))
     if (history.forced.some((forcedAt) => forcedAt >= vacantAt - setting.leaseMs && forcedAt <= at)) return []
+    if (known.some((lease) => isBeyondProof(history, lease, mint))) return []
     // The holder stands behind everybody.
     const inFront = inFrontOf(world, mint).filter((member) => !known.some((lease) => lease.member === member))
     if (inFront.length === 0) return []

@@ -46,6 +46,8 @@ export interface SentMint {
   readonly at: number
   /** An operator's, who need not wait. */
   readonly isDeposal: boolean
+  /** The producer ids that a coordinator had named to the sender by then. */
+  readonly confirmedIds: readonly bigint[]
 }
 
 /** A pair that a coordinator handed out, and how far the logs were then. */

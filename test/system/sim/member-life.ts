@@ -7,7 +7,7 @@
 import { sleep } from '../../../src/base/runtime.js'
 import type { Leadership } from '../../../src/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
-import type { ApiName, ApiRequest } from '../../../src/kafka/requests/api-table.js'
+import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/api-table.js'
 import type { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
 import type { ServingCluster } from '../../../src/testing/memory/served.js'
@@ -67,6 +67,7 @@ export class MemberLife {
   readonly #stop = new AbortController()
   readonly #leading = new Map<string, Leadership>()
   readonly #calls = new Map<object, string>()
+  readonly #confirmedIds = new Set<bigint>()
   #attempts = 0
   #isDeposing = false
 
@@ -81,11 +82,15 @@ export class MemberLife {
     this.client = new CoordinationClient({
       kafka: {
         connectCluster: () =>
-          new ObservedConnection(new MemoryConnection({ cluster, network, runtime: process }), (request) => {
-            this.#noteRequest(request)
-            const isCut = options.fetchesOneBatch && request.api === 'Fetch'
-            return isCut ? { ...request, maxBytes: 1, partitionMaxBytes: 1 } : request
-          }),
+          new ObservedConnection(
+            new MemoryConnection({ cluster, network, runtime: process }),
+            (request) => {
+              this.#noteRequest(request)
+              const isCut = options.fetchesOneBatch && request.api === 'Fetch'
+              return isCut ? { ...request, maxBytes: 1, partitionMaxBytes: 1 } : request
+            },
+            (request, response) => this.#noteResponse(request, response),
+          ),
       },
       runtime: process,
       memberId: options.memberId,
@@ -194,7 +199,22 @@ export class MemberLife {
     if (isPlain && isLeading && !this.#isDeposing) {
       history.violations.push(`${life} minted ${role} plainly while it led`)
     }
-    history.sentMints.push({ role, life, memberId, isPlain, at: clock.wallNow(), isDeposal: this.#isDeposing })
+    const confirmedIds = [...this.#confirmedIds]
+    history.sentMints.push({
+      role,
+      life,
+      memberId,
+      isPlain,
+      at: clock.wallNow(),
+      isDeposal: this.#isDeposing,
+      confirmedIds,
+    })
+  }
+
+  #noteResponse({ api }: ApiRequest<ApiName>, response: ApiResponse<ApiName>): void {
+    if (api === 'InitProducerId') this.#confirmedIds.add((response as ApiResponse<typeof api>).producerId)
+    if (api !== 'DescribeTransactions') return
+    for (const { producerId } of (response as ApiResponse<typeof api>).transactions) this.#confirmedIds.add(producerId)
   }
 
   async #lead(role: string): Promise<void> {
