@@ -56,8 +56,8 @@ const clusterFlags: FlagTable<ClusterFlags> = {
 
 const output = { ...text('<format>', 'table, json or ndjson (default: table on a terminal)'), letter: 'o' }
 
-function timeoutMs(byDefault: number): FlagWithDefault<number> {
-  return { ...wholeNumber('<ms>', 'how long to wait for the result'), byDefault }
+function timeoutMs(byDefault: number, help = 'how long to wait for the result'): FlagWithDefault<number> {
+  return { ...wholeNumber('<ms>', help), byDefault }
 }
 
 const deleteRetentionMs = wholeNumber(
@@ -339,6 +339,10 @@ export function programOf(
       id: text('<id>', 'an idempotency key; a second call with it gets the result of the first'),
       secretFile: text('<file>', "a file with the members' secret (default: the secret in $MANDATE_SECRET)"),
       ...fleetFlags,
+      timeoutMs: timeoutMs(
+        15_000,
+        'how long to wait for Kafka; if given, it also limits the call, which otherwise waits until its own deadline',
+      ),
     },
     example: 'mandate fleet call accounts carol deposit 25',
     act: async (operands, flags) => (await import('./subcommands/fleet-call.js')).callEntity(operands, flags),

@@ -7,6 +7,7 @@ import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import { Account, defineAccount, script } from '../entities/accounts.js'
+import { eventually } from '../support/eventually.js'
 import { endRunningAfterEach, mandate } from './mandate.js'
 
 const secret = 'the secret of the vaults'
@@ -23,6 +24,7 @@ beforeAll(async () => {
   client = new CoordinationClient({ kafka: broker.cluster })
   await Account.serve({ client })
   await defineAccount({ name: 'vaults' }).serve({ client, secret })
+  await defineAccount({ name: 'patient', timeoutMs: 100_000, idMs: 600_000 }).serve({ client })
   await client.prepareTopic({ durable: ['empty'], statePartitions: 1, placement: 'partition' })
   await new Fleet({
     client,
@@ -76,6 +78,23 @@ test('a timeout says whether the call may have taken effect', async () => {
     { code: 4, stderr: expect.stringContaining('may have taken effect') },
     { code: 6, stderr: expect.stringContaining('had no effect') },
   ])
+})
+
+test("without --timeout-ms, a call waits for longer than that flag's default of 15 s", async () => {
+  let release = (): void => undefined
+  const held = new Promise<void>((resolve) => (release = resolve))
+  onTestFinished(release)
+  let isRunning = false
+  const hold = script(() => {
+    isRunning = true
+    return held
+  })
+  const first = call(`patient acme run ${hold}`)
+  await eventually(() => isRunning)
+  const behind = call('patient acme deposit 1')
+  expect(await call('patient acme echo 1 --timeout-ms 17000')).toMatchObject({ code: 4 })
+  release()
+  expect(await Promise.all([first, behind])).toMatchObject([{ code: 0 }, { code: 0, json: { result: 1 } }])
 })
 
 test.each([

@@ -49,8 +49,11 @@ test('an operator finds a paused entity, retries it, repairs it, and drops its m
   await (await client.acquire('sender')).send([1, 2].map(() => Shop.message('acme').wait()))
   await eventually(async () => (await shops.fleet.backlog()).paused === 1)
   expect(await json('list')).toMatchObject({
-    fleets: [{ fleet: 'shops', members: ['pod'], paused: 1, stuckEntities: [] }],
+    fleets: [{ fleet: 'shops', members: ['pod'], paused: 1, stuckEntities: [], isComplete: true }],
   })
+  expect((await run('list -o table')).stdout).toMatch(
+    /IN BACKOFF OR POSTPONED +ENTITIES THAT KEEP FAILING\nshops +pod +1: acme +0\n/,
+  )
   expect((await run('messages shops -o table')).stdout).toContain('postponed until it is woken')
   expect(await json('retry shops acme --wait-ms 60000')).toMatchObject({ outcome: 'retried' })
 

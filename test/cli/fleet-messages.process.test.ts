@@ -149,7 +149,7 @@ test('lists a stopped message apart, and advises no refund when it is deleted', 
   expect(JSON.parse(json?.stdout ?? '')).toMatchObject({ total: 0, messages: [], stoppedTotal: 1, stopped })
   expect(table?.stdout).toMatch(/^Stopped messages:\n.*\nacme +back +0 .* 30$/m)
   for (const text of [table?.stderr, shown?.stdout]) expect(text).toContain('Stopped messages: 1.')
-  expect((await run('discard stale acme back --wait-ms 60000 -o table')).stdout).toContain('do not make up for it')
+  expect((await run('discard stale acme back --wait-ms 60000 -o table')).stdout).toContain('do not compensate for it')
   expect([await fleet.messages('acme'), received]).toEqual([{ total: 0, messages: [] }, []])
 })
 

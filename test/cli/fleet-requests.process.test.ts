@@ -28,7 +28,7 @@ async function stage() {
 test('drain warns of an id that is no member and of the last member, and show tells a drain for good', async () => {
   const { join, fleet } = await stage()
   await (await join('one', () => new Promise(() => undefined))).open('acme')
-  expect((await fleet('drain', 'onw', '--for-good')).stderr).toContain('"onw" is no member')
+  expect((await fleet('drain', 'onw', '--for-good')).stderr).toContain('"onw" is not a member')
   expect((await fleet('drain', 'one', '--for-good')).stderr).toContain('nobody takes over')
   expect((await fleet('show')).stdout).toContain('one is being decommissioned')
 })
@@ -68,7 +68,7 @@ test('drain --keep-serving is not done until another member has joined', async (
   await (await (await join('one')).open('acme')).close()
   const { code, stdout, stderr } = await fleet('drain', 'one', '--keep-serving', '--wait-ms', '500')
   expect([code, stdout]).toEqual([4, expect.stringContaining('it is live and owns 1')])
-  expect(stderr).toContain('serves on until')
+  expect(stderr).toContain('keeps serving until')
   await join('two')
   expect((await fleet('drain', 'one', '--keep-serving', '--wait-ms', '60000')).code).toBe(0)
 })
@@ -78,7 +78,10 @@ test('drain --cancel lifts the decommission of a mistyped id', async () => {
   await join('one')
   expect((await fleet('drain', 'onw', '--for-good')).code).toBe(0)
   const { code, stdout } = await fleet('drain', 'onw', '--cancel', '--wait-ms', '60000')
-  expect([code, stdout]).toEqual([0, expect.stringContaining('The decommission of onw is lifted. Done.')])
+  expect([code, stdout]).toEqual([
+    0,
+    expect.stringContaining('onw is no longer decommissioned, and may join again. Done.'),
+  ])
   await join('onw')
 })
 
@@ -98,7 +101,7 @@ test('leftovers lists a bar, and prune removes it only with --bars', async () =>
   expect((await fleet('leftovers')).stdout).toMatch(/^bar +old$/m)
   expect((await fleet('prune')).stdout).toContain('Nothing was removed')
   expect(await fleet('prune', '--bars')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^bar +1$/m) })
-  expect((await fleet('leftovers')).stdout).toContain('no leftovers')
+  expect((await fleet('leftovers')).stdout).toContain('no orphaned records')
 })
 
 test('plan warns of a fleet without members', async () => {
@@ -123,7 +126,7 @@ test.each([[['two']], [[]]])('move to %j stops waiting when nobody has taken the
   await (await one.open('acme')).close()
   const two = await join('two')
   const { code, stdout } = await fleet('move', 'acme', ...target, '--wait-ms', '3600000')
-  expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it, so the request has lapsed')])
+  expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it, so the request has expired')])
 })
 
 test('in a fleet that is owned by partition, show, watch and move name the partition of an entity', async () => {

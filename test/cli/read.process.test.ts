@@ -52,15 +52,29 @@ endRunningAfterEach()
 
 test('prints each committed record with its stamp and all its bytes, and makes no topic', async () => {
   const lines = (await read('commands')).toSorted((a, b) => Number(a.timestamp) - Number(b.timestamp))
-  const common = { schemaVersion: 1, topic: 'commands', partition: 1, offset: '0', role: null, term: null }
+  const common = { schemaVersion: 1, topic: 'commands', partition: 1, offset: '0', role: null, term: null, headers: {} }
+  const headers = {
+    'mandate-role': 'valves',
+    'mandate-term': term,
+    'mandate-token': expect.stringMatching(/^\d+:\d+$/),
+  }
   expect(lines).toEqual([
-    { ...common, partition: 0, timestamp: 1_000, role: 'valves', term, key: 'a', value: 'open' },
+    { ...common, partition: 0, timestamp: 1_000, role: 'valves', term, key: 'a', value: 'open', headers },
     { ...common, timestamp: 2_000, key: null, value: '\ufeffä\u001b[2J\n\\N' },
     { ...common, offset: '1', timestamp: 3_000, keyBase64: '/0FcAA==', value: null },
   ])
   const admin = kafka.admin()
   onTestFinished(() => admin.disconnect())
   expect(await admin.listTopics()).not.toContain('__coordination_state')
+})
+
+test('prints the headers in JSON, also repeated and binary ones', async () => {
+  broker.cluster.createTopic('letters')
+  const headers = { error: 'Köln: 503', empty: '', hop: ['a', 'b'], trace: ['a', Buffer.of(0xff)] }
+  await produce('letters', [{ value: 'dead', headers }])
+  expect((await read('letters')).map(({ headers, headersBase64 }) => [headers, headersBase64])).toEqual([
+    [{ error: 'Köln: 503', empty: '', hop: ['a', 'b'] }, { trace: ['YQ==', '/w=='] }],
+  ])
 })
 
 test('prints one line of text for each record, without control characters', async () => {

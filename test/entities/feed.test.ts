@@ -259,7 +259,9 @@ describe('the bound for due messages', { timeout: 60_000 }, () => {
       paused: 1,
       mostDue: [{ entity: 'bob', due: 200 }],
     })
-    expect(membersTable(await clock.settle(fleet.members()))).toMatch(/'bob' \(200\).*retry policy: 1\./s)
+    const table = membersTable(await clock.settle(fleet.members()))
+    expect(table).toMatch(/longest queues: 'bob' \(200\).*in backoff after a failure, or postponed: 1;/s)
+    expect(table, 'the 200 are overdue, but the figure leaves them out').not.toContain('overdue by')
     expect(await scrape(registry)).toMatchObject({ 'mandate_fleet_paused_entities{fleet="accounts"}': 1 })
     await clock.advance(280_000)
     expect(fleet.health().problem).toMatch(/'in' has paused/)

@@ -62,7 +62,7 @@ test('the usual mistakes', async () => {
   void accounts.feed('in', skip)
   await clock.advance(3_000)
   const table = membersTable(await clock.settle(accounts.fleet.members()))
-  expect(table).toContain('2 partitions, 2 for feed()')
+  expect(table).toContain('2 partitions, 2 feed() or lead() tasks')
   const mistakes: (() => unknown)[] = [
     () => defineAccount({ name: 'my accounts' }),
     () => defineAccount({ idMs: -1 }),

@@ -85,7 +85,7 @@ export function answerTo(
     for (const [name, value] of Object.entries(safety)) response.setHeader(name, value)
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('allow', 'GET, HEAD')
-      return refuse(response, 405, 'the console only shows; use the command line to change anything')
+      return refuse(response, 405, 'the console is read-only; use the command line to change anything')
     }
     // `URL` would resolve a role named `..` as a step upwards.
     const [path = '', ...behind] = (request.url ?? '').split('?')
@@ -94,7 +94,11 @@ export function answerTo(
       // Load balancers probe under any name. A stranger learns no more than whether the console works.
       if (path === '/healthz') return answerHealth(response, {})
       const name = JSON.stringify(hostName(host ?? '') ?? host)
-      return refuse(response, 421, `the console is not open to the host ${name}; allow it with --allow-host`)
+      return refuse(
+        response,
+        421,
+        `the console does not accept requests for the host ${name}; allow it with --allow-host`,
+      )
     }
     // Question marks behind the first one belong to the query.
     const query = behind.join('?')
@@ -161,7 +165,7 @@ export function answerTo(
   }
 
   function follow(request: IncomingMessage, response: ServerResponse): void {
-    if (streams.isFull) refuse(response, 503, 'too many pages are open; close one')
+    if (streams.isFull) refuse(response, 503, 'too many console pages are open; close one')
     else if (request.method === 'HEAD') send(response, 200, eventStream, '')
     else {
       response.writeHead(200, { 'content-type': eventStream })

@@ -53,7 +53,8 @@ export class Histories {
     const known = this.#read.get(role)
     if (known !== undefined && this.#runtime.monotonicNow() < known.goodUntil)
       return await this.#withinWait(known.history)
-    if (this.#readings >= maxAtOnce) return { terms: [], problem: 'the pasts of other roles are being read; ask again' }
+    if (this.#readings >= maxAtOnce)
+      return { terms: [], problem: 'the console is busy reading the history of other roles; try again' }
     const reading: CachedHistory = { history: this.#readOne(role), goodUntil: Number.POSITIVE_INFINITY }
     this.#read.delete(role)
     this.#read.set(role, reading)
@@ -69,7 +70,7 @@ export class Histories {
   }
 
   async #withinWait(history: Promise<History>): Promise<History> {
-    const problem = `reading it takes more than ${longestWaitMs / 1_000} s; ask again`
+    const problem = `reading the history takes more than ${longestWaitMs / 1_000} s; try again`
     return (await waitAtMost(this.#runtime, longestWaitMs, history)) ?? { terms: [], problem }
   }
 

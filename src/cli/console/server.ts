@@ -132,13 +132,19 @@ async function answered(answer: Promise<void>, response: ServerResponse<Incoming
 
 async function listen(server: Server, host: string, port: number): Promise<number> {
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
-    throw coordinationError('CONFIG', `port is ${port}, wanted a whole number from 0 to 65535; 0 takes a free one`, {
-      option: 'port',
-    })
+    throw coordinationError(
+      'CONFIG',
+      `port is ${port}, but must be a whole number from 0 to 65535; 0 picks a free port`,
+      {
+        option: 'port',
+      },
+    )
   }
   // With an empty host Node would listen on every address.
   if (host === '')
-    throw coordinationError('CONFIG', "host is '', wanted an address or a name, such as 127.0.0.1", { option: 'host' })
+    throw coordinationError('CONFIG', "host is '', but must be an address or a name, such as 127.0.0.1", {
+      option: 'host',
+    })
   try {
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)

@@ -1,7 +1,7 @@
 /** Writes the members and entities of a fleet for people. */
 import { systemRuntime } from '../../base/runtime.js'
 import type { EntityStatus, MemberStatus, PlannedMove } from '../../fleet/index.js'
-import { stoppedText, stuckText } from '../../format/fleet/message-report.js'
+import { dueEntitiesText, stoppedText, stuckText } from '../../format/fleet/message-report.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 import { localTime, nothing } from './status-text.js'
@@ -10,7 +10,7 @@ export function membersTable(members: readonly MemberStatus[]): string {
   if (members.length === 0) return 'The fleet has no member.'
   const now = systemRuntime.wallNow()
   const table = tableText({
-    columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'BYTES/S', 'HEARD'],
+    columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'BYTES/S', 'LAST HEARD'],
     rows: members.map((member) => {
       const { memberId, state, load, weight, address, location, heardAt } = member
       const version = versionText(member)
@@ -30,38 +30,50 @@ export function membersTable(members: readonly MemberStatus[]): string {
   return [table, ...troubles.map((line) => printable(line))].join('\n')
 }
 
-/** Counts what a member owns, such as `12`, `8 partitions` or `8 partitions, 3 for feed() or lead()`. */
+/** Counts what a member owns, such as `12`, `8 partitions` or `8 partitions, 3 feed() or lead() tasks`. */
 export function ownedText({ owned, partitions }: MemberStatus): string {
   if (partitions === undefined) return String(owned)
-  const others = owned > partitions ? `, ${owned - partitions} for feed() or lead()` : ''
+  const others =
+    owned > partitions ? `, ${owned - partitions} feed() or lead() task${owned - partitions === 1 ? '' : 's'}` : ''
   return `${partitions} partition${partitions === 1 ? '' : 's'}${others}`
 }
 
 function versionText({ version, shape }: MemberStatus): string | undefined {
   if (shape === undefined) return version
-  return version === undefined ? `shape ${shape}` : `${version}, shape ${shape}`
+  return version === undefined ? `state version ${shape}` : `${version}, state version ${shape}`
 }
 
 function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatus): readonly string[] {
   return [
     ...(isBarred && state !== 'gone' ? [`${memberId} is being decommissioned.`] : []),
     ...(blocked === undefined ? [] : [`The drain of ${memberId} is blocked: ${blocked}.`]),
-    ...(hottest === undefined ? [] : [`${memberId} is stranded; add members. Its hottest entity is ${hottest}.`]),
+    ...(hottest === undefined
+      ? []
+      : [
+          `${memberId} is overloaded, and no other member can take its load; add members. Its busiest entity is ${hottest}.`,
+        ]),
   ]
 }
 
 function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
   if (messages === undefined || messages.pending + messages.stopped === 0) return []
   const { pending, overdueMs, stuck, stuckMessages, stopped, paused = 0, mostDue = [] } = messages
-  const named = mostDue.map(({ entity, due }) => `'${entity}' (${due})`).join(', ')
+  const named = dueEntitiesText(mostDue)
+  // `overdueMs` leaves out the entities that are in backoff or postponed.
+  const apart = paused > 0 ? ', not counting entities in backoff or postponed' : ''
+  const overdue = overdueMs < 1_000 ? '' : `, overdue by up to ${Math.round(overdueMs / 1_000)} s${apart}`
   const unnamed = stuck - stuckMessages.length
   return [
-    `Pending messages of ${memberId}: ${pending}, overdue by up to ${Math.round(overdueMs / 1_000)} s.`,
-    ...(named === '' ? [] : [`Most due messages of ${memberId}: ${named}.`]),
-    ...(paused > 0 ? [`Entities of ${memberId} that are postponed or wait by the retry policy: ${paused}.`] : []),
+    `Pending messages of ${memberId}: ${pending}${overdue}.`,
+    ...(named === '' ? [] : [`Entities of ${memberId} with the longest queues: ${named}.`]),
+    ...(paused > 0
+      ? [
+          `Entities of ${memberId} in backoff after a failure, or postponed: ${paused}; \`mandate fleet messages\` shows why.`,
+        ]
+      : []),
     ...stuckMessages.map(stuckText),
     ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
-    ...(stopped > 0 ? [`${stoppedText(stopped)} to ${memberId}; use \`mandate fleet messages\`.`] : []),
+    ...(stopped > 0 ? [`${memberId}: ${stoppedText(stopped)}; use \`mandate fleet messages\`.`] : []),
   ]
 }
 

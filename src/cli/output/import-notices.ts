@@ -10,7 +10,7 @@ export function importNotices(imported: Imported, flags: ClusterFlags): readonly
   const { isSnapshot, messages, timers, dueTimers } = imported
   const acting = `When the first member joins, it processes ${messages} messages and ${dueTimers} overdue timers at once, and ${timers - dueTimers} timers follow when they are due. Their effects are real, also in other fleets; for a drill, see ${page}#rehearse-a-restore`
   return [
-    isSnapshot ? undefined : 'The backup is no snapshot: its fleet was written to during the export',
+    isSnapshot ? undefined : 'The backup is not a point-in-time snapshot: its fleet was written to during the export',
     messages + timers === 0 ? undefined : acting,
     termsNotice(imported, flags),
   ].filter((notice) => notice !== undefined)
@@ -29,10 +29,10 @@ function termsNotice({ terms }: Imported, flags: ClusterFlags): string | undefin
     case 'above-backup':
       return `Terms begin at ${terms.minTerm}, above all terms at the time of the export. That is too low if the old fleet has had new owners since. ${remedy(highest)}`
     case 'unknown':
-      return `The backup does not say how high its fleet's terms were, so new terms may be lower. ${remedy(highest)}`
+      return `The backup lacks its fleet's highest term (the fencing number), so new terms may be lower. ${remedy(highest)}`
     case 'failed':
       return `New terms may be lower than the old ones, because they could not be raised: ${terms.reason}. ${remedy(`${highest}, or ${terms.wanted} if that is higher,`)}`
     case 'too-high':
-      return `New terms are lower than the old ones, because ${terms.wanted} is too high to reach by padding. If a database fences by term, reset its terms before a member starts; see ${page}#keep-the-terms-rising`
+      return `New terms are lower than the old ones, because ${terms.wanted} is too high to reach by writing filler records. If a database fences by term, reset its terms before a member starts; see ${page}#keep-the-terms-rising`
   }
 }

@@ -21,7 +21,20 @@ export function recordJson({ topic, partition, message }: TopicRecord): object {
     term: stamp?.term ?? null,
     ...bytesJson('key', message.key),
     ...bytesJson('value', message.value),
+    ...headersJson(message),
   }
+}
+
+/** A repeated header has a list of values. If one of them is not UTF-8, the whole list is in Base64. */
+function headersJson({ headers }: ReadMessage): object {
+  const [texts, others]: [[string, unknown][], [string, unknown][]] = [[], []]
+  for (const [name, values = null] of Object.entries(headers)) {
+    const isText = [values].flat().every((value) => value === null || isUtf8(value))
+    const shown = (value: Buffer | null) => value?.toString(isText ? 'utf8' : 'base64') ?? null
+    const entries = isText ? texts : others
+    entries.push([name, Array.isArray(values) ? values.map(shown) : shown(values)])
+  }
+  return { headers: Object.fromEntries(texts), ...(others.length > 0 && { headersBase64: Object.fromEntries(others) }) }
 }
 
 export function recordLine({ partition, message }: TopicRecord): string {

@@ -55,7 +55,7 @@ function namesIn(list: string): readonly string[] {
     .filter((name) => name !== '')
   for (const name of names) {
     if (/^[\w.-]+$/.test(hostName(name) ?? '')) continue
-    throw usageError(`--allow-host has ${JSON.stringify(name)}, wanted a host name such as console.example.com`)
+    throw usageError(`--allow-host has ${JSON.stringify(name)}, but takes only host names, such as console.example.com`)
   }
   return names
 }

@@ -61,19 +61,20 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
     }).finally(stop)
     const changed = `The fleet ${JSON.stringify(fleet)} was written to during the export`
     if (!isSnapshot && !isLive) {
-      const message = `${changed}, so the output lacks its last line and cannot be imported. Stop the members and all senders of messages, or accept a backup that is no snapshot with --live`
+      const message = `${changed}, so the backup is incomplete and cannot be imported. Stop the members and all senders of messages, or pass --live to accept a backup that is not a point-in-time snapshot`
       throw new CommandError(exitCodes.failed, message)
     }
-    if (!isSnapshot) printMessage(`${changed}. Each entity is of one instant, but the backup is no snapshot`)
+    if (!isSnapshot)
+      printMessage(`${changed}. Each entity is consistent in itself, but the backup is not a point-in-time snapshot`)
     if (termsProblem !== undefined) {
       printMessage(
-        `The backup is complete, but does not say how high the fleet's terms are, so an import on another cluster cannot raise them: ${termsProblem}`,
+        `The backup is complete, but lacks the fleet's highest term (its fencing number), so terms may start lower after an import on another cluster: ${termsProblem}`,
       )
     }
     for (const problem of feedProblems) printMessage(problem)
     if (skipped > 0) {
       printMessage(
-        `${skipped} records were left out, because no member of this release reads them: their keys are unknown, or lie in the wrong partition`,
+        `${skipped} records were left out, because this release ignores them: their keys are unknown, or they are in the wrong partition`,
       )
     }
     return exitCodes.ok
@@ -85,7 +86,7 @@ export async function importBackup(fleet: string, flags: ImportFlags): Promise<n
   if (process.stdin.isTTY) throw usageError('The backup is read from standard input; add: < FILE')
   const { placement, statePartitions: partitions, replicationFactor, deleteRetentionMs, timeoutMs } = flags
   if (partitions !== undefined && (partitions < 1 || partitions > maxPartitions)) {
-    throw usageError(`--state-partitions is ${partitions}, wanted 1 to ${maxPartitions}`)
+    throw usageError(`--state-partitions is ${partitions}, but must be 1 to ${maxPartitions}`)
   }
   const session = { client: { createTopic: true, replicationFactor, deleteRetentionMs }, takesAnyTopic: true }
   return await withSession(flags, session, async ({ client }) => {
@@ -98,7 +99,7 @@ export async function importBackup(fleet: string, flags: ImportFlags): Promise<n
       .then((text) => importFleet(client, fleet, text, { placement, partitions, timeoutMs, onProgress }))
       .finally(stop)
     if (imported === undefined) {
-      const message = `The role '${importRole(fleet)}' was not won within ${timeoutMs} ms, so nothing was imported. Another import into this fleet probably runs; wait for it, or stop it`
+      const message = `Nothing was imported, because the import's lock (the role '${importRole(fleet)}') was not acquired within ${timeoutMs} ms. Another import into this fleet is probably running; wait for it, or stop it`
       throw new CommandError(exitCodes.timedOut, message)
     }
     for (const notice of importNotices(imported, flags)) printMessage(notice)

@@ -27,9 +27,12 @@ export interface CallFlags extends FleetShowFlags {
 type AnyDefinition = EntityDefinition<unknown, Record<string, (state: unknown, input: string) => string>, object>
 
 /** Ends with 1 if the method has thrown, and with 4 if the call may have taken effect. */
-export async function callEntity(operands: readonly string[], flags: CallFlags): Promise<number> {
+export async function callEntity(
+  operands: readonly string[],
+  flags: CallFlags & { readonly typedTimeoutMs?: number },
+): Promise<number> {
   const [name = '', typedEntity = '', method = '', typedInput] = operands
-  const { id, timeoutMs } = flags
+  const { id, timeoutMs, typedTimeoutMs } = flags
   const output = openOutput(flags.output, 'json')
   const fleet = parseFleetName(name)
   const entity = parseEntityName(fleet, typedEntity)
@@ -37,7 +40,7 @@ export async function callEntity(operands: readonly string[], flags: CallFlags):
   return await withSession(flags, fleetSession, async ({ client }) => {
     const entities = connect<AnyDefinition>({ client, name: fleet, secret })
     const call = entities.get(entity)[method]
-    if (call === undefined) throw usageError(`The command line cannot call a method named ${method}`)
+    if (call === undefined) throw usageError(`The command line cannot call a method named ${method}; check the name`)
     await checkFleet(client, fleet, timeoutMs)
     if ((await entities.fleet.members({ timeoutMs })).length === 0) {
       throw new CommandError(exitCodes.notHeld, `The fleet '${fleet}' has no member; start a process that serves it`)
@@ -45,7 +48,9 @@ export async function callEntity(operands: readonly string[], flags: CallFlags):
     const late = new AbortController()
     // For a reason of this kind, the call notes whether it may have taken effect.
     const timeout = new DOMException(`The call got no response within ${timeoutMs} ms`, 'TimeoutError')
-    const timer = systemRuntime.setTimer(timeoutMs, () => late.abort(timeout))
+    // The default of --timeout-ms is shorter than an attempt may take, so only a typed one cuts the call short.
+    const timer =
+      typedTimeoutMs === undefined ? undefined : systemRuntime.setTimer(timeoutMs, () => late.abort(timeout))
     try {
       const result: unknown = await call(input as never, { id, signal: late.signal })
       const text = result === undefined ? 'Done.' : printableJson(JSON.stringify(result, null, 2))
@@ -63,11 +68,11 @@ export async function callEntity(operands: readonly string[], flags: CallFlags):
       const text = printable(`${name}: ${failureText({ error: message, reason })}`)
       output.print({ document: { fleet, entity, method, outcome: 'threw', error }, text })
       printMessage(
-        `${method} has thrown, so ${Object(thrown).innerCallsStand ? 'only its calls to other entities stand' : 'nothing has changed'}`,
+        `${method} threw an error, so ${Object(thrown).innerCallsStand ? 'its own changes were rolled back. Its calls to other entities were not' : 'nothing has changed'}`,
       )
       return exitCodes.failed
     } finally {
-      timer.cancel()
+      timer?.cancel()
     }
   })
 }
@@ -90,7 +95,9 @@ function secretOf({ secretFile }: CallFlags): string | undefined {
     return decodeText(readFileSync(secretFile))
   } catch (error) {
     // The path is left out, because it may be the secret itself.
-    throw usageError(`The file of --secret-file cannot be read: ${Object(error).code}`)
+    throw usageError(
+      `Cannot read the file given as --secret-file (${Object(error).code}); check its path and permissions`,
+    )
   }
 }
 
@@ -105,7 +112,7 @@ async function checkFleet(client: CoordinationClient, fleet: FleetName, timeoutM
     if (isCoordinationError(error, 'UNAUTHORIZED')) return
     if (!isCoordinationError(error, 'TOPIC') || error.setting !== 'existence') throw error
   }
-  const message = `There is no fleet '${fleet}' with methods; check the name, or start a process that serves its definition`
+  const message = `There is no fleet '${fleet}' that was made with defineEntity; check the name, or start a process that calls its serve()`
   throw new CommandError(exitCodes.unfit, message)
 }
 

@@ -33,14 +33,17 @@ const endings: Readonly<Record<Ending, readonly [exitCode: number, text: string]
   retried: [exitCodes.ok, 'The first message runs again. It may fail or postpone itself again.'],
   'not-paused': [
     exitCodes.ok,
-    'No message was paused. If you expected one, check the name with `mandate fleet messages`.',
+    'No message was in backoff or postponed. If you expected one, check the name with `mandate fleet messages`.',
   ],
   held: [
     exitCodes.failed,
-    'The first message stays held, because it has ended a process. Wait for its next attempt, or discard it.',
+    'The first message was not retried, because it is a poison message: a process died while running it. Wait for its next attempt, or discard it.',
   ],
-  replaced: [exitCodes.ok, 'The state is replaced. A paused message waits on until `mandate fleet retry`.'],
-  unchanged: [exitCodes.ok, 'The file holds the stored state, so nothing was written.'],
+  replaced: [
+    exitCodes.ok,
+    'The state is replaced. If a message is in backoff or postponed, `mandate fleet retry` runs it now.',
+  ],
+  unchanged: [exitCodes.ok, 'The file equals the stored state, so nothing was written.'],
   'dry-run': [exitCodes.ok, 'This is a dry run, so nothing was written.'],
   changed: [
     exitCodes.failed,
@@ -48,9 +51,12 @@ const endings: Readonly<Record<Ending, readonly [exitCode: number, text: string]
   ],
   refused: [
     exitCodes.failed,
-    'Nothing was changed, because that state does not have the stored shape, or cannot be stored. The log of the owner has the reason.',
+    'Nothing was changed, because the new state does not fit the stored state version, or cannot be stored. The log of the owner has the reason.',
   ],
-  lapsed: [exitCodes.failed, 'Nothing was changed, because no owner got to the request within a minute.'],
+  lapsed: [
+    exitCodes.failed,
+    'Nothing was changed, because no owner handled the request within a minute. Check the members with `mandate fleet show`, and try again.',
+  ],
   erased: [exitCodes.failed, 'Nothing was changed, because the entity was erased.'],
   unknown: [
     exitCodes.timedOut,
@@ -120,12 +126,12 @@ function checkedShape(message: ReadMessage, { owner }: CommandTarget): number {
     const why =
       shape === undefined
         ? "the record's header cannot be decoded; see docs/operations/runbooks.md#repair-one-entity"
-        : `the state has shape ${shape}, and its owner knows only shape ${newest}; deploy the missing migrations`
+        : `the state has version ${shape}, and its owner knows only state versions up to ${newest}; deploy the missing migrations`
     throw new CommandError(exitCodes.unfit, `Nothing was written, because ${why}`)
   }
   if (shape < newest)
     printMessage(
-      `The file is taken to have shape ${shape}, as the stored state has. Your migrations will bring it to shape ${newest}`,
+      `The file is treated as state version ${shape}, like the stored state. Your migrations will bring it to version ${newest}`,
     )
   return shape
 }

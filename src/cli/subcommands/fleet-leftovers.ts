@@ -19,7 +19,7 @@ export async function showLeftovers(name: string, flags: LeftoversFlags): Promis
   return await withFleet(name, flags, async (fleet) => {
     const leftovers = await fleet.leftovers({ contains, timeoutMs })
     const rows = leftovers.map(({ kind, name }) => [kind, name])
-    const text = rows.length === 0 ? 'There are no leftovers.' : tableText({ columns: ['KIND', 'NAME'], rows })
+    const text = rows.length === 0 ? 'There are no orphaned records.' : tableText({ columns: ['KIND', 'NAME'], rows })
     output.print({ document: { fleet: name, leftovers }, lines: linesOf(name, leftovers), text })
     return exitCodes.ok
   })

@@ -35,7 +35,7 @@ const asideKinds = [
     flag: 'isMisplaced',
     heading: 'Misplaced',
     warning: (total: number) =>
-      `Misplaced messages: ${total}. They lie in another partition than their entity, so nobody processes them; see docs/operations/runbooks.md#misplaced-messages`,
+      `Misplaced messages: ${total}. They are not in their entity's partition, so nobody processes them; see docs/operations/runbooks.md#misplaced-messages`,
   },
   {
     field: 'stopped',
@@ -76,7 +76,7 @@ export async function listMessages(name: string, typed: string | undefined, flag
     for (const kind of aside) printMessage(kind.warning(kind.total))
     const rule = entity === undefined ? ', and only the first of each entity' : ''
     if (total > messages.length)
-      printMessage(`The list has ${messages.length} of ${total} pending messages: those that are due first${rule}`)
+      printMessage(`Showing ${messages.length} of ${total} pending messages: those that are due first${rule}`)
     return exitCodes.ok
   })
 }
@@ -103,13 +103,13 @@ export async function discardMessage(
     const texts = {
       discarded: `The message ${id} to ${entity} was discarded, and was not processed.`,
       received: `The message ${id} to ${entity} was NOT discarded: the entity had processed it, so its effects are committed.`,
-      stopped: `The stopped message ${id} to ${entity} was deleted. It had been processed or discarded before, so do not make up for it.`,
+      stopped: `The stopped message ${id} to ${entity} was deleted. It had been processed or discarded before, so do not compensate for it.`,
       unknown: `The owner of ${entity} was asked to discard the message ${id}.`,
     }
     output.print({ document: { fleet, request: 'discard', entity, id, outcome }, text: printable(texts[outcome]) })
     if (outcome === 'unknown') {
       printMessage(
-        "The outcome is not known: the entity may still process the message. Before you make up for the message, run the command again with a longer --wait-ms, or read the owner's log",
+        "The outcome is not known: the entity may still process the message. Before you compensate for the message, run the command again with a longer --wait-ms, or read the owner's log",
       )
     }
     return exitCodes.ok
@@ -134,7 +134,7 @@ async function discardDue(
   const unknown = due - discarded - received
   if (unknown > 0)
     printMessage(
-      `The owner has not got to ${unknown} of the requests yet. They stay in force; \`mandate fleet messages\` shows what is left`,
+      `The owner has not handled ${unknown} of the discard requests yet. They stay pending; \`mandate fleet messages\` shows what is left`,
     )
   const text = `Due messages of ${printable(entity)}: ${due}. Discarded: ${discarded}. Processed meanwhile: ${received}.`
   return { document: { fleet, request: 'discard', entity, due, discarded, received, unknown }, text }
@@ -179,7 +179,7 @@ function failureLines(messages: readonly MessageJson[]): readonly string[] {
   return messages.flatMap(({ entity, id, attempts, error = '', reason, retryAt, isPostponed }) => {
     if (isPostponed)
       return printable(
-        `The message ${id} to '${entity}' is postponed until ${retryAt === undefined ? 'it is woken' : localTime(retryAt)}`,
+        `The message ${id} to '${entity}' is postponed until ${retryAt === undefined ? 'it is woken by a call or by `mandate fleet retry`' : localTime(retryAt)}`,
       )
     if (attempts === undefined) return []
     const pause = retryAt === undefined ? '' : ` (not tried again before ${localTime(retryAt)})`

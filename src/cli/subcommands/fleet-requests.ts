@@ -42,14 +42,14 @@ const checkIntervalMs = 250
 const drainWords = {
   drain: 'was asked to drain',
   cancel: 'was asked to stop draining',
-  decommission: 'is drained if it runs, and its id is decommissioned',
+  decommission: 'is decommissioned: it drains if it is running, and its id cannot join again',
 }
 
 export async function drainMember(name: string, member: string, flags: DrainFlags): Promise<number> {
   const { cancel, forGood, keepServing, timeoutMs } = flags
   if (cancel && forGood)
-    throw usageError('--cancel and --for-good exclude each other; --cancel takes back both kinds of drain')
-  if (cancel && keepServing) throw usageError('--cancel and --keep-serving exclude each other; give one of them')
+    throw usageError('--cancel and --for-good cannot be combined; --cancel alone undoes both kinds of drain')
+  if (cancel && keepServing) throw usageError('--cancel and --keep-serving cannot be combined; give one of them')
   const request = cancel ? 'cancel' : forGood ? 'decommission' : 'drain'
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.members({ timeoutMs })
@@ -59,7 +59,7 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
     else unserved = (await fleet.drain(member, { forGood, keepServing, timeoutMs })).unserved
     const fields = { request, member }
     if (cancel && before.some(({ memberId, state }) => memberId === member && state === 'gone')) {
-      return { fields, text: `The decommission of ${member} is lifted.` }
+      return { fields, text: `${member} is no longer decommissioned, and may join again.` }
     }
     const pending = async (): Promise<PendingRequest | undefined> => {
       const members = await fleet.members({ timeoutMs })
@@ -99,7 +99,7 @@ export async function moveEntity(
 
 export async function setWeight(name: string, member: string, typed: string, flags: RequestFlags): Promise<number> {
   if (!/^\d*\.?\d+$/.test(typed))
-    throw usageError(`the weight is ${JSON.stringify(typed)}, wanted a number such as 2 or 0.5`)
+    throw usageError(`the weight is ${JSON.stringify(typed)}, but must be a number such as 2 or 0.5`)
   const weight = Number(typed)
   return await submit(name, flags, async (fleet) => {
     const { timeoutMs } = flags
@@ -125,12 +125,12 @@ function warnOfDrain(fleet: string, member: string, members: readonly MemberStat
     // Without --for-good the request is refused.
     if (!flags.forGood) return
     printMessage(
-      `${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names; --cancel lifts the decommission of a mistyped id`,
+      `${id} is not a member of the fleet ${name}, so no process is drained, but the id is decommissioned. If you mistyped a name, undo that with --cancel`,
     )
   } else if (!members.some(isSuccessor)) {
     const outcome = flags.keepServing
-      ? `${id} serves on until one has joined, unless it runs mandate 0.2.0, which drains at once`
-      : `nobody takes over from ${id}, and its calls will fail. --cancel takes the drain back; --keep-serving waits for another member`
+      ? `${id} keeps serving until one has joined, unless it runs mandate 0.2.0, which drains at once`
+      : `nobody takes over from ${id}, and its calls will fail. --cancel undoes the drain; --keep-serving waits for another member`
     printMessage(`The fleet ${name} has no other live member, so ${outcome}`)
   }
 }
@@ -140,7 +140,7 @@ function liveIds(members: readonly MemberStatus[]): readonly string[] {
 }
 
 function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): PendingRequest | undefined {
-  if (status === undefined) return cancel ? { reason: 'it is no member any more', isFinal: true } : undefined
+  if (status === undefined) return cancel ? { reason: 'it is no longer a member', isFinal: true } : undefined
   const { state, owned, blocked } = status
   const isDone = cancel
     ? state === 'live' && blocked === undefined
@@ -154,12 +154,12 @@ function pendingMove(before: EntityStatus, now: EntityStatus, to: string | undef
   if (to === undefined ? owner !== undefined && owner !== before.owner : owner === to) return undefined
   // Members take a vacant shard or partition by themselves. An entity stays vacant until it is opened.
   const isFinal = term !== before.term && (owner !== undefined || !entity.startsWith('/'))
-  const lapse = isFinal ? ', so the request has lapsed; repeat it if you still want the move' : ''
+  const lapse = isFinal ? ', so the request has expired; repeat it if you still want the move' : ''
   return { reason: `${owner ?? 'nobody'} owns it${lapse}`, isFinal }
 }
 
 function pendingWeight(status: MemberStatus | undefined, weight: number): PendingRequest | undefined {
-  if (status === undefined || status.state === 'gone') return { reason: 'it is no member any more', isFinal: true }
+  if (status === undefined || status.state === 'gone') return { reason: 'it is no longer a member', isFinal: true }
   // The stored weight is rounded to thousandths.
   if (Math.round(status.weight * 1_000) === Math.round(weight * 1_000)) return undefined
   return { reason: `it is ${status.state} and has the weight ${status.weight}`, isFinal: false }

@@ -22,8 +22,7 @@ const columns = ['ENTITY', 'PARTITION', 'OFFSET', 'WRITTEN', 'TERM', 'ID RECORDS
 
 /** Ends with 3 if the entity has no state. */
 export async function showState(fleet: string, entity: string, flags: StateFlags): Promise<number> {
-  if (flags.prefix !== undefined)
-    throw usageError('--prefix selects from all entities; leave out the entity or --prefix')
+  if (flags.prefix !== undefined) throw usageError('Give either an entity or --prefix, not both')
   const output = openOutput(flags.output, 'json')
   return await withSession(flags, fleetSession, async ({ client }) => {
     const { topic, partition, message } = await storedState(client, fleet, entity, { timeoutMs: flags.timeoutMs })
@@ -36,11 +35,13 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
     const document = stateJson(fleet, { entity, topic, partition, message })
     const { offset, timestamp, term, idRecords, headerIds, shape } = document
     if (headerIds === null)
-      printMessage("The ids in the record's header cannot be decoded, so the entity cannot be changed")
+      printMessage(
+        "The idempotency ids in the record's header cannot be decoded, so the entity cannot be changed; see docs/operations/runbooks.md#repair-one-entity",
+      )
     const ids = [idRecords ?? undefined, headerIds ?? undefined]
     const row = cells(entity, partition, offset, localTime(timestamp), term ?? undefined, ...ids)
     const table = shape
-      ? { columns: [...columns, 'SHAPE'], rows: [[...row, ...cells(shape)]] }
+      ? { columns: [...columns, 'STATE VERSION'], rows: [[...row, ...cells(shape)]] }
       : { columns, rows: [row] }
     output.print({
       document,

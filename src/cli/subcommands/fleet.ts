@@ -32,7 +32,9 @@ export async function showFleet(name: string, entity: string | undefined, flags:
       const text = [entityTable(status), ...(stuckMessage ? [printable(stuckText(stuckMessage))] : [])].join('\n')
       output.print({ document: { fleet: name, ...status, stuckMessage }, text })
       if (stuckMessage === undefined && stuck > stuckMessages.length) {
-        printMessage(`The owner names only some of its ${stuck} stuck entities; \`mandate fleet messages\` shows each`)
+        printMessage(
+          `This entity may be stuck too, because its owner reports only some of its ${stuck} stuck entities; check with \`mandate fleet messages\``,
+        )
       }
     }
     const isServed = live.some(({ memberId }) => status === undefined || status.owner === memberId)

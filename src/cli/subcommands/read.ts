@@ -18,7 +18,7 @@ export interface ReadFlags extends ClusterFlags {
 
 /** Ends with 0 when nobody reads its output any more, as under `head`. */
 export async function read(topic: string, flags: ReadFlags): Promise<number> {
-  if (flags.limit === 0) throw usageError('--limit is 0, wanted 1 or more')
+  if (flags.limit === 0) throw usageError('--limit is 0, but must be 1 or more')
   if (flags.from === 'latest' && !flags.follow) throw usageError('--from latest prints nothing without --follow')
   const output = openOutput(flags.output, 'ndjson')
   return await withSession(flags, { client: { createTopic: false }, takesAnyTopic: true }, async ({ client }) => {

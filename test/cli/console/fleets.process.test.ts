@@ -100,7 +100,9 @@ describeWithChromium('the console', () => {
     const chromium = await Chromium.start()
     onTestFinished(() => chromium.close())
     const page = await chromium.open(await consoleOf(client))
-    await page.until(`${texts('#fleet-findings .banner')}.join() === 'Fleets with a stopped message: accounts'`)
+    await page.until(
+      `${texts('#fleet-findings .banner')}.join() === 'Fleets with a message that came back from a stale replica: accounts'`,
+    )
     await page.evaluate("document.querySelector('#fleet-findings a').click()")
     expect(await page.until(`${texts('#fleet-troubles .banner')}[0]`)).toMatch(/^Stopped messages: 1\./)
   })
@@ -134,7 +136,10 @@ describeWithChromium('the console', () => {
     await page.evaluate("document.querySelector('#fleet-findings a').click()")
     const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>Correct/
     expect(await page.until(`${troubles}[0]`)).toMatch(named)
-    expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual([`mandate fleet discard accounts acme ${stuck}`])
+    expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual([
+      'mandate fleet messages accounts acme',
+      `mandate fleet discard accounts acme ${stuck}`,
+    ])
     await picture('stuck-fleet')
     await page.evaluate("document.querySelector('#fleet-troubles a').click()")
     expect(await page.until(`${texts('#fleet-title')}[0] === 'acme in accounts' && ${troubles}[0]`)).toMatch(named)
@@ -155,14 +160,16 @@ describeWithChromium('the console', () => {
     expect(await page.evaluate(texts('#fleet-troubles code'))).toContain('mandate fleet retry accounts acme')
     await feeder.send(fleet.message('calm', 'wait'))
     await page.evaluate("document.querySelectorAll('#fleet-links a')[1].click()")
-    await page.until(`${troubles}[1] === 'Paused: calm (1 due)'`)
+    await page.until(`${troubles}[1] === 'In backoff after a failure, or postponed: calm (1 due)'`)
     await page.evaluate("[...document.querySelectorAll('#fleet-troubles a')].at(-1).click()")
     await page.until(`${texts('#fleet-troubles code')}.includes('mandate fleet discard --all accounts calm')`)
+    expect(await page.evaluate(`${texts('#fleet-troubles code')}[0]`)).toBe('mandate fleet messages accounts calm')
+    expect(await page.evaluate(`${troubles}[0]`)).toContain('waits for a retry, or its method has postponed it')
     await picture('paused-entity')
 
     await page.evaluate("document.querySelector('#fleet-links a').click()")
     await fleet.leave()
-    const isUnserved = `${findings}.join() === 'Fleets with stored state that are unserved: accounts'`
+    const isUnserved = `${findings}.join() === 'Fleets with stored state and no member: accounts'`
     await page.until(isUnserved)
     const later = await chromium.open(await consoleOf(clientOf('later')))
     await later.until(isUnserved)
@@ -170,7 +177,7 @@ describeWithChromium('the console', () => {
     await later.evaluate("document.querySelector('#fleet-findings a').click()")
     expect(await later.until(`${troubles}[0]`)).toMatch(/^Unserved: /)
     await fleet.join()
-    await later.until(`!${troubles}.join().includes('Unserved') && !${findings}.join().includes('unserved')`)
+    await later.until(`!${troubles}.join().includes('Unserved') && !${findings}.join().includes('no member')`)
     expect([...page.complaints, ...later.complaints]).toEqual([])
   })
 
@@ -203,8 +210,8 @@ describeWithChromium('the console', () => {
     await page.until(`${texts('.fleet')}.length === 17 && ${texts('#rows a')}.length === 1`)
     await picture('overview')
     expect(await page.evaluate(texts('#overview .banner'))).toEqual([
-      'Fleets without a living member: old-10, old-11, old-12, old-13, old-14 and 10 more',
-      'Fleets with a late member: tenants',
+      'Fleets without a live member: old-10, old-11, old-12, old-13, old-14 and 10 more',
+      'Fleets with a member whose lease renewal is late: tenants',
       'Lease expired, nobody took over: nightly',
     ])
     expect(await page.evaluate(`${texts('summary strong')}.slice(-3)`)).toEqual(['old-24', 'tenants', 'devices'])

@@ -167,7 +167,7 @@ describeWithChromium('the page', () => {
       ['orders-2', 'orders-3'],
     )
     expect(await page.evaluate("document.querySelectorAll('#role-strip rect').length")).toBe(2)
-    expect(await page.evaluate(text('#role-facts'))).toContain('4242:7, which the broker takes for the newest')
+    expect(await page.evaluate(text('#role-facts'))).toContain('4242:7, which the broker confirms as the newest')
     client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310, roster: ['orders-3'] })
     await page.until("document.querySelectorAll('#role-terms tr').length === 3")
     expect(await page.evaluate("document.querySelector('#role-terms tr').innerText")).toContain('orders-2')
@@ -201,7 +201,7 @@ describeWithChromium('the page', () => {
       await page.evaluate("[...document.querySelectorAll('#rows tr')].filter((row) => row.checkVisibility()).length"),
     ).toBe(1)
     await page.evaluate("document.getElementById('filter').select()")
-    await page.type('nobody stands')
+    await page.type('no standby')
     await page.until(`${text('#count')} === '1 of 9 roles'`)
     await page.press('Tab')
     await page.press('Enter')
@@ -221,7 +221,7 @@ describeWithChromium('the page', () => {
     )
     await page.until(`${text('#role-history-note')}.includes('could not be read')`)
     client.outage = undefined
-    await page.until(`${text('#role-history-note')}.startsWith('What the log still holds')`)
+    await page.until(`${text('#role-history-note')}.endsWith('that compaction has not removed yet.')`)
   })
 
   test('needs no more width than a phone has', async () => {
@@ -245,7 +245,7 @@ describeWithChromium('the page', () => {
     client.outage = away
     await page.until(`${text('#outage')}.startsWith('Stale since ')`)
     expect(await page.evaluate(text('#outage'))).toContain(away.message)
-    expect(await page.evaluate(text('#connection'))).toBe('Cluster away')
+    expect(await page.evaluate(text('#connection'))).toBe('Kafka unreachable')
     client.outage = undefined
     await page.until(isLive)
     expect(await page.evaluate(text('#outage'))).toBe('')
@@ -260,7 +260,7 @@ describeWithChromium('the page', () => {
     await page.until(`${rows} === 9`)
     door.leadTo()
     await end()
-    await page.until(`${text('#connection')} === 'Console away'`)
+    await page.until(`${text('#connection')} === 'Console unreachable'`)
     client.clear('prod.vacant')
     client.setUntold('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310 })
     door.leadTo((await start(client)).url)

@@ -316,7 +316,7 @@ describe('the console answers', () => {
     const early = json(url, '/api/roles/orders')
     while (client.read === 0) await nextTurn()
     await runtime.advance(10_000)
-    expect(await early).toMatchObject({ history: { problem: expect.stringContaining('ask again') } })
+    expect(await early).toMatchObject({ history: { problem: expect.stringContaining('try again') } })
     await runtime.advance(25_000)
     const { history } = await json(url, '/api/roles/orders')
     expect(history).toMatchObject({ terms: [{ holder: 'node-z' }] })
@@ -353,7 +353,7 @@ describe('the console answers', () => {
     const first = ['a', 'b', 'a'].map((role) => json(url, `/api/roles/${role}`))
     while (client.read < 2) await nextTurn()
     expect(await json(url, '/api/roles/c')).toMatchObject({
-      history: { problem: expect.stringContaining('ask again') },
+      history: { problem: expect.stringContaining('try again') },
     })
     answer()
     await Promise.all(first)
@@ -442,7 +442,9 @@ describe('the console keeps safe', () => {
     expect(await ask(url, '/api/roles', { host: 'proxy.example' })).toMatchObject({ status: 200 })
     expect(await ask(url, '/api/roles', { host: 'Evil.example:80' })).toMatchObject({
       status: 421,
-      text: expect.stringContaining('not open to the host \\"evil.example\\"; allow it with --allow-host'),
+      text: expect.stringContaining(
+        'does not accept requests for the host \\"evil.example\\"; allow it with --allow-host',
+      ),
     })
     // Load balancers probe by the name of a service.
     const health = { status: 200, text: '{"schemaVersion":1,"isHealthy":true}\n' }

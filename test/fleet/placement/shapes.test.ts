@@ -260,5 +260,5 @@ test('the listings show a shape above 0 beside the version', async () => {
   const members = await membersOf(fleet)
   expect(members[0]).not.toHaveProperty('shape')
   expect(members).toMatchObject([{}, { shape: 1 }, { shape: 2 }])
-  expect(membersTable(members)).toMatch(/\na .* v1 .*\nb .* v2, shape 1 .*\nc .* shape 2 /)
+  expect(membersTable(members)).toMatch(/\na .* v1 .*\nb .* v2, state version 1 .*\nc .* state version 2 /)
 })

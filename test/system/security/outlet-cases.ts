@@ -1,6 +1,7 @@
 /** The command line and the console with credentials, and the control of the search that ends every test. */
 import { expect, test } from 'vitest'
 import { exitCodes } from '../../../src/cli/exit-codes.js'
+import { defineEntity } from '../../../src/entities/index.js'
 import { endRunningAfterEach, startMandate } from '../../cli/mandate.js'
 import { eventually } from '../../support/eventually.js'
 import { freshName } from '../../tools/brokers/suites.js'
@@ -65,6 +66,30 @@ export function outletCases(broker: () => SecuredBroker): void {
     audit.emitted.health.push(leader.health())
     const silent = Object.entries(audit.emitted).filter(([, emitted]) => placesOf([planted], emitted).length === 0)
     expect(silent.map(([outlet]) => outlet)).toEqual([])
+  })
+
+  test('fleet list shows no count that it does not know, and names the permission that finds a fleet without members', async () => {
+    const audit = new Audit(broker(), { topic: freshName('state') })
+    const { fleet: name, role, topic = '' } = audit.names
+    const fail = (): never => {
+      throw new Error('down')
+    }
+    const Hook = defineEntity({ name, partitions: 1, initial: () => ({}), methods: { fail } })
+    const { fleet } = await Hook.serve({ client: audit.client(undefined, { memberId: 'pod' }) })
+    await (await audit.client().acquire(role)).send(Hook.message('acme').fail())
+    await eventually(async () => (await fleet.backlog()).stuck === 1)
+    async function list(format = 'table'): Promise<string> {
+      const { code, stdout, stderr } = await start(audit, ['fleet list', '--topic', topic, '-o', format]).finished
+      expect(code, stderr).toBe(0)
+      return stdout
+    }
+    await audit.userWith(rightsOf('fleet observer'), 'app')
+    expect(await list()).toMatch(new RegExp(`\\n${name} +pod +\\d.* 1: acme\\n`))
+    await fleet.leave()
+    expect(await list()).toMatch(/^Found no fleet.* DESCRIBE permission on its state topic/)
+    await audit.userWith([{ operation: 'DESCRIBE', type: 'Topic', name: '__coordination_fleet-*FLEET*' }], 'app')
+    expect(await list()).toMatch(new RegExp(`\\n${name} +- +unknown +unknown\\n`))
+    expect(JSON.parse(await list('json')).fleets).toMatchObject([{ fleet: name, stuck: 0, isComplete: false }])
   })
 
   test('commands show no credential when they succeed, lack a right or are refused', async () => {

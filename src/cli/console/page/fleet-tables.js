@@ -32,7 +32,7 @@ const reasons = {
   load: 'moved to spread the load',
   drain: 'its last owner drained or left',
   operator: 'moved by an operator',
-  share: 'the fair share',
+  share: 'assigned to even out the shares',
 }
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
@@ -49,7 +49,8 @@ export function membersContent({ fleet, order }, { members, isUnserved }) {
     ...members.flatMap((member) => barringOf(fleet, member)),
   ]
   const unshown = troubles.splice(maxTroubles).length
-  if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or being decommissioned.`))
+  if (unshown > 0)
+    troubles.push(banner('warning', `${unshown} more members are blocked, overloaded or being decommissioned.`))
   return {
     troubles: [...troubles, ...stuckBanners(fleet, members), ...stoppedBanners(members), ...pausedList(fleet, members)],
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
@@ -115,7 +116,7 @@ export function entityContent(
   return {
     troubles: [
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
-      ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck), queuePart(fleet, stuck, queue)]),
+      ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck), queuePart(stuck, queue)]),
       ...((stuck ?? paused) === undefined ? [] : [commandsPart(fleet, entity, paused)]),
     ],
     summary:
@@ -156,7 +157,7 @@ function stuckBanners(fleet, members) {
 /** @param {readonly Member[]} members */
 function stoppedBanners(members) {
   const { stopped } = messagesIn(members)
-  const text = `Stopped messages: ${stopped.toLocaleString()}. A stale replica has brought them back. Use mandate fleet messages.`
+  const text = `Stopped messages: ${stopped.toLocaleString()}. They were already processed or discarded, and came back from a stale Kafka replica. List them with mandate fleet messages.`
   return stopped > 0 ? [banner('error', text)] : []
 }
 
@@ -168,19 +169,17 @@ function stuckBanner(fleet, { entity, id, method, attempts, error, reason }) {
     `The message ${messageName(id, method)} to `,
     link(entity, { fleet, entity }),
     failed,
-    make('span', 'Correct the cause, or delete the message for good:', 'advice'),
+    make('span', 'Correct the cause. To see the message, its error and its next attempt:', 'advice'),
+    make('code', commandLine('mandate fleet messages', [fleet, entity])),
+    make('span', 'To delete the message for good:', 'advice'),
     make('code', commandLine('mandate fleet discard', [fleet, entity, id])),
   )
 }
 
-/** @param {string} fleet @param {import('./model.js').StuckMessage} stuck @param {Queue} [queue] */
-function queuePart(fleet, { entity, id }, queue) {
+/** @param {import('./model.js').StuckMessage} stuck @param {Queue} [queue] */
+function queuePart({ id }, queue) {
   const element = make('div', '', 'banner')
-  element.append(
-    ...(queue === undefined ? ['Reading the messages behind it …'] : messagesBehind(id, queue)),
-    make('span', "To list the entity's messages with their bodies:", 'advice'),
-    make('code', commandLine('mandate fleet messages', [fleet, entity])),
-  )
+  element.append(...(queue === undefined ? ['Reading the messages behind it …'] : messagesBehind(id, queue)))
   return element
 }
 
@@ -192,13 +191,15 @@ function pausedList(fleet, members) {
     link(entity, { fleet, entity }),
     ` (${due.toLocaleString()} due)`,
   ])
-  return parts.length === 0 ? [] : [banner('warning', 'Paused: ', ...parts)]
+  return parts.length === 0 ? [] : [banner('warning', 'In backoff after a failure, or postponed: ', ...parts)]
 }
 
 /** @param {string} fleet @param {string} entity @param {import('./model.js').PausedEntity} [paused] */
 function commandsPart(fleet, entity, paused) {
-  const element = make('div', paused ? `It is paused. Due messages: ${paused.due.toLocaleString()}.` : '', 'banner')
+  const why = 'Its first message has failed and waits for a retry, or its method has postponed it.'
+  const element = make('div', paused ? `${why} Due messages: ${paused.due.toLocaleString()}.` : '', 'banner')
   for (const [advice, command] of Object.entries({
+    ...(paused && { 'To see which, with the last error and the time of the next attempt:': 'messages' }),
     'To run its first message now:': 'retry',
     'To delete all its due messages for good:': 'discard --all',
     'To read its state and digest:': 'state',
@@ -237,8 +238,15 @@ function troublesOf(fleet, member) {
   const state = stateOf(member)
   if (state === 'blocked') return [banner('warning', 'The drain of ', name, ` is blocked: ${shownName(blocked)}.`)]
   if (state !== 'stranded') return []
-  const hint = hottest === undefined ? [] : [' Its hottest entity is ', link(hottest, { fleet, entity: hottest }), '.']
-  return [banner('error', name, ' is stranded: no other member can take any of its load. Add members.', ...hint)]
+  const hint = hottest === undefined ? [] : [' Its busiest entity is ', link(hottest, { fleet, entity: hottest }), '.']
+  return [
+    banner(
+      'error',
+      name,
+      ' is stranded: it is overloaded, and no other member can take its load. Add members.',
+      ...hint,
+    ),
+  ]
 }
 
 /** @param {string} fleet @param {Member} member */

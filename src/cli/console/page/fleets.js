@@ -13,9 +13,9 @@ import { linkTo, linkToFleet, shownName } from './text.js'
 const columns = ['State', 'Last heard', 'Owns', 'Weight', 'Address', 'Version', 'Location']
 /** Worst first. A fleet is named under the first that applies. @type {readonly Problem[]} */
 const problems = [
-  { title: 'Fleets with stored state that are unserved', severity: 'error', applies: (states) => states.length === 0 },
+  { title: 'Fleets with stored state and no member', severity: 'error', applies: (states) => states.length === 0 },
   {
-    title: 'Fleets without a living member',
+    title: 'Fleets without a live member',
     severity: 'error',
     applies: (states) => states.includes('expired') && states.every((state) => state === 'expired' || state === 'gone'),
   },
@@ -27,12 +27,16 @@ const problems = [
   { title: 'Fleets with a dead member', severity: 'error', applies: (states) => states.includes('expired') },
   { title: 'Fleets with a stuck message', severity: 'error', applies: (_, members) => messagesIn(members).stuck > 0 },
   {
-    title: 'Fleets with a stopped message',
+    title: 'Fleets with a message that came back from a stale replica',
     severity: 'error',
     applies: (_, members) => messagesIn(members).stopped > 0,
   },
-  { title: 'Fleets with a stranded member', severity: 'error', applies: (states) => states.includes('stranded') },
-  { title: 'Fleets with a late member', severity: 'warning', applies: (states) => states.includes('late') },
+  { title: 'Fleets with an overloaded member', severity: 'error', applies: (states) => states.includes('stranded') },
+  {
+    title: 'Fleets with a member whose lease renewal is late',
+    severity: 'warning',
+    applies: (states) => states.includes('late'),
+  },
   { title: 'Fleets with a blocked drain', severity: 'warning', applies: (states) => states.includes('blocked') },
 ]
 

@@ -40,7 +40,7 @@ function showConnection() {
     lostAt !== undefined
       ? [
           'lost',
-          'Console away',
+          'Console unreachable',
           `No connection to the console since ${clock(lostAt)}; trying again. Everything below is as it was then.`,
         ]
       : cluster === undefined || cluster.state === 'starting'
@@ -48,8 +48,8 @@ function showConnection() {
         : cluster.state === 'away'
           ? [
               'away',
-              'Cluster away',
-              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no word'}).`,
+              'Kafka unreachable',
+              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}).`,
             ]
           : ['live', 'Live', '']
   setText(connection, words ?? '')

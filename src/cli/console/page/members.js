@@ -47,7 +47,7 @@ export function rankOf(member) {
 /** @param {Member} member */
 export function versionOf({ version, shape }) {
   if (shape === undefined) return version
-  return version === undefined ? `shape ${shape}` : `${version}, shape ${shape}`
+  return version === undefined ? `state version ${shape}` : `${version}, state version ${shape}`
 }
 
 /** @param {Member} member @param {number} [ageMs] The age of `member` itself. */
@@ -63,17 +63,19 @@ export function sumsOf(members) {
   const partitions = members.reduce((sum, member) => sum + (member.partitions ?? 0), 0)
   const isByPartition = members.some((member) => member.partitions !== undefined)
   const { pending, overdueMs, stuck, paused } = messagesIn(members)
-  const overdue = overdueMs < 1_000 ? '' : `, overdue by up to ${Math.round(overdueMs / 1_000).toLocaleString()} s`
+  const apart = paused > 0 ? ', not counting entities in backoff or postponed' : ''
+  const overdue =
+    overdueMs < 1_000 ? '' : `, overdue by up to ${Math.round(overdueMs / 1_000).toLocaleString()} s${apart}`
   return [
     `Members: ${counts.join(', ')}.`,
     ...(isByPartition ? [`Partitions: ${partitions.toLocaleString()}.`] : []),
     ...(isByPartition && owned === partitions
       ? []
       : [
-          `${isByPartition ? 'For feed() or lead()' : 'Entities and shards'}: ${(owned - partitions).toLocaleString()}.`,
+          `${isByPartition ? 'Running feed() and lead() tasks' : 'Entities and shards'}: ${(owned - partitions).toLocaleString()}.`,
         ]),
     ...(pending === 0 ? [] : [`Pending messages: ${pending.toLocaleString()}${overdue}.`]),
-    ...(paused === 0 ? [] : [`Paused entities: ${paused.toLocaleString()}.`]),
+    ...(paused === 0 ? [] : [`Entities in backoff or postponed: ${paused.toLocaleString()}.`]),
     ...(stuck === 0 ? [] : [`Stuck entities: ${stuck.toLocaleString()}.`]),
   ].join(' ')
 }

@@ -171,7 +171,7 @@ export class Overview {
     showLease(row.meter, row.left, known)
     const { changedAt, state } = known.status
     setText(row.changed, changedAt === undefined ? '–' : ago(Date.now() - changedAt))
-    row.changed.title = changedAt === undefined ? `${state} since before the console began` : clock(changedAt)
+    row.changed.title = changedAt === undefined ? `${state} since before the console started` : clock(changedAt)
   }
 
   /** @param {Row} row */
@@ -186,7 +186,7 @@ export class Overview {
     setText(byId('count'), shown === all ? `${all} ${all === 1 ? 'role' : 'roles'}` : `${shown} of ${all} roles`)
     const empty = byId('empty')
     empty.hidden = shown > 0
-    if (all > 0) setText(empty, 'No role fits the filter.')
+    if (all > 0) setText(empty, 'No role matches the filter.')
     else if (this.#model.roles.size > 0) setText(empty, 'There is no role outside of fleets.')
     else setText(empty, this.#model.isSettled ? 'The coordination topic holds no role yet.' : 'Reading …')
   }

@@ -78,7 +78,7 @@ export class RolePage {
     const members = roster.map(({ memberId }) => make('li', shownName(memberId)))
     byId('role-queue').replaceChildren(...members)
     byId('role-queue-empty').hidden = members.length > 0
-    const since = changedAt === undefined ? 'since before the console began' : `since ${clock(changedAt)}`
+    const since = changedAt === undefined ? 'since before the console started' : `since ${clock(changedAt)}`
     const length = lease === undefined ? 0 : Number(lease.deadline) - Number(lease.grantedAt)
     const left = make('span', '', 'lease')
     left.append(this.#meter, this.#left)
@@ -95,7 +95,7 @@ export class RolePage {
       ...fact('Token', token === undefined ? '–' : `${token}, ${authorityWords[authority] ?? authority}`),
       ...(coordinatorToken === undefined || coordinatorToken === token
         ? []
-        : fact('Coordinator has', coordinatorToken)),
+        : fact("Broker's newest token", coordinatorToken)),
       ...fact('Lease left', left),
       ...(lease === undefined ? [] : fact('Lease', `${duration(length)} from each renewal`)),
     )
@@ -139,12 +139,12 @@ export class RolePage {
       return
     }
     const { startedAt, problem, terms } = history
-    const seen = `what was seen since the console began, ${clock(startedAt)}`
+    const seen = `the terms that the console has seen since ${clock(startedAt)}`
     setText(
       note,
       problem === undefined
-        ? `What the log still holds, from which old records are cleaned away, and ${seen}.`
-        : `Only ${seen}; the log could not be read: ${problem}.`,
+        ? `Shows ${seen}, and earlier ones that compaction has not removed yet.`
+        : `Shows only ${seen}, because the coordination topic could not be read: ${problem}.`,
     )
     rows.replaceChildren(...terms.slice(0, maxTermsShown).map(termRow))
     strip.replaceChildren(...stripOf(terms.slice(0, maxTermsShown)))
@@ -163,9 +163,9 @@ async function historyOf(role) {
 
 /** @type {Readonly<Record<string, string>>} */
 const authorityWords = {
-  current: 'which the broker takes for the newest',
-  superseded: 'which the broker takes no more',
-  unknown: 'not compared with the broker yet',
+  current: 'which the broker confirms as the newest',
+  superseded: 'which the broker has fenced',
+  unknown: 'not checked with the broker yet',
 }
 
 /** @param {string} name @param {string | Node} value */
@@ -189,7 +189,7 @@ function termRow(term) {
     ['Term', term.termExact ? term.term : `≤ ${term.term}`],
     ['Token', term.token],
     ['From', term.beganExact ? clock(Number(term.beganAt)) : `before ${clock(Number(term.beganAt))}`],
-    ['For', lengthOf(term)],
+    ['Duration', lengthOf(term)],
     ['Ended by', endingWords[term.ending] ?? term.ending],
   ].map(([label = '', text = '']) => {
     const element = cell(label)

@@ -13,8 +13,8 @@ const askAgainMs = 2_000
 /** @type {Readonly<Record<string, string>>} */
 const reasonWords = {
   'no-leader': 'nobody led at the due time',
-  overlap: 'due during the run before',
-  late: 'the leader was held up',
+  overlap: 'the previous run was still going',
+  late: 'the leader was delayed',
 }
 
 let shown = new AbortController()

@@ -7,7 +7,7 @@ export const stateMeanings = {
   vacant: 'nobody holds the role',
   held: 'the lease is live',
   expired: 'the lease expired, and nobody took over yet',
-  unproven: 'the lease was there before the console and has not been renewed since, so its age is not known',
+  unproven: 'the console has not seen a renewal of the lease yet, so it cannot tell whether the holder is alive',
   unreadable: 'the lease cannot be decoded',
   unknown: 'the cluster has not said who holds it',
 }
@@ -15,25 +15,25 @@ export const stateMeanings = {
 /** What each finding says of one role. @type {Readonly<Record<string, string>>} */
 export const findingWords = {
   expired: 'the lease expired and nobody took over',
-  'nobody-leads': 'members wait and nobody leads',
-  superseded: "the broker takes a newer token than the holder's",
+  'nobody-leads': 'standbys are waiting, but there is no leader',
+  superseded: 'the holder is fenced: the broker has issued a newer token',
   unreadable: 'the lease cannot be read',
-  'no-standby': 'nobody stands by',
-  'authority-unknown': "no answer shows whether the holder's token is the newest",
-  'holder-waits': "the holder's name waits as well: it was restarted, or two processes share it",
-  'epoch-near-exhaustion': 'the epoch is near 32767; the next leaders get another producer id',
+  'no-standby': 'there is no standby to take over',
+  'authority-unknown': "the broker has not confirmed that the holder's token is the newest",
+  'holder-waits': "a standby has the holder's member id: the holder was restarted, or two processes share the id",
+  'epoch-near-exhaustion': 'the producer epoch is near its limit of 32767; later leaders get a new producer id',
 }
 
 /** What each finding says as the heading of a list of roles. @type {Readonly<Record<string, string>>} */
 export const findingTitles = {
   expired: 'Lease expired, nobody took over',
-  'nobody-leads': 'Members wait, nobody leads',
-  superseded: 'The broker takes a newer token',
+  'nobody-leads': 'Standbys waiting, but no leader',
+  superseded: 'Holder is fenced',
   unreadable: 'Lease cannot be read',
-  'no-standby': 'Nobody stands by',
-  'authority-unknown': 'Newest token not known',
-  'holder-waits': 'The holder waits as well',
-  'epoch-near-exhaustion': 'Epoch near its end',
+  'no-standby': 'No standby',
+  'authority-unknown': 'Token not confirmed by the broker',
+  'holder-waits': 'Holder and standby share a member id',
+  'epoch-near-exhaustion': 'Producer epoch near its limit',
 }
 
 /** @type {Readonly<Record<string, string>>} */
@@ -66,7 +66,7 @@ export function ago(ms) {
 /** Milliseconds since 1970 as local time, with the day where it is not today. @param {number} ms */
 export function clock(ms) {
   const date = new Date(ms)
-  if (Number.isNaN(date.getTime())) return 'a time that no clock has'
+  if (Number.isNaN(date.getTime())) return 'an invalid time'
   const isToday = date.toDateString() === new Date().toDateString()
   return isToday ? date.toLocaleTimeString() : date.toLocaleString()
 }
