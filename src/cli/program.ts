@@ -290,7 +290,7 @@ export function programOf(
     description: 'Shows the members, or the owner of an entity. Exits with 3 if no live member serves it.',
     operands: {
       '<fleet>': 'the name of the fleet',
-      '[entity]': 'an entity, or /NAME/NUMBER for a shard of a feed() or lead()',
+      '[entity]': 'an entity, or /NAME/NUMBER for one partition of a feed() or lead()',
     },
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
