@@ -89,7 +89,8 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error
 
-    throw new CommandError(exitCodes.unreachable, unanswered(patienceMs), { cause: error })
+    const message = `${unanswered(patienceMs)}. Check that Kafka runs, and the connection settings`
+    throw new CommandError(exitCodes.unreachable, message, { cause: error })
   } finally {
     over.abort()
     unlink()

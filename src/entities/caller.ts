@@ -176,7 +176,8 @@ export class Caller {
   }
 
   #stoppingError(): Error {
-    return coordinationError('CLOSED', `A call to '${this.#fleet}' was not made, because this process is stopping`, {})
+    const message = `A call to '${this.#fleet}' was not made, because this process is stopping; make it from another process, or after the restart`
+    return coordinationError('CLOSED', message, {})
   }
 
   #attempt(call: WaitingCall, now: number, earlier?: Attempt): void {
@@ -344,7 +345,8 @@ export class Caller {
     call.why = `its owner runs older code: ${error.message}`
     if (!needsLookup && !this.#hasWarnedOfDeploy) {
       this.#hasWarnedOfDeploy = true
-      this.#client.services.diagnostics.warn({ fleet: this.#fleet }, `A call waits for a deploy, because ${call.why}`)
+      const message = `A call waits for a deploy, because ${call.why}. It is retried until its deadline; deploy the new code to all members`
+      this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
     }
     this.#pause(call, needsLookup ? 0 : deployPauseMs)
     return true

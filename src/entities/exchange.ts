@@ -146,7 +146,7 @@ export class Exchange {
 
   #breakOff(reason: string): void {
     const why = `the request to '${this.#hop.member}' at ${this.#hop.url.origin} broke off: ${reason}`
-    if (this.isAwaited) this.#target.warn(why)
+    if (this.isAwaited) this.#target.warn(`${why}; if this repeats, check that member and the network to it`)
     this.#endAll({ outcome: 'unknown', why })
   }
 

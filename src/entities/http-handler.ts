@@ -68,7 +68,7 @@ export function callHandler(
     }
     const wait = {
       deadline: runtime.monotonicNow() + requestMs,
-      expire: () => stop(refused(408, 'slow', `The body did not arrive within ${requestMs} ms.`)),
+      expire: () => stop(refused(408, 'slow', `The body did not arrive within ${requestMs} ms; retry the call.`)),
     }
     deadlines.add(wait)
     request.on('data', take).on('end', end).on('close', stop)
@@ -88,13 +88,14 @@ export function callHandler(
 }
 
 function refusalOfHead({ method, headers, readableDidRead }: IncomingMessage): WireResponse | undefined {
-  if (headers.origin !== undefined) return refused(403, 'browser', 'A browser may not call entities.')
+  if (headers.origin !== undefined)
+    return refused(403, 'browser', 'A request with an Origin header is taken for a browser; call from a server.')
   if (method !== 'POST') return refused(405, 'method', 'A call is a POST request.')
   if (headers[signatureHeader] === undefined)
-    return refused(401, 'signature', `The header ${signatureHeader} is missing.`)
+    return refused(401, 'signature', `The header ${signatureHeader} is missing; sign the call with the secret.`)
   const length = headers['content-length']
-  if (length === undefined) return refused(411, 'size', 'The header content-length is missing.')
-  if (Number(length) > maxCallBytes) return refused(413, 'size', `A body may have ${maxCallBytes} bytes.`)
+  if (length === undefined) return refused(411, 'size', 'The header content-length is missing; set it.')
+  if (Number(length) > maxCallBytes) return refused(413, 'size', `Send at most ${maxCallBytes} bytes of body.`)
   return readableDidRead
     ? refused(500, 'parsed', 'Other code has read the body; mount the handler before any body parser.')
     : undefined

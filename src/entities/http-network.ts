@@ -37,7 +37,8 @@ async function listen({ services, closing }: ClientInternals, url: URL, respond:
     throw coordinationError('CONFIG', message, { option: 'address' }, { cause })
   }
   url.port = String((server.address() as AddressInfo).port)
-  server.unref().on('error', (err) => services.diagnostics.alert({ err }, `The listener at ${url.origin} has failed`))
+  const failed = `The listener at ${url.origin} has failed to accept a connection; if this repeats, check the limit of open files, and restart this process`
+  server.unref().on('error', (err) => services.diagnostics.alert({ err }, failed))
   // The client leaves its fleets first, which ends every call with a response.
   const close = (): void => server.close().closeAllConnections()
   if (closing.aborted) close()

@@ -252,7 +252,7 @@ export class Owner {
 
   #open({ entity }: CallRequest): Handle<unknown> | Promise<Handle<unknown>> {
     const entities = this.#participation.parts?.entities
-    if (entities === undefined) throw retriableError('its member is joining, or has left')
+    if (entities === undefined) throw retriableError('its member is joining, or has left; try again')
     return entities.open(entity, noOptions) as Handle<unknown> | Promise<Handle<unknown>>
   }
 

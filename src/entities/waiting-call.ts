@@ -65,7 +65,7 @@ export function errorAtEnd(call: WaitingCall, why: string, cause?: unknown): unk
   const subject = `The call ${method ?? 'forget'} of ${named(call)}`
   const mayStand = cause === undefined && !call.isRead && call.outer?.run.mayBeRepeat === true
   if (!mayHaveEffect(call) && !mayStand) {
-    const error = cause ?? retriableError(`${subject} had no effect, because ${why}`)
+    const error = cause ?? retriableError(`${subject} had no effect, because ${why}. Retry the call`)
     return call.hasCalled ? errorOfOwner(raisedByLibrary(error), true) : error
   }
   const remedy =

@@ -361,7 +361,9 @@ export class Participation<State> {
       (log && problemOfReading(log, leaseMs)) ??
       workloads.find((workload) => workload.problem !== undefined)?.problem ??
       orphansIn(log) ??
-      (unservedMs > workTimeoutMs(leaseMs) ? 'A dead member owns entities, and no member has taken over' : undefined) ??
+      (unservedMs > workTimeoutMs(leaseMs)
+        ? 'A dead member owns entities, and no member has taken over; start a member, or see in the logs of the live ones why its eviction fails'
+        : undefined) ??
       (this.#leaving === undefined ? log && (problemOfCapacity(log) ?? problemOfPartitions(log.view)) : undefined) ??
       member?.failingSends ??
       (this.callAccess && this.timeError?.message) ??

@@ -118,7 +118,7 @@ export class Journal {
   async #persist<T>(step: () => Promise<T>): Promise<T> {
     const { runtime, diagnostics } = this.#services
     const { role } = this.#term
-    const message = `The job '${role}' is delayed, because its runs cannot be recorded in the notes topic; trying again`
+    const message = `The job '${role}' is delayed, because its runs cannot be recorded in the notes topic; trying again. If this lasts, run mandate doctor`
     const check = (error: unknown, attempt: number): void => {
       if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
       if (attempt === 0) diagnostics.alert({ role, err: error }, message)

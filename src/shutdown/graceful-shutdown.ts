@@ -101,14 +101,12 @@ async function shutDown(
     if (cutWork === undefined)
       diagnostics.alert(
         {},
-        'Kafka did not respond during the shutdown, so the last writes of this process may be missing',
+        'Kafka did not respond during the shutdown, so the last writes of this process may be missing; check the brokers, or raise timeoutMs of gracefulShutdown',
       )
   }
   if (cutWork !== undefined) {
-    diagnostics.alert(
-      {},
-      `The shutdown cut off ${cutWork}; stop such work when its signal aborts, or give it more time: see docs/reference/shutdown.md#work-during-a-shutdown`,
-    )
+    const message = `The shutdown cut off ${cutWork}; stop such work when its signal aborts, or give it more time: see docs/reference/shutdown.md#work-during-a-shutdown`
+    diagnostics.alert({}, message)
   }
 
   const failure = cleanup && (await failureOf(runtime, cleanup, msUntil(1)))
@@ -124,7 +122,10 @@ async function failureOf(
   try {
     const ended = Promise.resolve(cleanup()).then(() => true)
     if (await waitAtMost(runtime, timeoutMs, ended)) return undefined
-    return { what: `did not end in the ${Math.round(timeoutMs)} ms that were left of timeoutMs`, fields: {} }
+    return {
+      what: `did not end in the ${Math.round(timeoutMs)} ms that were left of timeoutMs; raise that`,
+      fields: {},
+    }
   } catch (error) {
     return { what: 'failed', fields: { err: error } }
   }

@@ -127,7 +127,7 @@ class FakeEntityHandle<State> extends Handle<State> {
   }
 
   moveAway(): void {
-    this.askToStop(coordinationError('CLOSED', `The entity '${this.name}' moves to another member`, {}))
+    this.askToStop(coordinationError('CLOSED', `The entity '${this.name}' moves to another member; stop its work`, {}))
   }
 
   lose(why: LossCode | CoordinationError = 'LEASE_EXPIRED'): void {

@@ -36,7 +36,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const metadata = await survey.metadata([topic, transactionLog, fleets, notes], within(0.9))
   if (metadata.kind !== 'answered') {
     if (metadata.kind === 'forbidden') throw unauthorized(metadata)
-    throw retriableError(`Cannot fetch metadata from any broker: ${metadata.reason}`)
+    throw retriableError(`Cannot fetch metadata from any broker: ${metadata.reason}; check the brokers' addresses`)
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)

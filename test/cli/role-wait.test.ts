@@ -56,8 +56,8 @@ function loseCoordinators(): () => void {
 }
 
 test.each([
-  [0, 'The role "orders" is not free: pod-1 holds it'],
-  [12_000, 'The role "orders" was not free in time: pod-1 holds it'],
+  [0, 'The role "orders" is not free: pod-1 holds it; try again later, or raise --wait-ms'],
+  [12_000, 'The role "orders" was not free in time: pod-1 holds it; try again later, or raise --wait-ms'],
 ])('a role that another member holds is not free: --wait-ms %i ends with 4', async (waitMs, message) => {
   await clock.settle(clientOf('pod-1').acquire(role))
   expect(await refused(wait(waitMs))).toEqual([4, message])

@@ -155,14 +155,13 @@ function refusalOf({ role, waitMs }: RoleWait, obstacle: WaitReason): CommandErr
   switch (obstacle.kind) {
     case 'held': {
       const refusal = waitMs === 0 ? 'is not free' : 'was not free in time'
-      return new CommandError(exitCodes.timedOut, `The ${name} ${refusal}: ${obstacle.holder} holds it`)
+      const message = `The ${name} ${refusal}: ${obstacle.holder} holds it; try again later, or raise --wait-ms`
+      return new CommandError(exitCodes.timedOut, message)
     }
     case 'free': {
       const problem = obstacle.problem ?? 'it was still waiting for its turn; raise --wait-ms'
-      return new CommandError(
-        exitCodes.unreachable,
-        `Nobody holds the ${name}, but this member could not take it in time: ${problem}`,
-      )
+      const message = `Nobody holds the ${name}, but this member could not take it in time: ${problem}`
+      return new CommandError(exitCodes.unreachable, message)
     }
     case 'unknown':
       return new CommandError(exitCodes.unreachable, `Cannot tell whether the ${name} is free: ${obstacle.problem}`)

@@ -184,7 +184,7 @@ function fromEnvironment(environment: Environment, files: Files): SourcedSetting
     // An empty variable is how shells and manifests leave one out.
     if (value === '' || settings.has(setting)) continue
     const text = isFile ? withoutLineEnd(decodeText(readFileOf(files, value, variable))) : value
-    if (text === '') throw usageError(`${variable} names an empty file`)
+    if (text === '') throw usageError(`${variable} names an empty file; check the path`)
     checkAlone(variable, text, variable)
     settings.set(setting, { value: text, source: variable })
   }

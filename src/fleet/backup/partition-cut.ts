@@ -51,7 +51,7 @@ export class PartitionCut {
       caughtUp: () => undefined,
       topicChanged: () => undefined,
       undecodable: (offset, reason) => {
-        cut.#undecodable = `The batch at offset ${offset} of ${follower.topic}-${partition} cannot be read: ${reason}`
+        cut.#undecodable = `The batch at offset ${offset} of ${follower.topic}-${partition} cannot be read: ${reason}. A backup would lack its records; find out which producer wrote it`
       },
     })
     try {

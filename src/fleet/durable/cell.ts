@@ -198,7 +198,7 @@ export class Cell implements WritesOwner {
       await onReplay()
     } catch (error) {
       const { names } = this.storage
-      const message = `onReplay of an update of ${named(names)} has thrown: ${thrownText(error)}`
+      const message = `onReplay of an update of ${named(names)} has thrown: ${thrownText(error)}. The update has still taken effect; fix onReplay`
       this.#context.warn({ ...names, err: error }, message)
     }
   }

@@ -533,7 +533,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
       this.#hasFailed = !this.isEnding
       this.#ending ??= { why: '`start` has failed' }
       if (this.#hasFailed && this.#waiters !== undefined) this.#rejectWaiters(error)
-      else this.#warn(error, '`start` failed, so the entity is released')
+      else this.#warn(error, '`start` failed, so the entity is released; its next use calls `start` again')
     }
     if (this.#started !== undefined) this.#last = { memberId: membership.member, isClean: false }
     if (this.#ending === undefined) this.#enter('serving')

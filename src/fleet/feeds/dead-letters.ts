@@ -57,7 +57,7 @@ export class DeadLetters {
   noteWritten({ record: { topic, partition, offset }, error }: BadRecord): void {
     this.#measure(1)
     if (!Number.isInteger(Math.log2(++this.#count))) return
-    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${failureText(storedFailureOf(error))}`
+    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${failureText(storedFailureOf(error))}. The feed continues; fix the cause, and send that record again`
     this.#diagnostics.alert({ fleet: this.#feed.fleet, err: error }, message)
   }
 

@@ -484,7 +484,7 @@ export function decommissionedError(fleet: FleetName, member: MemberId): Coordin
 }
 
 export function leftError(fleet: FleetName): CoordinationError {
-  return coordinationError('CLOSED', `This process has left the fleet '${fleet}'`, {})
+  return coordinationError('CLOSED', `This process has left the fleet '${fleet}'; stop using it`, {})
 }
 
 /** Whether the member's lease is still valid after a term of its role has ended with this error. */

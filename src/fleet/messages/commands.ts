@@ -141,7 +141,7 @@ async function replaceState(
     return outcome
   } catch (error) {
     if (isCoordinationError(error, 'COMMIT_UNKNOWN'))
-      diagnostics.alert(names, `${subject} may be replaced, as an operator has asked`)
+      diagnostics.alert(names, `${subject} may be replaced, as an operator has asked; read it to find out`)
     if (!isCoordinationError(error, 'SCHEMA') && !isOfRecords(error, store.topic)) throw error
     diagnostics.alert({ ...names, err: error }, `${subject} was not replaced: ${thrownMessage(error)}`)
     return 'refused'

@@ -55,7 +55,7 @@ export async function ownersOverTime(
   const { problem, refusal } = await scanPartition(services.cluster, log, take, deadline, services.firstReads)
   if (refusal !== undefined) throw refusal
   if (problem === undefined) return owners
-  const message = `The history of '${entity}' was not read to its end: ${problem}`
+  const message = `The history of '${entity}' was not read to its end: ${problem}; try again, and check the brokers if this lasts`
   throw retriableError(message)
 }
 

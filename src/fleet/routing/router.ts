@@ -209,10 +209,11 @@ export class Router {
     if (this.#warnedOf.has(member)) return
     this.#warnedOf.add(member)
     const { fleet } = this.#source
+    const check = 'if this lasts, check that the member runs, and that this host reaches its address'
     // A stack would make an ordinary failover look like a failed call.
     if (isRetried)
-      diagnostics.warn({ fleet, member }, `${refusalText(refusal)}. Calls wait for it, or for its successor`)
-    else diagnostics.warn({ fleet, member, err: error }, refusalText(refusal))
+      diagnostics.warn({ fleet, member }, `${refusalText(refusal)}. Calls wait for it, or for its successor; ${check}`)
+    else diagnostics.warn({ fleet, member, err: error }, `${refusalText(refusal)}; ${check}`)
   }
 
   async #findLog(signal: AbortSignal | undefined): Promise<FleetLog | Unserved> {

@@ -59,7 +59,7 @@ export class Worker {
 
   /** Aborts `shard.signal` and ends the `shard.read` loops. `shard.send` keeps working until `work` has returned. */
   stop(): void {
-    const message = `The ${this.#noun} '${this.#term.ownership.name}' moves away from this process`
+    const message = `The ${this.#noun} '${this.#term.ownership.name}' moves away from this process; stop its work, which its next owner continues`
     this.#moving.abort(coordinationError('CLOSED', message, {}))
   }
 

@@ -37,7 +37,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
     )
     if (refusal !== undefined) throw refusal
     if (problem === undefined) return history.terms()
-    const message = `The history of role '${role}' was not read to its end: ${problem}`
+    const message = `The history of role '${role}' was not read to its end: ${problem}; try again, and check the brokers if this lasts`
     throw retriableError(message)
   } catch (error) {
     if (deadline.signal?.aborted) throw deadline.signal.reason

@@ -61,11 +61,11 @@ async function answerTo(frame: Buffer, site: ConversationSite): Promise<Buffer |
   const start = readStart(frame)
   const { apiKey, version } = start
   const api = apis.get(apiKey)
-  if (api === undefined) throw new NoAnswer('close', `API ${apiKey} version ${version} is not served`)
+  if (api === undefined) throw new NoAnswer('close', `API ${apiKey} version ${version} is not served; use Kafka`)
   if (version < api.minVersion || version > api.maxVersion) {
     if (apiKey === apiVersionsKey) return unknownApiVersions(start)
     const served = `${api.minVersion} to ${api.maxVersion}`
-    throw new NoAnswer('close', `${api.name} ${version} is not served, only versions ${served}`)
+    throw new NoAnswer('close', `${api.name} ${version} is not served, only versions ${served}; use Kafka`)
   }
   const { clientId, fields } = readBody(start, api)
   const ask = async <A extends ServedName>(request: ServedRequest<A>): Promise<ServedResponse<A>> => {

@@ -6,6 +6,7 @@
  */
 import { MalformedError } from '../../kafka/wire/bytes/reader.js'
 
+const check = 'check that only Kafka clients connect to this port'
 const sizeLength = 4
 /** The first three bytes that a TLS client sends. Read as a size they are above the limit; the error should name the cause. */
 const tlsHandshake = 0x160301
@@ -51,7 +52,7 @@ export class FrameSplitter {
     const size = this.#buffer.readInt32BE(this.#start)
     if (size >>> 8 === tlsHandshake) throw new MalformedError('a TLS handshake; turn ssl off for a dev broker')
     if (size < 0 || size > this.#largestFrameBytes) {
-      throw new MalformedError(`a request of ${size} bytes; at most ${this.#largestFrameBytes} are taken`)
+      throw new MalformedError(`a request of ${size} bytes; at most ${this.#largestFrameBytes} are taken; ${check}`)
     }
     if (length < sizeLength + size) return undefined
     const from = this.#start + sizeLength

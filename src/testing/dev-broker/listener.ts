@@ -50,7 +50,7 @@ export class Listener {
       server.once('close', resolve)
       server.listen({ port, host: loopback, exclusive: true }, () => {
         server.off('error', reject)
-        server.on('error', (error) => this.#warn(`the listener failed: ${error.message}`))
+        server.on('error', (error) => this.#warn(`the listener failed: ${error.message}; restart the dev broker`))
         resolve()
       })
     })

@@ -63,7 +63,7 @@ export async function checkSet(set: string, vectors: readonly NamedVector[]): Pr
   for (const { list, name, vector } of vectors) {
     try {
       const check = checksOfSets[set]?.[list]
-      if (check === undefined) throw new Error('this release of mandate does not know this kind of vector')
+      if (check === undefined) throw new Error('this release of mandate does not know this kind of vector; upgrade it')
       if ((await check(vector as never)) === 'improved') improved += 1
     } catch (error) {
       faults.push(`${set}/${name}: ${thrownMessage(error)}`)
