@@ -280,6 +280,12 @@ export function retriableError(message: string, cause?: unknown): CoordinationEr
   return coordinationError('TRANSPORT', message, { retriable: true }, { cause })
 }
 
+/** The text of a failed request to Kafka, ending with what to do. A text that already says so is not changed. */
+export function withBrokerAdvice(message: string): string {
+  const advice = 'try again, and if it persists, check that the brokers are up and reachable'
+  return /try again|; check /i.test(message) ? message : `${message}; ${advice}`
+}
+
 export function overloadError(message: string): CoordinationErrorOf<'TRANSPORT'> {
   return coordinationError('TRANSPORT', message, { retriable: true, overloaded: true })
 }

@@ -37,7 +37,7 @@ export async function* passOver(
     feed.chase = new HoleChase(Number.POSITIVE_INFINITY)
   }
   loop.onJump = (text, { kind }) => {
-    if (kind === 'replaced') loop.end(retriableError(`Topic '${topic}' cannot be read to its end: ${text}`))
+    if (kind === 'replaced') loop.end(retriableError(`Topic '${topic}' cannot be read to its end: ${text}; try again`))
   }
   try {
     await limit(loop.open())

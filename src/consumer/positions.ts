@@ -73,7 +73,10 @@ export async function notesTopicForPositions(services: Services, role: string): 
     const deadline = cluster.deadline(3)
     await ensureTopic(cluster, spec, deadline)
     const asked = await new Survey(cluster).metadata([spec.topic], deadline)
-    if (asked.kind !== 'answered') throw retriableError(asked.reason)
+    if (asked.kind !== 'answered')
+      throw retriableError(
+        `Topic '${spec.topic}' could not be looked up: ${asked.reason}; check the brokers, and try again`,
+      )
     const needed = (1 << operations.read) | (1 << operations.write)
     if (((asked.value.topics[0]?.authorizedOperations ?? needed) & needed) === needed) return spec.topic
     const attempted = { operation: 'Write', resource: `topic '${spec.topic}'` }

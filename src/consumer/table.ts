@@ -67,7 +67,7 @@ async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly Part
     feed.chase = new HoleChase()
   }
   loop.onJump = (text, { kind }) => {
-    if (kind === 'replaced') loop.end(retriableError(`The table cannot be read: ${text}`))
+    if (kind === 'replaced') loop.end(retriableError(`The table cannot be read: ${text}; try again`))
   }
   // A tombstone must hide the value of its key in another partition, where the key lay before partitions were added.
   const keepsDeleted = plan.partitions?.length !== 1

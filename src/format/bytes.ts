@@ -92,11 +92,19 @@ export function formatError(
   why: string,
 ): CoordinationErrorOf<'FORMAT'> {
   const part = `${reader.thing}.${field}`
-  return coordinationError(
-    'FORMAT',
-    `${part} at byte ${offset} of ${reader.bytes.length}: ${why}; the record is skipped. Find out which producer wrote it`,
-    { part, offset },
-  )
+  const message = `${part} at byte ${offset} of ${reader.bytes.length}: ${why}; ${adviceFor(reader.thing, field)}`
+  return coordinationError('FORMAT', message, { part, offset })
+}
+
+/** Ends the reason of a `foreign-record` event. */
+export const foreignAdvice = 'the record is ignored. If more follow, find the program that writes them, and stop it'
+
+/** Calls and responses travel over HTTP. All other things are parts of records. */
+function adviceFor(thing: string, field: string): string {
+  if (thing !== 'call' && thing !== 'response')
+    return 'the record is skipped. Find out which producer wrote it: if a newer mandate did, upgrade; otherwise stop it'
+  if (field === 'input') return 'the call did not run. Pass a flatter input'
+  return `the ${thing} is refused. Check that caller and owner both run mandate, and that no proxy changes the body`
 }
 
 function advance(reader: ByteReader, field: string, size: number): number {

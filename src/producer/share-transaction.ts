@@ -58,11 +58,8 @@ async function askEach<T>(
 export function checkPartitions({ topic, partitionsNamed }: PreparedSend, partitionCount: number): void {
   if (partitionsNamed <= partitionCount) return
   const partition = partitionsNamed - 1
-  throw coordinationError(
-    'REFUSED',
-    `Topic '${topic}' has ${partitionCount} partitions, there is no partition ${partition}`,
-    { topic, partition, kafkaCode: 3 },
-  )
+  const message = `Topic '${topic}' has ${partitionCount} partitions, there is no partition ${partition}; partitions are numbered from 0`
+  throw coordinationError('REFUSED', message, { topic, partition, kafkaCode: 3 })
 }
 
 function allSends({ sends, own }: Call): readonly PreparedSend[] {

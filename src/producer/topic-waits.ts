@@ -3,7 +3,7 @@
  *
  * A missing topic is believed only after `metadataLagMs`, which can be longer than a lease.
  */
-import { isCoordinationError, retriableError } from '../base/errors.js'
+import { isCoordinationError, retriableError, withBrokerAdvice } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { sleep } from '../base/runtime.js'
 import { notesTopic } from '../format/notes/topic.js'
@@ -26,7 +26,7 @@ export class TopicWait extends Error {
   failure: { readonly error: unknown } | undefined
 
   constructor(topic: string, found: Promise<unknown>) {
-    super(`Topic '${topic}' was not found in time`)
+    super(`Timed out fetching the metadata of topic '${topic}'`)
     this.ended = found
       .catch((error: unknown) => {
         this.failure = { error }
@@ -142,7 +142,7 @@ export class TopicWaits implements TopicFacts {
       if (!(wait instanceof TopicWait)) throw wait
       await withinTime(runtime, wait.ended, { expiresAt: until }).catch(() => {
         const isAbsent = topic !== this.#notesTopic && metadata.latestLookup(topic)?.found === 'absent'
-        throw isAbsent ? missingTopicError(topic) : retriableError(wait.message)
+        throw isAbsent ? missingTopicError(topic) : retriableError(withBrokerAdvice(wait.message))
       })
       if (wait.failure !== undefined) throw wait.failure.error
       return await this.#askWithin(topic, until, ask)

@@ -4,7 +4,7 @@
  * A commit is reported only when the broker has answered it (I2), and an answer that was lost ends the term (I9). One transaction at a time:
  * the producer's lane sees to it.
  */
-import { coordinationError, isPermanent } from '../base/errors.js'
+import { coordinationError, isPermanent, withBrokerAdvice } from '../base/errors.js'
 import { stateTopicPrefix } from '../format/fleet/state.js'
 import { fleetTopic } from '../format/fleet/topic.js'
 import { notesPlace, notesTopic } from '../format/notes/topic.js'
@@ -128,12 +128,10 @@ export class Transactions {
     if (this.#state.ended !== undefined) return this.#state.ended
     if (isPermanent(error.cause)) return error.cause
     const { role } = this.#won
-    return coordinationError(
-      'TRANSACTION_ABORTED',
-      `A transaction of '${role}' was aborted: ${error.message}${this.#advice.get(error) ?? ''}`,
-      { role },
-      { cause: this.#wedge.error ?? error.cause ?? error },
-    )
+    const advice = this.#advice.get(error)
+    const message = `A transaction of '${role}' was aborted: ${advice === undefined ? withBrokerAdvice(error.message) : error.message + advice}`
+    const cause = this.#wedge.error ?? error.cause ?? error
+    return coordinationError('TRANSACTION_ABORTED', message, { role }, { cause })
   }
 
   async #runOnce<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {

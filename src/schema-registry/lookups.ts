@@ -62,7 +62,7 @@ export async function lookUpSchema(
     return { schema, rules: rulesOf(name, answer, [answer.schema, ...references.map(({ text }) => text)], warn) }
   } catch (cause) {
     if (isCoordinationError(cause)) throw cause
-    const message = `${name} cannot be compiled (${thrownText(cause)}); for Avro and JSON Schema, see the options avro and json`
+    const message = `${name} cannot be compiled (${thrownText(cause)}); correct the schema in the registry. If it is valid Avro or JSON Schema, pass what it needs in the option avro or json`
     throw coordinationError('UNSUPPORTED', message, { wanted: 'a schema that compiles' }, { cause })
   }
 }

@@ -32,7 +32,8 @@ export async function requestSchema(
 ): Promise<SchemaAnswer> {
   const { runtime, timeoutMs } = settings
   const over = new AbortController()
-  let failure = registryError(url, `did not answer within timeoutMs (${timeoutMs} ms)`)
+  const silence = `did not answer within timeoutMs (${timeoutMs} ms); check that it is up, or raise timeoutMs`
+  let failure = registryError(url, silence)
   const check = (error: unknown): void => {
     if (isCoordinationError(error, 'CONFIG')) throw error
     if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
@@ -91,7 +92,8 @@ function fieldsOf(body: Buffer): Readonly<Record<string, unknown>> {
 }
 
 function unreachableError(url: string, cause: unknown): CoordinationError {
-  return registryError(url, `could not be reached: ${thrownText(cause)}`, undefined, cause)
+  const problem = `could not be reached: ${thrownText(cause)}; check that it is up, and the option url`
+  return registryError(url, problem, undefined, cause)
 }
 
 function registryError(url: string, problem: string, status?: number, cause?: unknown): CoordinationError {

@@ -27,6 +27,7 @@ export interface Framed {
 
 const headerBytes = 5
 const guidHeaderBytes = 17
+const fixProducer = 'Check that its producer uses this registry and its format; skip the record if it is corrupt'
 
 /** @throws `SCHEMA` */
 export function encodeValue(subject: string, schema: Schema, value: unknown, refusesUnknownFields = false): Buffer {
@@ -51,7 +52,7 @@ export function unframe(given: Uint8Array, source: RecordSource | undefined): Fr
   const values = source?.headers?.[name]
   const header: unknown = Array.isArray(values) ? values.at(-1) : values
   const refusal = (problem: string): CoordinationError =>
-    coordinationError('SCHEMA', `${recordName(source)} ${problem}`, sourceDetails(source))
+    coordinationError('SCHEMA', `${recordName(source)} ${problem}. ${fixProducer}`, sourceDetails(source))
   if (ArrayBuffer.isView(header)) {
     const schemaId = idAtStart(bufferOf(header)) ?? guidOf(bufferOf(header))
     if (schemaId === undefined) throw refusal(`has no schema id in its header ${name}`)
@@ -106,10 +107,11 @@ function sourceDetails(source: RecordSource | undefined): ErrorDetails['SCHEMA']
 }
 
 function schemaError(problem: string, details: ErrorDetails['SCHEMA'], cause: unknown): CoordinationError {
-  const message = `${problem}: ${thrownMessage(cause)}`
+  const fault = `${problem}: ${thrownMessage(cause)}`
+  const message = details.subject === undefined ? `${fault}. ${fixProducer}` : fault
   if (!(cause instanceof Misfit)) return coordinationError('SCHEMA', message, details, { cause })
   const { path, incompatible } = cause
   if (!incompatible) return coordinationError('SCHEMA', message, { ...details, path })
   const advice = 'The record is valid: fix the schema or type that reads it, and do not skip the record'
-  return coordinationError('SCHEMA', `${message}. ${advice}`, { ...details, path, incompatible })
+  return coordinationError('SCHEMA', `${fault}. ${advice}`, { ...details, path, incompatible })
 }

@@ -20,7 +20,7 @@ import {
   type RoleState,
   withKnownReceipts,
 } from '../election/role-state.js'
-import { isSameBytes } from '../format/bytes.js'
+import { foreignAdvice, isSameBytes } from '../format/bytes.js'
 import { encodeKey } from '../format/key.js'
 import type { Role } from '../format/names.js'
 import { rolePartition } from '../format/partition.js'
@@ -393,7 +393,7 @@ export class CoordinationLog {
       ...(role === undefined ? {} : { role }),
       partition,
       offset: offset.toString(),
-      reason,
+      reason: kind === 'foreign-record' ? `${reason}; ${foreignAdvice}` : reason,
     })
   }
 

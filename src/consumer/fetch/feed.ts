@@ -257,13 +257,9 @@ export class Feed {
   #unreadableError(cause: unknown, behind: bigint): Error {
     const batch = `The batch at offset ${this.#position.offset} of ${nameOf(this.source)}`
     const message = `${batch} cannot be read: ${thrownMessage(cause)}`
-    return isCoordinationError(cause, 'UNSUPPORTED')
-      ? coordinationError('UNSUPPORTED', message, { wanted: cause.wanted }, { cause: cause.cause })
-      : coordinationError(
-          'FORMAT',
-          `${message}; the next batch begins at ${behind}`,
-          { part: 'record batch', offset: 0 },
-          { cause },
-        )
+    if (isCoordinationError(cause, 'UNSUPPORTED'))
+      return coordinationError('UNSUPPORTED', message, { wanted: cause.wanted }, { cause: cause.cause })
+    const advised = `${message}; the next batch begins at ${behind}. Fix the producer that wrote it. To skip its records, read on from that offset`
+    return coordinationError('FORMAT', advised, { part: 'record batch', offset: 0 }, { cause })
   }
 }

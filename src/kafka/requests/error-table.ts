@@ -299,28 +299,19 @@ export function isTopicForbidden(code: number): boolean {
 export function refusalError(api: ApiName, code: number, attempted: Attempted): CoordinationError {
   const answer = `${api} answered ${kafkaErrorName(code)}`
   if (authorizationCodes.has(code)) {
-    return coordinationError(
-      'UNAUTHORIZED',
-      `${attempted.operation} on ${attempted.resource} is not allowed: ${answer}; grant that permission (ACL) to this client's principal`,
-      { ...attempted, kafkaCode: code },
-    )
+    const message = `${attempted.operation} on ${attempted.resource} is not allowed: ${answer}; grant that permission (ACL) to this client's principal`
+    return coordinationError('UNAUTHORIZED', message, { ...attempted, kafkaCode: code })
   }
   if (code === 35) {
-    return coordinationError('UNSUPPORTED', `The broker does not support what ${attempted.resource} needs: ${answer}`, {
-      wanted: `${api} for ${attempted.resource}`,
-    })
+    const message = `The broker does not support what ${attempted.resource} needs: ${answer}; upgrade the broker`
+    return coordinationError('UNSUPPORTED', message, { wanted: `${api} for ${attempted.resource}` })
   }
   if (code === 50) {
-    return coordinationError(
-      'CONFIG',
-      `transactionTimeoutMs of ${attempted.resource} is above the broker's transaction.max.timeout.ms: ${answer}; lower transactionTimeoutMs or leaseMs`,
-      { option: 'transactionTimeoutMs' },
-    )
+    const message = `transactionTimeoutMs of ${attempted.resource} is above the broker's transaction.max.timeout.ms: ${answer}; lower transactionTimeoutMs or leaseMs`
+    return coordinationError('CONFIG', message, { option: 'transactionTimeoutMs' })
   }
-  return coordinationError('TRANSPORT', `${attempted.operation} on ${attempted.resource} failed: ${answer}`, {
-    retriable: false,
-    kafkaCode: code,
-  })
+  const message = `${attempted.operation} on ${attempted.resource} failed: ${answer}; check the broker's log and settings for why it refuses that, because a retry is unlikely to help`
+  return coordinationError('TRANSPORT', message, { retriable: false, kafkaCode: code })
 }
 
 /** COORDINATOR_LOAD_IN_PROGRESS. A healthy broker also answers so to the first mint after its start, while it fetches producer ids. */

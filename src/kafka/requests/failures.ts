@@ -4,7 +4,13 @@
  * A cluster or network failure is retried or reported as `TRANSPORT`. A fault of this library is neither: it is thrown
  * as it is.
  */
-import { type CoordinationError, coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
+import {
+  type CoordinationError,
+  coordinationError,
+  isCoordinationError,
+  thrownMessage,
+  withBrokerAdvice,
+} from '../../base/errors.js'
 import type { ApiName } from './api-table.js'
 import { RequestFailure } from './connection.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
@@ -89,12 +95,7 @@ export function unauthorizedError(api: ApiName, errorCode: number, attempted: At
 export function transportError(cause: unknown): unknown {
   if (isCoordinationError(cause) || !isOperatingFailure(cause)) return cause
   if (cause instanceof Unanswered && isCoordinationError(cause.cause)) return cause.cause
-  const message = thrownMessage(cause)
   const kafkaCode = cause instanceof Unanswered ? cause.lastErrorCode : undefined
-  return coordinationError(
-    'TRANSPORT',
-    message,
-    kafkaCode === undefined ? { retriable: true } : { retriable: true, kafkaCode },
-    { cause },
-  )
+  const details = kafkaCode === undefined ? { retriable: true } : { retriable: true, kafkaCode }
+  return coordinationError('TRANSPORT', withBrokerAdvice(thrownMessage(cause)), details, { cause })
 }

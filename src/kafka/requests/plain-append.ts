@@ -1,5 +1,5 @@
 /** Appends records outside a transaction. A lost answer may double them. */
-import { coordinationError, retriableError } from '../../base/errors.js'
+import { coordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
 import { produceUntilAnswered } from './produce.js'
@@ -22,10 +22,10 @@ export async function appendPlain(
     if (outcome.kind === 'appended') return outcome.baseOffset
     if (outcome.kind === 'permanent') throw outcome.error
     if (outcome.kind === 'unanswered') {
-      throw retriableError(outcome.message, outcome.cause)
+      throw retriableError(withBrokerAdvice(outcome.message), outcome.cause)
     }
     if (outcome.kind !== 'refused') throw new Error(`a plain batch was answered '${outcome.kind}'`)
-    const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}`
+    const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}; check the topic's settings`
     throw coordinationError('TOPIC', message, { topic })
   })
 }

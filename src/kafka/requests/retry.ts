@@ -4,7 +4,7 @@
  * Produce and the requests to a coordinator have loops of their own, because they must know whether an answer was lost (I9).
  */
 
-import { retriableError } from '../../base/errors.js'
+import { retriableError, withBrokerAdvice } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import { type Deadline, isPast, pause } from './deadline.js'
 import type { Attempted } from './error-table.js'
@@ -54,7 +54,7 @@ export function retryRequest<T>(
 ): Promise<T> {
   const late = (cause: unknown): Error => {
     const message = `${attempted.operation} on ${attempted.resource} failed: ${(cause as Error).message}`
-    return retriableError(message, cause)
+    return retriableError(withBrokerAdvice(message), cause)
   }
   if (deadline.signal?.aborted) return Promise.reject(deadline.signal.reason)
   return retry(runtime, deadline, { check: (error) => checkRetriable(error, attempted), late }, step)

@@ -326,7 +326,7 @@ export class Channel {
     try {
       this.#throttle(exchange.succeed(version, payload), exchange.api.name)
     } catch (error) {
-      const message = `the response to ${exchange.label} cannot be decoded: ${thrownMessage(error)}`
+      const message = `the response to ${exchange.label} cannot be decoded: ${thrownMessage(error)}; check the broker's log for corrupt data, and any proxy in front of the broker`
       this.reset('closed', `the client closed the connection, because ${message}`, error)
       this.#fail(exchange, 'malformed', message, error)
       return

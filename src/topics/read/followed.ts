@@ -1,5 +1,5 @@
 /** What the follower knows of one partition, and the rules that decide how far the partition has been read. */
-import { type CoordinationError, retriableError } from '../../base/errors.js'
+import { type CoordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Instant } from '../../base/runtime.js'
 import type { Waiting } from '../../kafka/requests/deadline.js'
@@ -171,5 +171,5 @@ export function unreachedError(
     end === undefined
       ? `Timed out fetching the end offset of ${name}${why}`
       : `Timed out reading ${name} to its end offset ${end.end} (position ${position ?? 'unknown'})${why}`
-  return retriableError(message)
+  return retriableError(withBrokerAdvice(message))
 }

@@ -237,7 +237,7 @@ export class Follower {
   }
 
   #droppedError(partition: number): CoordinationError {
-    return retriableError(`${this.topic}-${partition} is not followed`)
+    return retriableError(`${this.topic}-${partition} is not followed by this client at the moment; try again`)
   }
 
   #stop(error: CoordinationError): readonly Followed[] {

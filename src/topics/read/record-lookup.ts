@@ -5,7 +5,7 @@
  * partitions of one broker share their requests. The offsets are divided among lanes, each with a Fetch in flight.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
-import { coordinationError, retriableError } from '../../base/errors.js'
+import { coordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
 import type { ApiRequest, ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import { atLeader, checkCode, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
@@ -113,7 +113,7 @@ export class RecordLookup {
     const now = this.#cluster.runtime.monotonicNow()
     let late: Error | undefined
     while ((pass.at(-1)?.expiresAt ?? now) < now) {
-      late ??= retriableError(`Timed out reading ${nameOf(lookups)}`)
+      late ??= retriableError(withBrokerAdvice(`Timed out reading ${nameOf(lookups)}`))
       pass.pop()?.reject(late)
     }
     return pass.length
@@ -194,7 +194,7 @@ function settle(lookups: Lookups, asked: number, batches: readonly FetchedBatch[
       const { offset, resolve, reject } = next
       const record = records.find((candidate) => candidate.offset === offset)
       if (undecodable !== undefined && offset >= baseOffset) {
-        const message = `The batch at offset ${baseOffset} of ${nameOf(lookups)} cannot be read: ${undecodable}`
+        const message = `The batch at offset ${baseOffset} of ${nameOf(lookups)} cannot be read: ${undecodable}; check which producer wrote it, and the topic's compression.type`
         reject(coordinationError('TOPIC', message, { topic: lookups.topic }))
       } else if (record === undefined) resolve(undefined)
       else

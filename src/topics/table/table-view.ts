@@ -9,6 +9,7 @@
 import type { CoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
+import { foreignAdvice } from '../../format/bytes.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { EndReached, PartitionReader } from '../read/followed.js'
@@ -187,7 +188,8 @@ export class TableView<View, Key> {
     }
   }
 
-  #report(kind: 'unreadable' | 'foreign', offset: bigint, reason: string): void {
+  #report(kind: 'unreadable' | 'foreign', offset: bigint, why: string): void {
+    const reason = kind === 'foreign' ? `${why}; ${foreignAdvice}` : why
     this.#place.diagnostics.emit(`${kind}-record`, { ...this.#fields, offset: offset.toString(), reason })
   }
 }

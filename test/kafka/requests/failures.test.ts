@@ -15,6 +15,17 @@ describe('transportError', () => {
     expect(transportError(failure)).toMatchObject({ code: 'TRANSPORT', retriable: true, cause: failure })
   })
 
+  test.each([
+    [
+      'a-0 has no leader',
+      'a-0 has no leader; try again, and if it persists, check that the brokers are up and reachable',
+    ],
+    ['the id is busy; try again', 'the id is busy; try again'],
+    ['no Kafka response; check the port', 'no Kafka response; check the port'],
+  ])('says once what to do about "%s"', (text, message) => {
+    expect(transportError(new LookupFailure(text, undefined))).toMatchObject({ message })
+  })
+
   test('leaves an error of ours as it is', () => {
     const error = coordinationError('CLOSED', 'closed', {})
     expect(transportError(error)).toBe(error)

@@ -161,7 +161,7 @@ export function withoutChunk(decompressed: Buffer): Buffer {
 
 function checkLength(length: number): void {
   if (length > longestDecompressed)
-    throw new MalformedError(`it decompresses to more than ${longestDecompressed} bytes`)
+    throw new MalformedError(`it decompresses to more than ${longestDecompressed} bytes, which is a fixed limit`)
 }
 
 const loaded: Partial<Packages> = {}
