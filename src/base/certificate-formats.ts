@@ -1,4 +1,5 @@
-/** Recognizes certificates that Node.js cannot read. As `ca` it ignores them without an error, and then trusts no broker. */
+/** Explains certificates that Node.js cannot read or accept. As `ca` it ignores them without an error, and then trusts no broker. */
+import { thrownMessage } from './errors.js'
 
 const asPem = 'not PEM: convert it with'
 export const jksToPem = 'keytool -list -rfc -keystore FILE > ca.pem'
@@ -13,4 +14,9 @@ const formats: readonly (readonly [RegExp, string])[] = [
 /** If `content` is a binary store of certificates: its format and how to convert it, to follow the name of the setting. */
 export function binaryFormatOf(content: string): string | undefined {
   return formats.find(([pattern]) => pattern.test(content))?.[1]
+}
+
+/** The message, with only `bad decrypt` left of OpenSSL's `error:1C800064:Provider routines::bad decrypt:FILE:LINE`. */
+export function tlsMessageOf(error: unknown): string {
+  return thrownMessage(error).replace(/(?:\w{8,16}:)?error:\w{8}:[^:]*:[^:]*:([^:\n]*).*/s, 'TLS error: $1')
 }

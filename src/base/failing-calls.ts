@@ -2,7 +2,6 @@
  * Remembers calls that keep failing, so that `health` reports what their callers see, whatever the cause. Each subject,
  * such as an entity or a topic, has its own run of failures, because successes of other callers would hide it.
  */
-
 import { isCoordinationError } from './errors.js'
 import type { Runtime } from './runtime.js'
 import { thrownText } from './thrown.js'

@@ -14,10 +14,13 @@ const minCredentialLength = 6
 const maxCredentialsOfKind = 200
 /** A password may hold `@` or `/`. Digits that end the host are a port. */
 const urlPassword = /(:\/\/[^\s/:[]*:)(?:[^\s/"]*|(?!\d+[/?#"])[^\s@]{0,999})@/g
+const passwordParameter = /([?&;]password=)[^\s&;"]+/gi
 const privateKey = /(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?=-----END|$)/gs
 
 /** Kept for the whole process, because an error of one client may be reported by another. */
 const credentials = new Map<string, readonly string[]>()
+/** All of them, the longest first, because it may hold another. */
+let longestFirst: readonly string[] = []
 
 /** Keeps the values out of all later texts. Each kind keeps its newest, so that rotating tokens displace no password. */
 export function hideCredentials(kind: string, ...values: readonly unknown[]): void {
@@ -25,6 +28,7 @@ export function hideCredentials(kind: string, ...values: readonly unknown[]): vo
     .filter((value): value is string => typeof value === 'string' && value.length >= minCredentialLength)
     .flatMap((value) => [JSON.stringify(value).slice(1, -1), encodeURIComponent(Buffer.from(value).toString()), value])
   credentials.set(kind, [...new Set([...forms, ...(credentials.get(kind) ?? [])])].slice(0, maxCredentialsOfKind))
+  longestFirst = [...credentials.values()].flat().sort((one, next) => next.length - one.length)
 }
 
 /** Never throws. */
@@ -92,15 +96,14 @@ function codeOf(error: unknown): string {
   return typeof code === 'string' ? safeText(code) : typeof code === 'number' ? `code ${code}` : ''
 }
 
-/** Hides before it cuts, so that the cut leaves no part of a credential. The longest goes first, because it may hold another. */
+/** Hides before it cuts, so that the cut leaves no part of a credential. */
 function safeText(text: string): string {
-  return [...credentials.values()]
-    .flat()
-    .sort((one, next) => next.length - one.length)
+  return longestFirst
     .reduce((rest, credential) => rest.replaceAll(credential, '***'), text)
     .replace(privateKey, '$1***')
     .slice(0, 2 * maxTextLength)
     .replace(urlPassword, '$1***@')
+    .replace(passwordParameter, '$1***')
     .slice(0, maxTextLength)
 }
 

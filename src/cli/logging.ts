@@ -3,10 +3,9 @@
  *
  * Messages for people go through `print-message.ts`. Never log settings: redaction of passwords only catches mistakes.
  */
-
 import { type Logger as PinoLogger, pino } from 'pino'
 import { isCoordinationError } from '../base/errors.js'
-import { describeThrown, fieldOf, thrownStack } from '../base/thrown.js'
+import { thrownStack, thrownText } from '../base/thrown.js'
 import { usageError } from './exit-codes.js'
 import { printableJson } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
@@ -35,7 +34,6 @@ export function openLogger(level: string): PinoLogger {
 /** Errors of this project have their own JSON form. Any other error is logged with its stack. */
 function errorFields(error: unknown): unknown {
   if (isCoordinationError(error)) return error.toJSON()
-  if (Object(error) !== error) return error
-  const { error: message, reason } = describeThrown(error)
-  return { type: fieldOf(error, 'name'), message, code: fieldOf(error, 'code'), reason, stack: thrownStack(error) }
+  if (!(error instanceof Error)) return error
+  return { ...pino.stdSerializers.err(error), message: thrownText(error), stack: thrownStack(error) }
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-import { isCoordinationError } from '../base/errors.js'
 /** The entry point of `mandate`: runs the subcommand, prints its error, and exits with its code. */
+import { isCoordinationError } from '../base/errors.js'
 import { thrownStack } from '../base/thrown.js'
 import { packageVersion } from '../version.js'
 import { CommandError, exitCodeOf, exitCodes } from './exit-codes.js'

@@ -49,8 +49,10 @@ const answerWithinMs = 5_000
 /** The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets. */
 export const fleetSession = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true } as const
 
+export type TypedTimeout = { readonly typedTimeoutMs?: number }
+
 export async function withSession<T>(
-  flags: ClusterFlags & { readonly typedTimeoutMs?: number },
+  flags: ClusterFlags & TypedTimeout,
   options: SessionOptions,
   use: (session: Session) => Promise<T>,
 ): Promise<T> {

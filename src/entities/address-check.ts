@@ -1,5 +1,6 @@
 /** Lets a member call its own address, until a signed request has arrived there. Callers would otherwise hang in silence. */
 
+import { thrownMessage } from '../base/errors.js'
 import { sleep, waitAtMost } from '../base/runtime.js'
 import type { ClientInternals } from '../client/internals.js'
 import type { FleetInternals } from '../fleet/internals.js'
@@ -31,7 +32,7 @@ export async function checkAddressUntil(
   const stepMs = settings.policy.leaseMs / 3
   let why = 'it has not responded'
   const warnUnreachable = (error: Error): void => {
-    why = error.message
+    why = thrownMessage(error)
   }
   const hop = {
     member: settings.memberId,

@@ -1,5 +1,4 @@
 /** How long a call may take, and how its error reaches the caller. Pure. */
-
 import { CoordinationError, type ErrorCode, isCoordinationError } from '../base/errors.js'
 import { describeThrown, fieldOf } from '../base/thrown.js'
 import type { DurableSettings } from '../fleet/durable/options.js'
@@ -33,14 +32,19 @@ export function isInTime(deadline: number, now: number, idMs: number): boolean {
 
 /** Even an error of the library loses its details here, because they would describe another call than the caller's. */
 export function thrownByMethod(thrown: unknown): CallError {
-  const [name, code, { error, reason }] = [fieldOf(thrown, 'name'), fieldOf(thrown, 'code'), describeThrown(thrown)]
+  const [name, code, { error, reason }] = [fieldOf(thrown, 'name'), codeOf(thrown), describeThrown(thrown)]
   const isOnlyCode = reason === (typeof code === 'number' ? `code ${code}` : code)
   return {
     name: typeof name === 'string' ? name.slice(0, maxTextLength) : 'Error',
     message: error,
-    code: typeof code === 'string' ? code.slice(0, maxTextLength) : Number.isFinite(code) ? Number(code) : undefined,
+    code,
     ...(!isOnlyCode && reasonIn({ reason })),
   }
+}
+
+function codeOf(thrown: unknown): CallError['code'] {
+  const code = fieldOf(thrown, 'code')
+  return typeof code === 'string' ? code.slice(0, maxTextLength) : Number.isFinite(code) ? Number(code) : undefined
 }
 
 export function raisedByLibrary(error: unknown): CallError {
@@ -53,20 +57,14 @@ export function raisedByLibrary(error: unknown): CallError {
 export function errorFrom({ name, message, code, reason, details }: CallError): Error {
   const options = typeof reason === 'string' ? { cause: reason } : {}
   if (details !== undefined) return CoordinationError.of(code as ErrorCode, message, details, options)
-  return Object.assign(
-    new Error(message, options),
-    name !== 'Error' && { name },
-    code !== undefined && { code },
-    reason && { reason },
-  )
+  const error = Object.assign(new Error(message, options), reason && { reason })
+  return Object.assign(error, name !== 'Error' && { name }, code !== undefined && { code })
 }
 
 /** An error with a code is meant for the caller, unless Node has raised it. */
 export function isMeantForCaller(thrown: unknown): boolean {
-  const [code, syscall, stack, kind] = ['code', 'syscall', 'stack', Symbol.toStringTag].map((field) =>
-    fieldOf(thrown, field),
-  )
-  if (thrownByMethod(thrown).code === undefined || syscall !== undefined || kind === 'DOMException') return false
+  const [code, stack, kind] = [codeOf(thrown), fieldOf(thrown, 'stack'), fieldOf(thrown, Symbol.toStringTag)]
+  if (code === undefined || fieldOf(thrown, 'syscall') !== undefined || kind === 'DOMException') return false
   if (typeof stack !== 'string' || isCoordinationError(thrown)) return true
   // Node puts its code into the first line, or else has its own file in the first frame.
   return !stack.includes(` [${code}]: `) && !/[ (]node:/.test(/^\s+at .*/m.exec(stack)?.[0] ?? '')

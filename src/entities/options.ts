@@ -1,5 +1,4 @@
 /** Checks the options of `defineEntity`, `serve`, `connect` and a call. */
-
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { type OptionChecks, optionChecker } from '../base/option-checks.js'

@@ -1,5 +1,4 @@
 /** Puts a definition on a fleet, for a member or for a process that only calls. */
-
 import { badValueError } from '../base/config-errors.js'
 import { noOptions } from '../base/option-checks.js'
 import { hideCredentials } from '../base/thrown.js'

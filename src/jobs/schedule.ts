@@ -1,5 +1,4 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
-
 import { dateOf, sleep } from '../base/runtime.js'
 import { thrownText } from '../base/thrown.js'
 import type { Role } from '../format/names.js'

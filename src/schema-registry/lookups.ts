@@ -1,5 +1,4 @@
 /** Fetches a schema with its references, and compiles it. */
-
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { thrownText } from '../base/thrown.js'
 import type { Deadline } from '../kafka/requests/deadline.js'

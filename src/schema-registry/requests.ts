@@ -1,5 +1,4 @@
 /** GET requests for schemas, repeated until a deadline. Nothing here writes to the registry. */
-
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'

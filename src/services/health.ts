@@ -4,7 +4,6 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
-
 import { isCoordinationError } from '../base/errors.js'
 import { FailingCalls } from '../base/failing-calls.js'
 import type { Runtime } from '../base/runtime.js'

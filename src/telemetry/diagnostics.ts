@@ -3,7 +3,6 @@
  *
  * Names and fields of the messages are under semver. A logger that throws is ignored.
  */
-
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { describeThrown, thrownStack } from '../base/thrown.js'
 import type { TraceObserver } from './tracing.js'
@@ -301,7 +300,7 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
     } catch {}
   }
   const warn = (fields: object, message: string): void => {
-    const reason = 'err' in fields && describeThrown(fields.err).reason
+    const reason = logger !== undefined && 'err' in fields && describeThrown(fields.err).reason
     log('warn', { component: 'mandate', ...(reason && { reason }), ...fields }, message)
   }
   const observers = new Set<Observer>()

@@ -1,5 +1,4 @@
 /** Adapts a logger that takes one line of text, such as that of NestJS, to the library's `Logger`. */
-
 import { inspect } from 'node:util'
 import { isCoordinationError } from '../base/errors.js'
 import { thrownStack } from '../base/thrown.js'

@@ -65,6 +65,7 @@ describe('describeThrown', () => {
     ['postgres://app:pw@db/x and redis://:pw@cache', 'postgres://app:***@db/x and redis://:***@cache'],
     ['https://me@corp:p@ss@host/a@b', 'https://me@corp:***@host/a@b'],
     ['https://app:p/w#d@host', 'https://app:***@host'],
+    ['postgres://db/x?user=a&password=pw&ssl=1', 'postgres://db/x?user=a&password=***&ssl=1'],
     ['https://app:1234@host', 'https://app:***@host'],
     ['http://host:8080/users/a@b.c http://[::1]:80/a@b', 'http://host:8080/users/a@b.c http://[::1]:80/a@b'],
     ['{"url":"http://host:80","to":"a@b"}', '{"url":"http://host:80","to":"a@b"}'],

@@ -125,7 +125,7 @@ function suite(): void {
   })
 
   // Kafka 3.0 sends an alert that the client cannot decrypt.
-  const alert = isKafkaBefore('3.7') ? 'SSL routines' : 'alert bad certificate'
+  const alert = isKafkaBefore('3.7') ? 'TLS error' : 'alert bad certificate'
 
   test.concurrent.each<[string, () => Readonly<Record<string, string>>, string]>([
     [

@@ -3,6 +3,7 @@ import { Agent, type ServerResponse } from 'node:http'
 import { SchemaRegistry as PlainClient } from '@kafkajs/confluent-schema-registry'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
+import type { SchemaRegistryOptions } from '../../src/schema-registry/index.js'
 import { fakeLeadership, ManualClock, MemoryCluster } from '../../src/testing/index.js'
 import { avroOrder, order } from './orders.js'
 import { type Fault, StubRegistry } from './stub.js'
@@ -200,4 +201,17 @@ test.each([undefined, '', { access_token: 'secret' }, 'secret\nsecret'])('%j is 
   const refusal = { code: 'CONFIG', option: 'auth', message: expect.not.stringContaining('secret') }
   await expect(stub.client({ auth: () => token as string }).codec('orders')).rejects.toMatchObject(refusal)
   expect(stub.requests).toEqual([])
+})
+
+test.each<[string, Partial<SchemaRegistryOptions>]>([
+  ['a password', { auth: { username: 'shop', password: 'open sesame' } }],
+  ['a token', { auth: () => 'token-of-the-shop' }],
+  ['a header', { headers: { Authorization: 'Bearer token-in-a-header' } }],
+])('%s that the registry echoes is not in the error', async (_, options) => {
+  stub.fault = (response) => {
+    const [kind, token = ''] = String(response.req.headers.authorization).split(' ')
+    const decoded = kind === 'Basic' ? Buffer.from(token, 'base64').toString() : `shop:${token}`
+    answer(401, JSON.stringify({ message: `${token} is ${decoded}` }))(response)
+  }
+  await expect(stub.client(options).codec('orders')).rejects.toThrow('401 "*** is shop:***"')
 })

@@ -94,11 +94,8 @@ export function answerTo(
       // Load balancers probe under any name. A stranger learns no more than whether the console works.
       if (path === '/healthz') return answerHealth(response, {})
       const name = JSON.stringify(hostName(host ?? '') ?? host)
-      return refuse(
-        response,
-        421,
-        `the console does not accept requests for the host ${name}; allow it with --allow-host`,
-      )
+      const why = `the console does not accept requests for the host ${name}; allow it with --allow-host`
+      return refuse(response, 421, why)
     }
     // Question marks behind the first one belong to the query.
     const query = behind.join('?')

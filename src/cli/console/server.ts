@@ -132,13 +132,8 @@ async function answered(answer: Promise<void>, response: ServerResponse<Incoming
 
 async function listen(server: Server, host: string, port: number): Promise<number> {
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
-    throw coordinationError(
-      'CONFIG',
-      `port is ${port}, but must be a whole number from 0 to 65535; 0 picks a free port`,
-      {
-        option: 'port',
-      },
-    )
+    const message = `port is ${port}, but must be a whole number from 0 to 65535; 0 picks a free port`
+    throw coordinationError('CONFIG', message, { option: 'port' })
   }
   // With an empty host Node would listen on every address.
   if (host === '')

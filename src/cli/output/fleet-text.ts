@@ -44,14 +44,11 @@ function versionText({ version, shape }: MemberStatus): string | undefined {
 }
 
 function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatus): readonly string[] {
+  const overloaded = `${memberId} is overloaded, and no other member can take its load; add members.`
   return [
     ...(isBarred && state !== 'gone' ? [`${memberId} is being decommissioned.`] : []),
     ...(blocked === undefined ? [] : [`The drain of ${memberId} is blocked: ${blocked}.`]),
-    ...(hottest === undefined
-      ? []
-      : [
-          `${memberId} is overloaded, and no other member can take its load; add members. Its busiest entity is ${hottest}.`,
-        ]),
+    ...(hottest === undefined ? [] : [`${overloaded} Its busiest entity is ${hottest}.`]),
   ]
 }
 
@@ -62,15 +59,12 @@ function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
   // `overdueMs` leaves out the entities that are in backoff or postponed.
   const apart = paused > 0 ? ', not counting entities in backoff or postponed' : ''
   const overdue = overdueMs < 1_000 ? '' : `, overdue by up to ${Math.round(overdueMs / 1_000)} s${apart}`
+  const waiting = `Entities of ${memberId} in backoff after a failure, or postponed: ${paused}`
   const unnamed = stuck - stuckMessages.length
   return [
     `Pending messages of ${memberId}: ${pending}${overdue}.`,
     ...(named === '' ? [] : [`Entities of ${memberId} with the longest queues: ${named}.`]),
-    ...(paused > 0
-      ? [
-          `Entities of ${memberId} in backoff after a failure, or postponed: ${paused}; \`mandate fleet messages\` shows why.`,
-        ]
-      : []),
+    ...(paused > 0 ? [`${waiting}; \`mandate fleet messages\` shows why.`] : []),
     ...stuckMessages.map(stuckText),
     ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
     ...(stopped > 0 ? [`${memberId}: ${stoppedText(stopped)}; use \`mandate fleet messages\`.`] : []),

@@ -3,12 +3,10 @@
  *
  * The command has the standard streams and the process group of this process.
  */
-
 import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { systemRuntime, type Timer } from '../../base/runtime.js'
-import { thrownText } from '../../base/thrown.js'
 import { CommandError, type ExitStatus, exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 
@@ -53,7 +51,7 @@ export class Command {
     try {
       child = spawn(name, words, { stdio: 'inherit', env: { ...process.env, ...environment } })
     } catch (error) {
-      throw startError(name, error instanceof Error ? error : { message: thrownText(error) })
+      throw startError(name, Object(error))
     }
     return new Command(child)
   }

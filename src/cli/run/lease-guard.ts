@@ -3,7 +3,6 @@
  *
  * The command gets TERM so early that it has its whole grace before another member may lead. `run` sends the signals.
  */
-
 import { linkedSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep, waitAtMost } from '../../base/runtime.js'
 import { thrownText } from '../../base/thrown.js'

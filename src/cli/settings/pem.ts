@@ -4,10 +4,8 @@
  *
  * Its errors never show the text, which may be a key.
  */
-
 import { createSecureContext } from 'node:tls'
-import { binaryFormatOf } from '../../base/certificate-formats.js'
-import { describeThrown } from '../../base/thrown.js'
+import { binaryFormatOf, tlsMessageOf } from '../../base/certificate-formats.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText } from '../text-file.js'
 
@@ -45,7 +43,7 @@ export function certificatesIn(content: string | Uint8Array, source: string): st
     try {
       createSecureContext({ cert: pem })
     } catch (error) {
-      throw usageError(`${source}: certificate ${index + 1} of ${found.length} cannot be read (${reasonOf(error)})`)
+      throw usageError(`${source}: certificate ${index + 1} of ${found.length} cannot be read (${tlsMessageOf(error)})`)
     }
   }
   return found.map(({ pem }) => pem).join('')
@@ -61,7 +59,7 @@ export function keyIn(content: string | Uint8Array, passphrase: string | undefin
     createSecureContext({ key, ...(passphrase === undefined ? {} : { passphrase }) })
   } catch (error) {
     const isLocked = passphrase === undefined && key.includes('ENCRYPTED')
-    const remedy = isLocked ? 'it is encrypted: set KAFKA_SSL_KEY_PASSWORD or ssl.key.password' : reasonOf(error)
+    const remedy = isLocked ? 'it is encrypted: set KAFKA_SSL_KEY_PASSWORD or ssl.key.password' : tlsMessageOf(error)
     throw usageError(`${source}: the private key cannot be read (${remedy})`)
   }
   return key
@@ -90,9 +88,4 @@ function derCertificate(bytes: Uint8Array): string | undefined {
 function pemOf(label: string, headers: readonly string[], base64: string): string {
   const lines = base64.match(/.{1,64}/g) ?? []
   return [`-----BEGIN ${label}-----`, ...headers, ...lines, `-----END ${label}-----`, ''].join('\n')
-}
-
-/** OpenSSL's words, such as `not enough data`, from `error:0680008E:asn1 encoding routines::not enough data`. */
-function reasonOf(error: unknown): string {
-  return describeThrown(error).error.replace(/.*:/, '')
 }

@@ -1,5 +1,4 @@
 /** `mandate fleet call`: calls a method or a read of an entity, and prints its result. */
-
 import { readFileSync } from 'node:fs'
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { httpErrorOf } from '../../base/http-errors.js'
@@ -14,7 +13,7 @@ import { CommandError, exitCodes, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { printable, printableJson } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
-import { fleetSession, withSession } from '../session.js'
+import { fleetSession, type TypedTimeout, withSession } from '../session.js'
 import { decodeText } from '../text-file.js'
 import type { FleetShowFlags } from './fleet.js'
 
@@ -27,10 +26,7 @@ export interface CallFlags extends FleetShowFlags {
 type AnyDefinition = EntityDefinition<unknown, Record<string, (state: unknown, input: string) => string>, object>
 
 /** Ends with 1 if the method has thrown, and with 4 if the call may have taken effect. */
-export async function callEntity(
-  operands: readonly string[],
-  flags: CallFlags & { readonly typedTimeoutMs?: number },
-): Promise<number> {
+export async function callEntity(operands: readonly string[], flags: CallFlags & TypedTimeout): Promise<number> {
   const [name = '', typedEntity = '', method = '', typedInput] = operands
   const { id, timeoutMs, typedTimeoutMs } = flags
   const output = openOutput(flags.output, 'json')
@@ -64,9 +60,11 @@ export async function callEntity(
       }
       if (isCoordinationError(thrown)) throw thrown
       const { name, message, code, reason } = Object(thrown)
-      const error = { name, message, code, reason }
       const text = printable(`${name}: ${failureText({ error: message, reason })}`)
-      output.print({ document: { fleet, entity, method, outcome: 'threw', error }, text })
+      output.print({
+        document: { fleet, entity, method, outcome: 'threw', error: { name, message, code, reason } },
+        text,
+      })
       printMessage(
         `${method} threw an error, so ${Object(thrown).innerCallsStand ? 'its own changes were rolled back. Its calls to other entities were not' : 'nothing has changed'}`,
       )

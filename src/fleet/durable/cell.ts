@@ -2,7 +2,6 @@
  * Runs the turns of one entity, one at a time and in call order, each on the state that the one before it left. Every
  * update, message, timer and retry enters through `update`.
  */
-
 import { Deadlines } from '../../base/deadlines.js'
 import { coordinationError, isCoordinationError, overloadError, retriableError } from '../../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../../base/failing-calls.js'

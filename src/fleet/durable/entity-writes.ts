@@ -4,7 +4,6 @@
  * Updates that end meanwhile merge into the next write, and their answers wait for its commit. Group commit never gets
  * two writes of one entity, because it could abort the first and commit the second.
  */
-
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'

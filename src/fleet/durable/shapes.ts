@@ -1,5 +1,4 @@
 /** Decodes stored state, and brings it to the shape that this process works on. */
-
 import { coordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import { thrownText } from '../../base/thrown.js'

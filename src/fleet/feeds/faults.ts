@@ -1,5 +1,4 @@
 /** Tells by an error of a feed's function whether the record is at fault. Pure. */
-
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { fieldOf } from '../../base/thrown.js'
 import type { FedRecord } from './options.js'

@@ -3,7 +3,6 @@
  *
  * The name of a shard does not depend on their number. So a partition has one reader, also while members disagree on that.
  */
-
 import { isCoordinationError, isPermanent, isRetriableTransport } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'

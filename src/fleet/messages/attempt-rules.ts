@@ -6,7 +6,7 @@
  * leaves fewer of them. The last one runs alone, and only a death during that attempt counts against it.
  */
 import { isCoordinationError, isRetriableTransport } from '../../base/errors.js'
-import { type Attempts, reasonIn, storedFailureOf } from '../../format/fleet/attempts.js'
+import { type Attempts, storedFailureOf } from '../../format/fleet/attempts.js'
 
 /** The other work that may run in the process during an announced attempt. */
 export type Company = 'any' | 'sole suspect' | 'slow calls' | 'none'
@@ -119,7 +119,7 @@ export function afterPostponement(
     unfinished: 0,
     cutOff,
     error,
-    ...reasonIn({ reason }),
+    reason,
     policy,
     postponed: { count: (postponed?.count ?? 0) + 1, until },
   }

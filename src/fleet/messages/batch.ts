@@ -6,7 +6,7 @@
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { utf8 } from '../../format/bytes.js'
-import { type Attempts, encodeAttemptsKey, type PolicyProgress, reasonIn } from '../../format/fleet/attempts.js'
+import { type Attempts, encodeAttemptsKey, type PolicyProgress } from '../../format/fleet/attempts.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
 import { isThenable } from '../durable/encoding.js'
 import type { DurableSettings, EntityTurn } from '../durable/options.js'
@@ -139,7 +139,7 @@ export class Batch implements Delivery {
       body: body as never,
       attempts: this.#exhausted.step,
       error: this.#exhausted.error,
-      ...reasonIn(this.#exhausted),
+      ...(this.#exhausted.reason && { reason: this.#exhausted.reason }),
     }
     const result: unknown = failed
       ? retry?.giveUp?.(state, failed, turn as never)

@@ -8,7 +8,6 @@ import {
   nextAttemptAt,
   noAttempts,
   pauseEndOf,
-  reasonIn,
   unplannedFailures,
 } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
@@ -104,13 +103,8 @@ export class Mailbox implements BatchOwner {
   get status(): InboxStatus {
     const attempts = this.#failure?.attempts ?? noAttempts
     const retryAt = this.#isRunning ? undefined : (nextAttemptAt(attempts) ?? this.#retryAt)
-    return {
-      due: this.#due.count(),
-      attempts: attempts.failures,
-      error: attempts.error,
-      ...reasonIn(attempts),
-      retryAt,
-    }
+    const { failures, error, reason } = attempts
+    return { due: this.#due.count(), attempts: failures, error, ...(reason && { reason }), retryAt }
   }
 
   /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */

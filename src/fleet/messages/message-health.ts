@@ -1,18 +1,10 @@
 /** Tells operators about the messages of a member: its health, its figures and its warnings. */
-
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { shellWord } from '../../base/shell-word.js'
 import { failureText } from '../../base/thrown.js'
 import type { MessageStats } from '../../client/internals.js'
-import {
-  type Attempts,
-  isPostponed,
-  isStuck,
-  nextAttemptAt,
-  reasonIn,
-  unplannedFailures,
-} from '../../format/fleet/attempts.js'
+import { type Attempts, isPostponed, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
 import {
   type DueEntity,
@@ -115,7 +107,7 @@ export class MessageHealth {
       ...(method !== undefined && { method }),
       attempts: attempts.failures,
       error: attempts.error ?? '',
-      ...reasonIn(attempts),
+      ...(attempts.reason && { reason: attempts.reason }),
     }))
     const due = indexed.reduce((sum, { inbox }) => sum + inbox.dueCountAt(now), 0)
     const mostDue = mostDueOf(indexed.flatMap(({ inbox }) => inbox.longQueues))

@@ -1,6 +1,5 @@
 /** How a failure advances the user's retry policy. Pure. */
-import type { Attempts } from '../../format/fleet/attempts.js'
-import { pauseEndOf, reasonIn } from '../../format/fleet/attempts.js'
+import { type Attempts, pauseEndOf } from '../../format/fleet/attempts.js'
 import type { DurableSettings } from '../durable/options.js'
 
 type Policy = DurableSettings['retry']
@@ -14,15 +13,15 @@ export function isExhausted(retry: Policy, { policy }: Attempts): boolean {
 export function withPolicy(retry: Policy, before: Attempts, after: Attempts, now: number): Attempts {
   if (retry === undefined) return after
   if (after.caused === before.caused || isExhausted(retry, before)) {
-    return {
-      ...after,
-      policy: before.policy && { step: before.policy.step, error: before.policy.error, ...reasonIn(before.policy) },
-    }
+    return { ...after, policy: before.policy && { ...before.policy, nextAt: undefined } }
   }
   const { pausesMs, giveUp } = retry
   const step = (before.policy?.step ?? 0) + 1
   const pauseMs = pausesMs[step - 1] ?? (giveUp === undefined ? pausesMs.at(-1) : undefined) ?? 0
-  return { ...after, policy: { step, error: after.error ?? '', ...reasonIn(after), nextAt: Math.ceil(now + pauseMs) } }
+  return {
+    ...after,
+    policy: { step, error: after.error ?? '', reason: after.reason, nextAt: Math.ceil(now + pauseMs) },
+  }
 }
 
 export function isPausing(attempts: Attempts, now: number): boolean {

@@ -1,14 +1,7 @@
 /** Reads the pending messages of durable entities, for a process that need not be a member. It writes nothing. */
 import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
-import {
-  type Attempts,
-  attemptsIn,
-  isPostponed,
-  nextAttemptAt,
-  noAttempts,
-  reasonIn,
-} from '../../format/fleet/attempts.js'
+import { type Attempts, attemptsIn, isPostponed, nextAttemptAt, noAttempts } from '../../format/fleet/attempts.js'
 import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
 import { covers } from '../../format/fleet/mark.js'
 import {
@@ -193,7 +186,7 @@ export function statusOfMessage(message: StoredMessage): MessageStatus {
   return {
     ...{ id, entity, ...(name !== undefined && { name }) },
     ...{ body: trusted(decoded(value, decodeMessageValue).value), sentAt, dueAt, sender, isDiscardRequested },
-    ...(attempts !== undefined && { attempts, error: error ?? '', ...reasonIn(message) }),
+    ...(attempts !== undefined && { attempts, error: error ?? '', ...(message.reason && { reason: message.reason }) }),
     ...(retryAt !== undefined && { retryAt }),
     ...(message.isPostponed && { isPostponed: true }),
   }
@@ -217,11 +210,11 @@ function addAttempts(earliest: KeptMessage[], { key, record }: MessageEntry): vo
 }
 
 function withAttempts(message: KeptMessage, attempts: Attempts = noAttempts): KeptMessage {
-  const { failures, error = '' } = attempts
+  const { failures, error = '', reason } = attempts
   const retryAt = nextAttemptAt(attempts)
   return {
     ...message,
-    ...(failures > 0 && { attempts: failures, error, ...reasonIn(attempts) }),
+    ...(failures > 0 && { attempts: failures, error, ...(reason && { reason }) }),
     ...(retryAt !== undefined && { retryAt }),
     ...(isPostponed(attempts) && { isPostponed: true }),
   }

@@ -1,6 +1,6 @@
 /** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
 import { badValueError } from '../../base/config-errors.js'
-import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { noteUnknownEffect } from '../../base/http-errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -56,7 +56,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     // failure to connect proves that the owner never saw the request, unless the owner may have redirected it.
     const isUnsent = dispatcher.isConnecting || (isConnectFailure(cause) && redirect !== 'follow')
     if (!isUnsent) {
-      const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again; retry it only if it is idempotent`
+      const message = `The request for '${entity}' to ${origin} broke off: ${thrownMessage(cause)}. Its outcome is unknown, so it was not sent again; retry it only if it is idempotent`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })
     }
     hop.warnUnreachable(cause)

@@ -4,7 +4,6 @@
  * Nothing is produced to a partition before AddPartitionsToTxn answered 0 for it (I11). The sequence numbers of the epoch and its taint
  * (I9) are kept here. The caller runs one transaction at a time and decides what a failure means for the term.
  */
-
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Instant, instantOf } from '../../base/runtime.js'
 import { thrownText } from '../../base/thrown.js'

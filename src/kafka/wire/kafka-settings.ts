@@ -3,9 +3,9 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import type { KafkaConfig } from 'kafkajs'
 import { brokerListOf, defaultConnectionTimeoutMs, protocols } from '../../base/broker-list.js'
-import { binaryFormatOf } from '../../base/certificate-formats.js'
+import { binaryFormatOf, tlsMessageOf } from '../../base/certificate-formats.js'
 import { badValueError } from '../../base/config-errors.js'
-import { coordinationError, thrownMessage } from '../../base/errors.js'
+import { coordinationError } from '../../base/errors.js'
 import { optionChecker } from '../../base/option-checks.js'
 import { aString, unchecked, wholeNumber } from '../../base/option-rules.js'
 
@@ -66,10 +66,8 @@ export function kafkajsConfigOf(settings: object): KafkaConfig {
   }
   for (const [name, isWanted] of [['ssl', implied?.tls] as const, ['sasl', implied?.sasl] as const]) {
     if (isWanted === undefined || isWanted === Boolean(config[name])) continue
-    const conflict = isWanted
-      ? `requires kafka.${name}: set that option`
-      : `contradicts kafka.${name}: remove that option`
-    throw refusal(`kafka.brokers begin with ${protocol}://, which ${conflict}, or change the prefix`)
+    const conflict = isWanted ? `requires kafka.${name}: set` : `contradicts kafka.${name}: remove`
+    throw refusal(`kafka.brokers begin with ${protocol}://, which ${conflict} that option, or change the prefix`)
   }
   return config
 }
@@ -109,7 +107,7 @@ function sslOf(ssl: unknown): boolean | ConnectionOptions {
     createSecureContext(ssl)
   } catch (error) {
     // Node.js quotes a value of the wrong type, which may be the passphrase.
-    const [reason] = thrownMessage(error).split(' Received ')
+    const [reason] = tlsMessageOf(error).split(' Received ')
     throw refusal(`The configured TLS certificates or keys cannot be used: ${reason}`)
   }
   return ssl

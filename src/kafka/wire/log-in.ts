@@ -33,9 +33,6 @@ export function guardLogIn(connection: KafkajsConnection): void {
 /** The error of a token provider often comes from an HTTP client, which attaches the request with the client's secret. */
 function withoutAttachments(error: unknown): Error {
   const [name = 'Error', code] = [fieldOf(error, 'name'), fieldOf(error, 'code')]
-  return Object.assign(
-    new Error(thrownText(error)),
-    { name, stack: thrownStack(error) },
-    code !== undefined && { code },
-  )
+  const copy = new Error(thrownText(error))
+  return Object.assign(copy, { name, stack: thrownStack(error) }, code !== undefined && { code })
 }

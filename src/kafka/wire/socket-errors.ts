@@ -1,6 +1,7 @@
 /** Puts into the error of a socket what Node.js and OpenSSL leave out of its message. */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import { tlsMessageOf } from '../../base/certificate-formats.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { dateOf, parseTime } from '../../base/runtime.js'
 
@@ -30,7 +31,7 @@ export function localFaultOf(error: unknown): Error | undefined {
 }
 
 /** Changes the error itself, because kafkajs logs the same object, and the command line reports that log line. */
-export function explained(error: Error, certificateProblem: string | undefined): Error {
-  Reflect.set(error, 'message', [thrownMessage(error).trim(), certificateProblem].filter(Boolean).join('; '))
+export function explained(error: Error, hint: string | undefined): Error {
+  Reflect.set(error, 'message', [tlsMessageOf(error).trim(), hint].filter(Boolean).join('; '))
   return error
 }

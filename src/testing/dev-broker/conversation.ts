@@ -7,7 +7,6 @@
  *
  * A malformed request ends its own connection and no other; the log says why.
  */
-
 import type { Socket } from 'node:net'
 import { thrownText } from '../../base/thrown.js'
 import type { Node } from '../../kafka/requests/api-table.js'

@@ -1,8 +1,13 @@
 /** When a failed connection gets a hint at a setting. `test/system/security` has the hints themselves, on a real broker. */
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { createServer } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
+import { thrownText } from '../../../src/base/thrown.js'
 import { withCommandLineNames } from '../../../src/cli/settings/setting-names.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { selfSignedCertificate } from '../../support/certificate.js'
 import { answerVersions, endTxnAnswer, startScriptedBroker } from './scripted-broker.js'
 
 const endTxn = { api: 'EndTxn', transactionalId: 'role', producerId: 1n, producerEpoch: 0, committed: true } as const
@@ -34,6 +39,23 @@ test.each([
     await expect(send('read')).rejects.toThrow(/the broker closed the connection$/)
   },
 )
+
+test("a TLS alert is shown without OpenSSL's prefix, and the passphrase is hidden from then on", async () => {
+  const certificate = selfSignedCertificate('broker')
+  const server = createServer({ ...certificate, requestCert: true })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const brokers = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const ssl = { ca: certificate.cert, passphrase: 'open sesame' }
+  const connection = openKafkaConnection({ kafka: { brokers, ssl, connectionTimeout: 60_000 }, runtime: systemRuntime })
+  onTestFinished(() => connection.close())
+
+  const sent = connection.request('seed', 'work', endTxn, { expiresAt: systemRuntime.monotonicNow() + 60_000 })
+  await expect(sent).rejects.toThrow(
+    /\d: TLS error: \w+ alert certificate required; if this listener requires a client certificate, set kafka.ssl.cert/,
+  )
+  expect(thrownText(new Error('tried open sesame'))).toBe('tried ***')
+})
 
 test('the command line leaves hosts and topics alone that are named like options', () => {
   const message = "Kafka at kafka.brokers:9092, kafka.ssl.ca:9092 has no topic 'kafka.brokers'"

@@ -239,14 +239,8 @@ function troublesOf(fleet, member) {
   if (state === 'blocked') return [banner('warning', 'The drain of ', name, ` is blocked: ${shownName(blocked)}.`)]
   if (state !== 'stranded') return []
   const hint = hottest === undefined ? [] : [' Its busiest entity is ', link(hottest, { fleet, entity: hottest }), '.']
-  return [
-    banner(
-      'error',
-      name,
-      ' is stranded: it is overloaded, and no other member can take its load. Add members.',
-      ...hint,
-    ),
-  ]
+  const text = ' is stranded: it is overloaded, and no other member can take its load. Add members.'
+  return [banner('error', name, text, ...hint)]
 }
 
 /** @param {string} fleet @param {Member} member */
