@@ -1,8 +1,10 @@
 /** Calls beside a deploy, outside data, other libraries and a wrong address. */
 import { readFileSync } from 'node:fs'
 import { pino } from 'pino'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { internalsOf } from '../../src/client/internals.js'
 import { isMeantForCaller } from '../../src/entities/call-rules.js'
+import { endpointOf } from '../../src/entities/endpoint.js'
 import { connect } from '../../src/entities/index.js'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { clock, failure } from '../support/memory.js'
@@ -103,13 +105,16 @@ test.each([
 
 test('a member that cannot reach its address says so within a lease, and stays healthy', async () => {
   const member = processOf('a')
+  // Node.js gives no message for a name with several addresses.
+  const refusal = new AggregateError([new Error('refused by one'), new Error('by another')])
+  vi.spyOn(endpointOf(internalsOf(member.client)).network, 'send').mockRejectedValue(refusal)
   const { fleet } = await served(member, {
     address: 'http://a.invalid:1',
     listen: false,
     secret: 'a-secret-of-this-test',
   })
   await clock.advance(leaseMs)
-  const notice = expect.stringContaining('cannot reach itself at http://a.invalid:1')
+  const notice = expect.stringContaining('cannot reach itself at http://a.invalid:1: refused by one; by another.')
   expect([member.warnings, fleet.health()]).toMatchObject([[notice], { isHealthy: true, notices: [notice] }])
 })
 
