@@ -68,16 +68,13 @@ export interface TopicErrors {
 }
 
 /** What a transaction coordinator knows about one transactional id. */
-export interface TransactionDescription {
+export interface TransactionDescription extends TransactionIdentity {
   readonly errorCode: number
-  readonly transactionalId: string
   /** Kafka's words: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, Dead, PrepareEpochFence. */
   readonly state: string
   readonly timeoutMs: number
   /** -1 when no transaction was begun since the last mint. */
   readonly startTimeMs: bigint
-  readonly producerId: bigint
-  readonly producerEpoch: number
   readonly topics: readonly TopicPartitions[]
 }
 
@@ -101,7 +98,7 @@ export interface AclBinding {
   readonly isAllowed: boolean
 }
 
-interface TransactionIdentity {
+export interface TransactionIdentity {
   /** The id of the transactional producer. For a leader, it is the name of the role. */
   readonly transactionalId: string
   /** The id that the transaction coordinator has assigned to the producer. */

@@ -15,6 +15,7 @@ import {
   withoutChunk,
 } from '../../kafka/wire/bytes/decompression.js'
 import { MalformedError, Reader } from '../../kafka/wire/bytes/reader.js'
+import { readBytes } from '../../kafka/wire/bytes/record-reading.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
 import { wireCode } from './wire-codes.js'
 
@@ -116,11 +117,6 @@ function readRecord(reader: Reader, index: number, baseTimestamp: bigint, countE
   }
   if (reader.offset !== end) throw new MalformedError(`record ${index} has another length than it says`)
   return { key, value, headers, timestamp }
-}
-
-function readBytes(reader: Reader): Uint8Array | null {
-  const length = reader.varint()
-  return length === -1 ? null : reader.view(length)
 }
 
 function corrupt(reason: string): BatchOrRefusal {

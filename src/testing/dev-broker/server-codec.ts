@@ -3,7 +3,7 @@
  *
  * `codecs/` has one such codec for each API. The client's codecs are in `src/kafka/wire/protocol`.
  */
-import type { Node } from '../../kafka/requests/api-table.js'
+import type { ApiRange, Node } from '../../kafka/requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../../kafka/wire/bytes/fields.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../memory/served.js'
 
@@ -33,11 +33,8 @@ export class NoAnswer extends Error {
   }
 }
 
-export interface Range {
+export interface Range extends ApiRange {
   readonly name: string
-  readonly apiKey: number
-  readonly minVersion: number
-  readonly maxVersion: number
   /** The first flexible version, with compact lengths and tagged fields, in its headers too (KIP-482). */
   readonly flexibleFrom: number
 }

@@ -90,7 +90,7 @@ function readHeaders(reader: Reader, countEntries: CountEntries): readonly Recor
   return headers
 }
 
-function readBytes(reader: Reader): Uint8Array | null {
+export function readBytes(reader: Reader): Uint8Array | null {
   const length = reader.varint()
   return length === -1 ? null : reader.view(length)
 }

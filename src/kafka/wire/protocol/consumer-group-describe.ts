@@ -1,9 +1,8 @@
 /** ConsumerGroupDescribe: the members of one group with `group.protocol=consumer` (KIP-848). */
 import type { FieldReader } from '../bytes/fields.js'
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'
+import { readOneGroup, writeOneGroup } from './one-group.js'
 
-const withoutAuthorizedOperations = 0
 const topicIdLength = 16
 
 export const consumerGroupDescribe: ApiCodec<'ConsumerGroupDescribe'> = {
@@ -12,13 +11,9 @@ export const consumerGroupDescribe: ApiCodec<'ConsumerGroupDescribe'> = {
   minVersion: 0,
   maxVersion: 0,
   flexibleFrom: 0,
-  encodeRequest: (writer, { groupId }) => {
-    writer.array([groupId], () => writer.string(groupId))
-    writer.int8(withoutAuthorizedOperations).end()
-  },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const [response] = reader.array(() => {
+  encodeRequest: writeOneGroup,
+  decodeResponse: (reader) =>
+    readOneGroup(reader, () => {
       const errorCode = reader.int16()
       reader.nullableString() // Error message.
       reader.string() // Group id.
@@ -30,11 +25,7 @@ export const consumerGroupDescribe: ApiCodec<'ConsumerGroupDescribe'> = {
       reader.int32() // Authorized operations.
       reader.end()
       return { errorCode, members }
-    })
-    if (response === undefined) throw new MalformedError('expected one group in the response, but got none')
-    reader.end()
-    return { throttleMs, response }
-  },
+    }),
 }
 
 function readMember(reader: FieldReader): { readonly memberId: string } {

@@ -1,9 +1,7 @@
 /** DescribeGroups: the state and members of one consumer group. A group that does not exist has none. */
 import type { FieldReader } from '../bytes/fields.js'
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'
-
-const withoutAuthorizedOperations = 0
+import { readOneGroup, writeOneGroup } from './one-group.js'
 
 export const describeGroups: ApiCodec<'DescribeGroups'> = {
   name: 'DescribeGroups',
@@ -11,13 +9,9 @@ export const describeGroups: ApiCodec<'DescribeGroups'> = {
   minVersion: 4,
   maxVersion: 5,
   flexibleFrom: 5,
-  encodeRequest: (writer, { groupId }) => {
-    writer.array([groupId], () => writer.string(groupId))
-    writer.int8(withoutAuthorizedOperations).end()
-  },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const [response] = reader.array(() => {
+  encodeRequest: writeOneGroup,
+  decodeResponse: (reader) =>
+    readOneGroup(reader, () => {
       const errorCode = reader.int16()
       reader.string() // Group id.
       const state = reader.string()
@@ -27,11 +21,7 @@ export const describeGroups: ApiCodec<'DescribeGroups'> = {
       reader.int32() // Authorized operations.
       reader.end()
       return { errorCode, state, members }
-    })
-    if (response === undefined) throw new MalformedError('expected one group in the response, but got none')
-    reader.end()
-    return { throttleMs, response }
-  },
+    }),
 }
 
 function readMember(reader: FieldReader): { readonly memberId: string } {

@@ -1,5 +1,6 @@
 /** DescribeTransactions: a lookup of transactional ids, at their coordinator (KIP-664). */
 import type { ApiCodec } from './codec.js'
+import { readTopics } from './topics.js'
 
 export const describeTransactions: ApiCodec<'DescribeTransactions'> = {
   name: 'DescribeTransactions',
@@ -21,12 +22,7 @@ export const describeTransactions: ApiCodec<'DescribeTransactions'> = {
         startTimeMs: transaction.int64(),
         producerId: transaction.int64(),
         producerEpoch: transaction.int16(),
-        topics: transaction.array((topicReader) => {
-          const topic = topicReader.string()
-          const partitions = topicReader.array((partition) => partition.int32())
-          topicReader.end()
-          return { topic, partitions }
-        }),
+        topics: readTopics(transaction, (partition) => partition.int32()),
       }
       transaction.end()
       return description

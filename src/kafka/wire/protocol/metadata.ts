@@ -1,5 +1,6 @@
 /** Metadata: brokers, and the ids and partition leaders of topics. Never creates a topic. Ids come with version 10. */
 
+import type { MetadataPartition } from '../../requests/api-table.js'
 import type { FieldReader } from '../bytes/fields.js'
 import type { ApiCodec } from './codec.js'
 
@@ -55,14 +56,7 @@ export const metadata: ApiCodec<'Metadata'> = {
   },
 }
 
-function readPartition(reader: FieldReader): {
-  errorCode: number
-  partition: number
-  leaderId: number
-  leaderEpoch: number
-  replicas: number[]
-  inSyncReplicas: number[]
-} {
+function readPartition(reader: FieldReader): MetadataPartition {
   const partition = {
     errorCode: reader.int16(),
     partition: reader.int32(),

@@ -1,9 +1,7 @@
 /** StreamsGroupDescribe: the state of one group of Kafka Streams with `group.protocol=streams` (KIP-1071). */
 import type { FieldReader } from '../bytes/fields.js'
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'
-
-const withoutAuthorizedOperations = 0
+import { readOneGroup, writeOneGroup } from './one-group.js'
 
 export const streamsGroupDescribe: ApiCodec<'StreamsGroupDescribe'> = {
   name: 'StreamsGroupDescribe',
@@ -11,13 +9,9 @@ export const streamsGroupDescribe: ApiCodec<'StreamsGroupDescribe'> = {
   minVersion: 0,
   maxVersion: 0,
   flexibleFrom: 0,
-  encodeRequest: (writer, { groupId }) => {
-    writer.array([groupId], () => writer.string(groupId))
-    writer.int8(withoutAuthorizedOperations).end()
-  },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const [response] = reader.array(() => {
+  encodeRequest: writeOneGroup,
+  decodeResponse: (reader) =>
+    readOneGroup(reader, () => {
       const errorCode = reader.int16()
       reader.nullableString() // Error message.
       reader.string() // Group id.
@@ -29,11 +23,7 @@ export const streamsGroupDescribe: ApiCodec<'StreamsGroupDescribe'> = {
       reader.int32() // Authorized operations.
       reader.end()
       return { errorCode, state }
-    })
-    if (response === undefined) throw new MalformedError('expected one group in the response, but got none')
-    reader.end()
-    return { throttleMs, response }
-  },
+    }),
 }
 
 /** Reads the byte before a structure that may be null. */

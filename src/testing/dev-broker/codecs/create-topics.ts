@@ -1,18 +1,13 @@
 /** CreateTopics 2 to 5. Requests that assign replicas or only validate are refused. */
 import type { ServedResponse } from '../../memory/served.js'
+import type { NewTopic } from '../../memory/topics.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
 
 export interface CreateTopicsQuestion {
   readonly timeoutMs: number
   readonly validateOnly: boolean
-  readonly topics: readonly {
-    readonly topic: string
-    readonly partitions: number
-    readonly replicationFactor: number
-    readonly hasAssignments: boolean
-    readonly configs: ReadonlyMap<string, string>
-  }[]
+  readonly topics: readonly (NewTopic & { readonly hasAssignments: boolean })[]
 }
 
 export interface CreatedTopic extends ServedResponse<'CreateTopics'> {

@@ -1,6 +1,7 @@
 /** DeleteRecords 0 to 2: deletes the records of partitions below an offset. */
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
+import { readTopics, writeTopics } from './topic-partitions.js'
 
 export interface CutTopic {
   readonly topic: string
@@ -19,16 +20,11 @@ export const deleteRecords: ServerCodec<readonly CutTopic[], readonly ShortenedT
   maxVersion: 2,
   flexibleFrom: 2,
   decodeRequest: (fields) => {
-    const topics = fields.array((topicFields) => {
-      const topic = topicFields.string()
-      const partitions = topicFields.array((partitionFields) => {
-        const partition = partitionFields.int32()
-        const offset = partitionFields.int64()
-        partitionFields.end()
-        return { partition, offset }
-      })
-      topicFields.end()
-      return { topic, partitions }
+    const topics = readTopics(fields, (partitionFields) => {
+      const partition = partitionFields.int32()
+      const offset = partitionFields.int64()
+      partitionFields.end()
+      return { partition, offset }
     })
     fields.int32() // Timeout.
     fields.end()
@@ -46,11 +42,8 @@ export const deleteRecords: ServerCodec<readonly CutTopic[], readonly ShortenedT
     return shortened
   },
   encodeResponse: (fields, shortened) => {
-    fields.int32(noThrottle).array(shortened, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (writer, { partition, lowWatermark, errorCode }) => {
-        writer.int32(partition).int64(lowWatermark).int16(errorCode).end()
-      })
-      topicFields.end()
+    writeTopics(fields.int32(noThrottle), shortened, (writer, { partition, lowWatermark, errorCode }) => {
+      writer.int32(partition).int64(lowWatermark).int16(errorCode).end()
     })
     fields.end()
   },

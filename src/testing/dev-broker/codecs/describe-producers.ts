@@ -2,7 +2,7 @@
 import type { TopicPartitions } from '../../../kafka/requests/api-table.js'
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTopicPartitions } from './topic-partitions.js'
+import { readTopicPartitions, writeTopics } from './topic-partitions.js'
 
 export interface ProducersOfTopic {
   readonly topic: string
@@ -30,16 +30,13 @@ export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly
     return answers
   },
   encodeResponse: (fields, topics) => {
-    fields.int32(noThrottle).array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (partitionFields, { partition, errorCode, producers }) => {
-        partitionFields.int32(partition).int16(errorCode).string(null) // No message.
-        partitionFields.array(producers, (writer, producer) => {
-          writer.int64(producer.producerId).int32(producer.producerEpoch).int32(producer.lastSequence)
-          writer.int64(producer.lastTimestamp).int32(unknownCoordinatorEpoch).int64(producer.transactionStart).end()
-        })
-        partitionFields.end()
+    writeTopics(fields.int32(noThrottle), topics, (partitionFields, { partition, errorCode, producers }) => {
+      partitionFields.int32(partition).int16(errorCode).string(null) // No message.
+      partitionFields.array(producers, (writer, producer) => {
+        writer.int64(producer.producerId).int32(producer.producerEpoch).int32(producer.lastSequence)
+        writer.int64(producer.lastTimestamp).int32(unknownCoordinatorEpoch).int64(producer.transactionStart).end()
       })
-      topicFields.end()
+      partitionFields.end()
     })
     fields.end()
   },

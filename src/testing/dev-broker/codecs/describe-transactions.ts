@@ -1,6 +1,7 @@
 /** DescribeTransactions 0: what the coordinator knows of transactional ids (KIP-664). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
+import { writeTopics } from './topic-partitions.js'
 
 export const describeTransactions: ServerCodec<
   ServedRequest<'DescribeTransactions'>,
@@ -22,10 +23,7 @@ export const describeTransactions: ServerCodec<
       writer.int16(transaction.errorCode).string(transaction.transactionalId).string(transaction.state)
       writer.int32(transaction.timeoutMs).int64(transaction.startTimeMs)
       writer.int64(transaction.producerId).int16(transaction.producerEpoch)
-      writer.array(transaction.topics, (topicFields, { topic, partitions }) => {
-        topicFields.string(topic).array(partitions, (partition, index) => partition.int32(index))
-        topicFields.end()
-      })
+      writeTopics(writer, transaction.topics, (partition, index) => partition.int32(index))
       writer.end()
     })
     fields.end()

@@ -10,6 +10,7 @@ import type { FetchedPartition, ServedRequest, ServedResponse } from '../../memo
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { encodeStored } from '../stored-batch.js'
 import { wireCode } from '../wire-codes.js'
+import { readTopicPartitions, readTopics, writeTopics } from './topic-partitions.js'
 
 type AskedFetch = Omit<ServedRequest<'Fetch'>, 'api'>
 
@@ -47,29 +48,17 @@ export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
     const isolation = fields.int8() === 1 ? 1 : 0
     const sessionId = version >= 7 ? fields.int32() : noSession
     if (version >= 7) fields.int32() // Epoch of the session.
-    const topics = fields.array((topicFields) => {
-      const topic = topicFields.string()
-      const partitions = topicFields.array((partitionFields) => {
-        const partition = partitionFields.int32()
-        const currentLeaderEpoch = version >= 9 ? partitionFields.int32() : noLeaderEpoch
-        const offset = partitionFields.int64()
-        const lastFetchedEpoch = version >= 12 ? partitionFields.int32() : noLeaderEpoch
-        if (version >= 5) partitionFields.int64() // Where a follower's log begins.
-        const partitionMaxBytes = partitionFields.int32()
-        partitionFields.end()
-        return { partition, currentLeaderEpoch, offset, lastFetchedEpoch, maxBytes: partitionMaxBytes }
-      })
-      topicFields.end()
-      return { topic, partitions }
+    const topics = readTopics(fields, (partitionFields) => {
+      const partition = partitionFields.int32()
+      const currentLeaderEpoch = version >= 9 ? partitionFields.int32() : noLeaderEpoch
+      const offset = partitionFields.int64()
+      const lastFetchedEpoch = version >= 12 ? partitionFields.int32() : noLeaderEpoch
+      if (version >= 5) partitionFields.int64() // Where a follower's log begins.
+      const partitionMaxBytes = partitionFields.int32()
+      partitionFields.end()
+      return { partition, currentLeaderEpoch, offset, lastFetchedEpoch, maxBytes: partitionMaxBytes }
     })
-    if (version >= 7) {
-      // Topics to forget, which only a session has.
-      fields.array((topicFields) => {
-        topicFields.string()
-        topicFields.array((partition) => partition.int32())
-        topicFields.end()
-      })
-    }
+    if (version >= 7) readTopicPartitions(fields) // Topics to forget, which only a session has.
     if (version >= 11) fields.string() // Rack.
     fields.end()
     return { isolation, maxWaitMs, minBytes, maxBytes, sessionId, topics }
@@ -83,11 +72,8 @@ export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
   encodeResponse: (fields, { isolation, errorCode, topics }, version) => {
     fields.int32(noThrottle)
     if (version >= 7) fields.int16(errorCode).int32(noSession)
-    fields.array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (partitionFields, partition) => {
-        writePartition(partitionFields, partition, isolation, version)
-      })
-      topicFields.end()
+    writeTopics(fields, topics, (partitionFields, partition) => {
+      writePartition(partitionFields, partition, isolation, version)
     })
     fields.end()
   },

@@ -1,6 +1,7 @@
 /** ListOffsets 1 to 8: the first offset of a partition, its end, or the first one at or after a timestamp. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
+import { readTopics, writeTopics } from './topic-partitions.js'
 
 type Position = ServedRequest<'ListOffsets'>['topics'][number]['partitions'][number]['at']
 
@@ -18,17 +19,12 @@ export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedRespon
   decodeRequest: (fields, version) => {
     fields.int32() // Replica.
     const isolation = version >= 2 && fields.int8() === 1 ? 1 : 0
-    const topics = fields.array((topicFields) => {
-      const topic = topicFields.string()
-      const partitions = topicFields.array((partitionFields) => {
-        const partition = partitionFields.int32()
-        const currentLeaderEpoch = version >= 4 ? partitionFields.int32() : noLeaderEpoch
-        const at = positionOf(partitionFields.int64(), version)
-        partitionFields.end()
-        return { partition, currentLeaderEpoch, at }
-      })
-      topicFields.end()
-      return { topic, partitions }
+    const topics = readTopics(fields, (partitionFields) => {
+      const partition = partitionFields.int32()
+      const currentLeaderEpoch = version >= 4 ? partitionFields.int32() : noLeaderEpoch
+      const at = positionOf(partitionFields.int64(), version)
+      partitionFields.end()
+      return { partition, currentLeaderEpoch, at }
     })
     fields.end()
     return { api: 'ListOffsets', isolation, topics }
@@ -36,13 +32,10 @@ export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedRespon
   serve: async (request, { ask }) => await ask<'ListOffsets'>(request),
   encodeResponse: (fields, { topics }, version) => {
     if (version >= 2) fields.int32(noThrottle)
-    fields.array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (partitionFields, answer) => {
-        partitionFields.int32(answer.partition).int16(answer.errorCode).int64(answer.timestamp).int64(answer.offset)
-        if (version >= 4) partitionFields.int32(answer.leaderEpoch)
-        partitionFields.end()
-      })
-      topicFields.end()
+    writeTopics(fields, topics, (partitionFields, answer) => {
+      partitionFields.int32(answer.partition).int16(answer.errorCode).int64(answer.timestamp).int64(answer.offset)
+      if (version >= 4) partitionFields.int32(answer.leaderEpoch)
+      partitionFields.end()
     })
     fields.end()
   },

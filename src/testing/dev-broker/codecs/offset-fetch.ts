@@ -3,6 +3,7 @@ import type { ApiResponse, TopicPartitions } from '../../../kafka/requests/api-t
 import { offsetsOfPartitions } from '../../memory/group-offsets.js'
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
+import { writeTopics } from './topic-partitions.js'
 
 export interface OffsetFetchQuestion {
   readonly groupId: string
@@ -41,18 +42,15 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
   },
   encodeResponse: (fields, { errorCode, topics }, version) => {
     if (version >= 3) fields.int32(noThrottle)
-    fields.array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (writer, committed) => {
-        const { partition, offset, leaderEpoch = noLeaderEpoch, metadata, errorCode: ofPartition } = committed
-        writer.int32(partition).int64(offset)
-        if (version >= 5) writer.int32(leaderEpoch)
-        // Version 1 has no code of the whole answer.
-        writer
-          .string(metadata)
-          .int16(version >= 2 ? ofPartition : errorCode)
-          .end()
-      })
-      topicFields.end()
+    writeTopics(fields, topics, (writer, committed) => {
+      const { partition, offset, leaderEpoch = noLeaderEpoch, metadata, errorCode: ofPartition } = committed
+      writer.int32(partition).int64(offset)
+      if (version >= 5) writer.int32(leaderEpoch)
+      // Version 1 has no code of the whole answer.
+      writer
+        .string(metadata)
+        .int16(version >= 2 ? ofPartition : errorCode)
+        .end()
     })
     if (version >= 2) fields.int16(errorCode)
     fields.end()

@@ -8,6 +8,7 @@ import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { decodeProduced } from '../produced-batch.js'
 import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
+import { readTopics, writeTopics } from './topic-partitions.js'
 
 export interface ProduceQuestion {
   readonly transactionalId: string | null
@@ -36,16 +37,11 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
     const transactionalId = fields.nullableString()
     const acks = fields.int16()
     const timeoutMs = fields.int32()
-    const topics = fields.array((topicFields) => {
-      const topic = topicFields.string()
-      const partitions = topicFields.array((partitionFields) => {
-        const partition = partitionFields.int32()
-        const records = partitionFields.nullableBytes()
-        partitionFields.end()
-        return { partition, records }
-      })
-      topicFields.end()
-      return { topic, partitions }
+    const topics = readTopics(fields, (partitionFields) => {
+      const partition = partitionFields.int32()
+      const records = partitionFields.nullableBytes()
+      partitionFields.end()
+      return { partition, records }
     })
     fields.end()
     return { transactionalId, acks, timeoutMs, topics }
@@ -85,19 +81,16 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
     throw new NoAnswer('close', `a Produce with acks 0 was refused with code ${failed.errorCode}`)
   },
   encodeResponse: (fields, { topics }, version) => {
-    fields.array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (partitionFields, answer) => {
-        partitionFields.int32(answer.partition).int16(answer.errorCode).int64(answer.baseOffset).int64(noAppendTime)
-        if (version >= 5) partitionFields.int64(noOffset) // Where the log begins.
-        if (version >= 8) {
-          partitionFields.array(answer.recordErrors, (recordFields, { batchIndex, message }) => {
-            recordFields.int32(batchIndex).string(message).end()
-          })
-          partitionFields.string(answer.errorMessage)
-        }
-        partitionFields.end()
-      })
-      topicFields.end()
+    writeTopics(fields, topics, (partitionFields, answer) => {
+      partitionFields.int32(answer.partition).int16(answer.errorCode).int64(answer.baseOffset).int64(noAppendTime)
+      if (version >= 5) partitionFields.int64(noOffset) // Where the log begins.
+      if (version >= 8) {
+        partitionFields.array(answer.recordErrors, (recordFields, { batchIndex, message }) => {
+          recordFields.int32(batchIndex).string(message).end()
+        })
+        partitionFields.string(answer.errorMessage)
+      }
+      partitionFields.end()
     })
     fields.int32(noThrottle).end()
   },

@@ -2,20 +2,29 @@
 import type { TopicErrors, TopicPartitions } from '../../../kafka/requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 
-export function readTopicPartitions(fields: FieldReader): TopicPartitions[] {
-  return fields.array((topicFields) => {
-    const topic = topicFields.string()
-    const partitions = topicFields.array((partition) => partition.int32())
-    topicFields.end()
-    return { topic, partitions }
+export function readTopics<Partition>(
+  fields: FieldReader,
+  readPartition: (fields: FieldReader) => Partition,
+): { topic: string; partitions: Partition[] }[] {
+  return fields.array(() => {
+    const topic = { topic: fields.string(), partitions: fields.array(readPartition) }
+    fields.end()
+    return topic
   })
 }
 
+export function writeTopics<Partition>(
+  fields: FieldWriter,
+  topics: readonly { readonly topic: string; readonly partitions: readonly Partition[] }[],
+  writePartition: (fields: FieldWriter, partition: Partition) => void,
+): void {
+  fields.array(topics, (_, { topic, partitions }) => fields.string(topic).array(partitions, writePartition).end())
+}
+
+export function readTopicPartitions(fields: FieldReader): TopicPartitions[] {
+  return readTopics(fields, (partition) => partition.int32())
+}
+
 export function writeTopicErrors(fields: FieldWriter, topics: readonly TopicErrors[]): void {
-  fields.array(topics, (topicFields, { topic, partitions }) => {
-    topicFields.string(topic).array(partitions, (partitionFields, { partition, errorCode }) => {
-      partitionFields.int32(partition).int16(errorCode).end()
-    })
-    topicFields.end()
-  })
+  writeTopics(fields, topics, (writer, { partition, errorCode }) => writer.int32(partition).int16(errorCode).end())
 }
