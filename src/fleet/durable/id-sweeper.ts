@@ -5,6 +5,7 @@
  * index lists its keys in another order, and a record that one has deleted leaves the indexes of all.
  */
 import { sleep, wallNow } from '../../base/runtime.js'
+import { splitBySize } from '../../base/split-by-size.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { parseIdsKey } from '../../format/fleet/state.js'
 import { withinTime } from '../../kafka/requests/deadline.js'
@@ -125,7 +126,7 @@ export class IdSweeper {
       if (records.length > 0) deletions.push({ place, records })
     }
     await Promise.all(candidates.map((candidate) => read(candidate).catch(noteFor(candidate))))
-    for (const group of groupsOf(deletions)) {
+    for (const group of splitBySize(deletions, maxWriteBytes, bytesOf)) {
       if (!signal.aborted && store.ended === undefined) await this.#write(group, vacant).catch(noteFor(group[0]))
     }
     vacant.close()
@@ -156,17 +157,6 @@ export class IdSweeper {
   }
 }
 
-/** Divides deletions among transactions. One that is too large to share a transaction gets its own. */
-function groupsOf(deletions: readonly Deletion[]): readonly (readonly [Deletion, ...Deletion[]])[] {
-  const groups: [Deletion, ...Deletion[]][] = []
-  let sum = Number.POSITIVE_INFINITY
-  for (const deletion of deletions) {
-    const bytes = deletion.records.reduce((all, { value }) => all + bytesOfRecord + (value?.length ?? 0), 0)
-    sum += bytes
-    if (sum > maxWriteBytes) {
-      groups.push([deletion])
-      sum = bytes
-    } else groups.at(-1)?.push(deletion)
-  }
-  return groups
+function bytesOf({ records }: Deletion): number {
+  return records.reduce((all, { value }) => all + bytesOfRecord + (value?.length ?? 0), 0)
 }

@@ -5,6 +5,8 @@
  * written again. So a write costs what is new, however many ids there are. An entity of a definition keeps only the ids of
  * such a record in memory, because hardly any answer is asked for again.
  */
+
+import { splitBySize } from '../../base/split-by-size.js'
 import {
   encodeIdsRecord,
   type IdsSummary,
@@ -189,7 +191,7 @@ export class RememberedIds {
     const all = this.#newest.concat(dated)
     const fits = all.reduce((sum, one) => sum + charactersOf(one), 0) <= maxHeaderCharacters
     const newest = fits ? all : []
-    const groups = fits ? [] : groupsOf(all)
+    const groups = fits ? [] : splitBySize(all, maxRecordCharacters, charactersOf)
     const first = Math.min(this.#firstLive, this.#first + maxTombstonesAtOnce)
     const next = this.#next + groups.length
     const stored = (one: RememberedId): StoredId => storedId(one, now)
@@ -247,19 +249,4 @@ export class RememberedIds {
     this.#characters -= charactersOf(one)
     this.#droppedCharacters -= one.answerLength ?? 0
   }
-}
-
-/** Divides ids among id records. An answer that is too large to share a record gets its own. */
-function groupsOf(ids: readonly RememberedId[]): RememberedId[][] {
-  const groups: RememberedId[][] = []
-  let characters = Number.POSITIVE_INFINITY
-  for (const one of ids) {
-    characters += charactersOf(one)
-    if (characters > maxRecordCharacters) {
-      groups.push([])
-      characters = charactersOf(one)
-    }
-    groups.at(-1)?.push(one)
-  }
-  return groups
 }

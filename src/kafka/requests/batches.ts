@@ -1,4 +1,6 @@
 /** The sizes of records, their division into batches, and the sequence numbers of those. Pure. */
+
+import { splitBySize } from '../../base/split-by-size.js'
 import type { ProducedBatch, ProducedRecord } from './record-types.js'
 
 /** Sequence numbers wrap from 2^31 - 1 to 0. */
@@ -30,18 +32,5 @@ export function batchBytesOf(batch: ProducedBatch): number {
 
 /** Divides records into batches of at most `limit` bytes. A record that is larger has a batch of its own. */
 export function inBatches(records: readonly ProducedRecord[], limit: number): (readonly ProducedRecord[])[] {
-  const batches: ProducedRecord[][] = []
-  let batch: ProducedRecord[] = []
-  let bytes = Number.POSITIVE_INFINITY
-  for (const record of records) {
-    const size = recordBytes(record)
-    bytes += size
-    if (bytes > limit) {
-      batch = []
-      batches.push(batch)
-      bytes = size
-    }
-    batch.push(record)
-  }
-  return batches
+  return splitBySize(records, limit, recordBytes)
 }
