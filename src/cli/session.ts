@@ -14,11 +14,9 @@ import { muteError } from './output/standard-error.js'
 import { reachCluster } from './reach.js'
 import { kafkaSettingsOf } from './settings/configuration.js'
 import { nameWarning } from './settings/name-warning.js'
+import type { KafkaFlags } from './settings/setting-sources.js'
 
-export interface ClusterFlags {
-  readonly brokers?: string
-  readonly clientId?: string
-  readonly config?: string
+export interface ClusterFlags extends KafkaFlags {
   readonly topic?: string
   readonly logLevel: string
 }

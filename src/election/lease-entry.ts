@@ -4,8 +4,7 @@
  * Terms are computed here and nowhere else. `role-state.ts` passes on only records that count (I7).
  */
 import type { Incarnation } from '../format/headers.js'
-import type { MemberId } from '../format/names.js'
-import type { FencingToken } from '../format/token.js'
+import type { Lease } from '../format/lease.js'
 import { longestLeaseMs } from './policy.js'
 import { type Receipt, seenAt } from './receipt.js'
 import type { LeaseRead } from './record.js'
@@ -28,18 +27,14 @@ interface EntryBase extends Receipt {
 }
 
 /** A lease that counts. */
-export interface CountedLease extends EntryBase {
+export interface CountedLease extends EntryBase, Lease {
   readonly kind: 'lease'
-  readonly member: MemberId
-  readonly token: FencingToken
   /** Offset of the first committed lease record of the token, as far as it is known: see `termExact`. */
   readonly term: bigint
   /** False where `term` is only the smallest offset at which the token was seen; the true one is not above it. */
   readonly termExact: boolean
   /** Smallest offset at which this token was seen since the floor. */
   readonly firstSeen: bigint
-  readonly grantedAt: bigint
-  readonly deadline: bigint
   /** `deadline - grantedAt`, the holder's own setting, within 0 and 15 minutes. */
   readonly lengthMs: number
 }

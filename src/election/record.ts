@@ -23,19 +23,16 @@ import type { Receipt } from './receipt.js'
 /**
  * A record that is settled: written outside a transaction, or its transaction's commit marker was seen.
  */
-export interface LogRecord extends Receipt {
+export interface LogRecord extends Receipt, BatchWriter {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly (readonly [key: string, value: Uint8Array | null])[]
-  readonly transactional: boolean
-  /** Of the batch header; -1 when the producer had none. */
-  readonly producerId: bigint
-  readonly producerEpoch: number
 }
 
 /** The batch header's word on who wrote a record. The broker checked it, unlike anything in the record. */
 export interface BatchWriter {
   readonly transactional: boolean
+  /** -1 when the producer had none. */
   readonly producerId: bigint
   readonly producerEpoch: number
 }

@@ -3,8 +3,7 @@ import type { CoordinationError } from '../base/errors.js'
 import type { Instant } from '../base/runtime.js'
 import type { LeasePolicy } from '../election/policy.js'
 import type { Incarnation } from '../format/headers.js'
-import type { Role } from '../format/names.js'
-import type { FencingToken } from '../format/token.js'
+import type { Stamp } from '../format/stamp.js'
 import type { ProducerEpoch } from '../kafka/requests/transaction.js'
 import type { TermFields } from '../telemetry/diagnostics.js'
 import type { CoordinationLog } from '../topics/coordination-log.js'
@@ -18,12 +17,9 @@ export interface TermView {
   readonly signal: AbortSignal
 }
 
-export interface TermIdentity {
-  readonly role: Role
+export interface TermIdentity extends Stamp {
   readonly policy: LeasePolicy
   readonly incarnation: Incarnation
-  readonly token: FencingToken
-  readonly term: bigint
   readonly epoch: ProducerEpoch
   readonly log: CoordinationLog
 }

@@ -5,6 +5,7 @@
  */
 import { maxOf } from '../base/extremes.js'
 import type { LeaseEntry } from '../election/lease-entry.js'
+import type { Lookup } from '../election/lookup.js'
 import type { LeasePolicy } from '../election/policy.js'
 import { readRecord } from '../election/record.js'
 import {
@@ -23,13 +24,7 @@ import type { SettledRecord } from '../topics/read/markers.js'
 import type { PartitionScan } from '../topics/read/scan.js'
 import { type Judgement, notChecked } from './finding.js'
 
-export interface RoleLookup {
-  readonly found: boolean
-  readonly producerId: bigint
-  readonly producerEpoch: number
-  /** Monotonic ms. */
-  readonly sentAt: number
-}
+export type RoleLookup = Omit<Lookup, 'state' | 'answeredAt'>
 
 export interface LogContext {
   readonly topic: string

@@ -1,4 +1,6 @@
 /** Leads the role `FLEET/MEMBER`, which gives a member its lease and token, and leads again whenever a term ends. */
+
+import type { Deferred } from '../../base/deferred.js'
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
 import { type ClientInternals, type LeadTools, leadForEver, type Term, termOf } from '../../client/internals.js'
@@ -19,11 +21,6 @@ export interface TermUser {
   over(reason: unknown): void
 }
 
-interface TermWaiter {
-  readonly resolve: (roleTerm: Term) => void
-  readonly reject: (reason: unknown) => void
-}
-
 export class RoleTerms {
   readonly #client: ClientInternals
   readonly #role: Role
@@ -32,7 +29,7 @@ export class RoleTerms {
   readonly #settled: Promise<void>
   #current: Term | undefined
   #lastToken: FencingToken | undefined
-  #waiters: TermWaiter[] = []
+  #waiters: Omit<Deferred<Term>, 'promise'>[] = []
 
   constructor(client: ClientInternals, role: Role, user: TermUser) {
     this.#client = client

@@ -3,6 +3,8 @@
  *
  * The lane decides when a renewal runs.
  */
+
+import type { Deferred } from '../../base/deferred.js'
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { Job } from '../../producer/lane.js'
@@ -12,10 +14,7 @@ import { traced } from '../../telemetry/tracing.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'
 
-interface RenewalCaller {
-  resolve(): void
-  reject(error: unknown): void
-}
+type RenewalCaller = Omit<Deferred<void>, 'promise'>
 
 export class Renewals {
   readonly #services: Services
