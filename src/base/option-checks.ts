@@ -101,7 +101,7 @@ export function optionChecker<Options>(
 
   function check(options: unknown, warnings?: Warnings): void {
     if (options === noOptions) return
-    if (!isOptions(options)) {
+    if (!isObject(options)) {
       reportNoObject(options, warnings)
       return
     }
@@ -135,7 +135,7 @@ function refusalOf(name: string, value: unknown, { wanted, isObject }: ValueRule
   return (isObject ? noObjectError : badValueError)(name, value, typeof wanted === 'string' ? wanted : wanted(value))
 }
 
-function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

@@ -16,6 +16,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { thrownMessage } from '../base/errors.js'
+import { passes } from '../base/passes.js'
 import { type BackupText, UnreadableText } from '../fleet/backup/backup-file.js'
 import { CommandError, exitCodes } from './exit-codes.js'
 import { utf16In } from './text-file.js'
@@ -55,12 +56,7 @@ async function copyOfInput(onProgress: (bytes: number) => void): Promise<number>
 }
 
 function isWritable(folder: string): boolean {
-  try {
-    accessSync(folder, constants.W_OK)
-    return true
-  } catch {
-    return false
-  }
+  return passes(() => accessSync(folder, constants.W_OK))
 }
 
 async function* piecesOf(file: number): AsyncGenerator<Buffer> {

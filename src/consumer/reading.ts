@@ -1,5 +1,6 @@
 /** The fetcher and groups that a client's read loops share, and a check every 10 s for new consumers and changed topics. */
 
+import { entryOf } from '../base/maps.js'
 import type { Timer } from '../base/runtime.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Services } from '../services/services.js'
@@ -22,9 +23,7 @@ const checkIntervalMs = 10_000
 const readings = new WeakMap<Services, Reading>()
 
 export function sharedReading(services: Services): Reading {
-  const reading = readings.get(services) ?? new Reading(services)
-  readings.set(services, reading)
-  return reading
+  return entryOf(readings, services, () => new Reading(services))
 }
 
 export class Reading {
@@ -47,9 +46,7 @@ export class Reading {
   }
 
   group(id: string): Group {
-    const group = this.#groups.get(id) ?? new Group(this.#cluster, id, this.#transactions, this.#warn)
-    this.#groups.set(id, group)
-    return group
+    return entryOf(this.#groups, id, () => new Group(this.#cluster, id, this.#transactions, this.#warn))
   }
 
   /** Warns once for the client, however many loops, terms and shards ask for too much. */

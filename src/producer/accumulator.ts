@@ -4,6 +4,7 @@
  * Calls that have to run again are read back from the batches.
  */
 import { takeBuffer } from '../base/buffer-pool.js'
+import { entryOf } from '../base/maps.js'
 import { newWithJson } from '../format/json.js'
 import { keyPartition } from '../format/partition.js'
 import type { ProducedRecord } from '../kafka/requests/record-types.js'
@@ -215,12 +216,4 @@ function mergeOffsets(calls: readonly GroupOffsets[]): readonly GroupOffsets[] {
     consumerGroupId,
     topics: [...topics].map(([topic, partitions]) => ({ topic, partitions: [...partitions.values()] })),
   }))
-}
-
-function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, make: () => Value): Value {
-  const known = map.get(key)
-  if (known !== undefined) return known
-  const made = make()
-  map.set(key, made)
-  return made
 }

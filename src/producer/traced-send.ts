@@ -5,6 +5,7 @@
  * checked yet, so anything malformed is handed on unchanged for `prepareSend` to refuse.
  */
 
+import { isObject } from '../base/option-checks.js'
 import { isTraced, type Observed, type TraceSubject, traced } from '../telemetry/tracing.js'
 import type { Sendable } from './codec.js'
 import { type GuardedMessage, type GuardedRecord, plainHeaders } from './records.js'
@@ -53,8 +54,4 @@ function withHeaders(message: GuardedMessage, added: Readonly<Record<string, str
   const own = plainHeaders(headers)
   if (Object.keys(added).some((name) => own[name] !== undefined)) return message
   return { ...message, key, value, partition, timestamp, headers: { ...own, ...added } }
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

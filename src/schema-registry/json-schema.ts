@@ -1,4 +1,6 @@
 /** Writes and reads the values of one JSON Schema. */
+
+import { passes } from '../base/passes.js'
 import type { AjvError, Validate } from './ajv.js'
 import { jsonChangeOf } from './json-changes.js'
 import type { CompiledJson } from './json-compile.js'
@@ -32,20 +34,11 @@ export function jsonSchema(id: Schema['id'], compiled: CompiledJson, warn: WarnO
     },
     read(bytes, writer) {
       const text = bytes.toString()
-      const value = checked(compiled.read, text, () => writer !== schema && fits(writer, bytes))
+      const value = checked(compiled.read, text, () => writer !== schema && passes(() => writer.read(bytes, writer)))
       return replaceLargeIntegers(text, value, hasBigInts ? BigInt : rounded)
     },
   }
   return schema
-}
-
-function fits(schema: Schema, bytes: Buffer): boolean {
-  try {
-    schema.read(bytes, schema)
-    return true
-  } catch {
-    return false
-  }
 }
 
 /** The error of `JSON.parse` quotes the text. */

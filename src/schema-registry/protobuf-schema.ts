@@ -1,5 +1,6 @@
 /** Writes and reads one message of a Protobuf schema, with the user's generated type for the bytes. */
 import { coordinationError, thrownMessage } from '../base/errors.js'
+import { passes } from '../base/passes.js'
 import { changeOf } from './protobuf-changes.js'
 import { culpritOf } from './protobuf-culprit.js'
 import { indexesByName, messageAt } from './protobuf-indexes.js'
@@ -86,15 +87,6 @@ function otherFramingOf(file: Outline, bytes: Buffer): Misfit | undefined {
 function largeIntegerMisfit(error: unknown): Misfit | undefined {
   if (!/than Number\.M(?:AX|IN)_SAFE_INTEGER/.test(thrownMessage(error))) return undefined
   return new Misfit([], 'holds an integer beyond 2^53; generate the type with forceLong=bigint of ts-proto', true)
-}
-
-function passes(attempt: () => unknown): boolean {
-  try {
-    attempt()
-    return true
-  } catch {
-    return false
-  }
 }
 
 function indexesOf(name: string, file: Outline, schemaName: string): readonly number[] {

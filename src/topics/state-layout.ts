@@ -3,7 +3,7 @@
  *
  * Keys are placed by the count. With another count an entity's record would not be found, and the entity would look new.
  */
-import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { coordinationError } from '../base/errors.js'
 import { wallNow } from '../base/runtime.js'
 import { isSameBytes, utf8 } from '../format/bytes.js'
 import { decodeImportRecord, type ImportRecord, importKey } from '../format/fleet/import-record.js'
@@ -25,6 +25,7 @@ import type { FetchedBatch } from '../kafka/requests/record-types.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { codecError } from '../kafka/requests/topic.js'
 import { importEnd } from './import-end.js'
+import { decoded } from './table/rows.js'
 
 export const stateRunbook = 'see docs/operations/runbooks.md#a-state-topic-is-refused'
 const keyOfPartitions = utf8(partitionsKey)
@@ -147,7 +148,7 @@ export function checkNewestLayout(
   partitions: number,
   newest: { readonly partitions: Uint8Array | null | undefined; readonly hasPlacement: boolean },
 ): void {
-  const layout = newest.partitions ? decoded(decodeLayout, newest.partitions) : undefined
+  const layout = newest.partitions ? decoded(newest.partitions, decodeLayout).value : undefined
   if (layout === undefined) throw noCountError(topic)
   if (!layout.isByPartition || !newest.hasPlacement) throw disagreementError(topic)
   if (layout.partitions !== partitions) throw otherCountError(topic, partitions, layout.partitions)
@@ -265,10 +266,11 @@ export async function readTopicHead(cluster: Cluster, topic: string, within: Wit
         if (key === null) continue
         if (isSameBytes(key, keyOfPlacement)) hasPlacement = value !== null
         if (isSameBytes(key, keyOfImport)) {
-          const record = value === null ? undefined : decoded(decodeImportRecord, value)
+          const record = value === null ? undefined : decoded(value, decodeImportRecord).value
           lastImport = record && { ...record, appendedAt: Number(maxTimestamp), offset: lastOffset }
         }
-        const layout = value !== null && isSameBytes(key, keyOfPartitions) ? decoded(decodeLayout, value) : undefined
+        const layout =
+          value !== null && isSameBytes(key, keyOfPartitions) ? decoded(value, decodeLayout).value : undefined
         if (layout === undefined) continue
         if (isUnproven()) return await readTopicHead(cluster, topic, within)
         if (lastImport?.isDone === false) hasStrayLayout = true
@@ -287,15 +289,6 @@ export async function readTopicHead(cluster: Cluster, topic: string, within: Wit
   if (isUnproven()) return await readTopicHead(cluster, topic, within)
   if (hasDisagreed) throw disagreementError(topic)
   return { layout: undefined, lastImport, hasStrayLayout }
-}
-
-function decoded<T>(decode: (value: Uint8Array) => T, value: Uint8Array): T | undefined {
-  try {
-    return decode(value)
-  } catch (error) {
-    if (!isCoordinationError(error, 'FORMAT')) throw error
-    return undefined
-  }
 }
 
 /** Whether nothing was ever written to the topic, apart from the first `apartFrom` records of partition 0. */

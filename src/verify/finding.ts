@@ -3,6 +3,8 @@
  *
  * Codes and fields are under semver, texts are for people.
  */
+
+import { groupBy } from '../base/maps.js'
 import type { Asked } from '../kafka/requests/survey.js'
 
 /** The kind of a finding. docs/operations/doctor.md explains each. */
@@ -143,13 +145,7 @@ const maxOfOneCode = 20
 
 /** The findings with the worst first; of one code and severity no more than twenty, and how many more there were. All sizes are kept. */
 export function orderedFindings(findings: readonly Judgement[]): readonly VerifyFinding[] {
-  const groups = new Map<string, Judgement[]>()
-  for (const finding of findings) {
-    const key = `${severities.indexOf(finding.severity)} ${finding.code}`
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [finding])
-    else group.push(finding)
-  }
+  const groups = groupBy(findings, ({ severity, code }) => `${severities.indexOf(severity)} ${code}`)
   return severities
     .flatMap((_, severity) =>
       [...groups].filter(([key]) => key.startsWith(`${severity} `)).flatMap(([, group]) => shortened(group)),

@@ -20,7 +20,16 @@ export class MemberRows {
 
   /** All rows of a member are written under one transactional id, so they settle in the order of their offsets. */
   take(records: readonly SettledRecord[]): void {
-    takeReadableRows(records, (record) => this.#take(record))
+    takeReadableRows(records, ({ key: bytes, value }) => {
+      const key = decodeFleetKey(bytes ?? new Uint8Array(0))
+      if (key.kind !== 'member') return
+      const members = this.#fleets.get(key.fleet) ?? new Map<string, MemberRow>()
+      this.#fleets.set(key.fleet, members)
+      members.delete(key.member)
+      if (isTombstone(value)) return
+      const row = decodeMemberRow(value)
+      if (!row.isGone) members.set(key.member, row)
+    })
   }
 
   findings(topic: string): readonly Judgement[] {
@@ -31,17 +40,6 @@ export class MemberRows {
         topic,
       })),
     )
-  }
-
-  #take({ key: bytes, value }: SettledRecord): void {
-    const key = decodeFleetKey(bytes ?? new Uint8Array(0))
-    if (key.kind !== 'member') return
-    const members = this.#fleets.get(key.fleet) ?? new Map<string, MemberRow>()
-    this.#fleets.set(key.fleet, members)
-    members.delete(key.member)
-    if (isTombstone(value)) return
-    const row = decodeMemberRow(value)
-    if (!row.isGone) members.set(key.member, row)
   }
 }
 

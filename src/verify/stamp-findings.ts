@@ -21,7 +21,14 @@ export class StampClashes {
 
   /** Takes the next records of the fleet topic. */
   take(records: readonly SettledRecord[]): void {
-    takeReadableRows(records, (record) => this.#take(record))
+    takeReadableRows(records, ({ key: bytes, value }) => {
+      const key = decodeFleetKey(bytes ?? new Uint8Array(0))
+      if (key.kind === 'member') this.#memberRoles.add(memberRole(key.fleet, key.member))
+      if (key.kind !== 'entity') return
+      const role = entityRole(key.fleet, key.entity)
+      if (isTombstone(value)) this.#entities.delete(role)
+      else if (this.#roles.has(role)) this.#entities.set(role, `the entity '${key.entity}' of the fleet '${key.fleet}'`)
+    })
   }
 
   findings(): readonly Judgement[] {
@@ -35,14 +42,5 @@ export class StampClashes {
         remedy: 'rename the role, or let the role and the entity write to different topics with a guard for each',
         role,
       }))
-  }
-
-  #take({ key: bytes, value }: SettledRecord): void {
-    const key = decodeFleetKey(bytes ?? new Uint8Array(0))
-    if (key.kind === 'member') this.#memberRoles.add(memberRole(key.fleet, key.member))
-    if (key.kind !== 'entity') return
-    const role = entityRole(key.fleet, key.entity)
-    if (isTombstone(value)) this.#entities.delete(role)
-    else if (this.#roles.has(role)) this.#entities.set(role, `the entity '${key.entity}' of the fleet '${key.fleet}'`)
   }
 }

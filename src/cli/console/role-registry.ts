@@ -127,7 +127,7 @@ export class RoleRegistry {
     }
     const terms = hasChanged || known === undefined ? termsAfter(known?.terms, status) : known.terms
     this.#entries.set(role, { view, watchedAt, unchangedSince, terms })
-    if (known === undefined || !showsTheSame(known.view, view)) this.#changed(role)
+    if (known === undefined || shown(known.view) !== shown(view)) this.#changed(role)
   }
 }
 
@@ -142,11 +142,7 @@ function isSameTerm(a: LeadershipStatus, b: LeadershipStatus): boolean {
   )
 }
 
-/** Whether both views are equal, apart from the fields that change with time alone. */
-function showsTheSame(a: RoleView, b: RoleView): boolean {
-  return shown(a) === shown(b)
-}
-
+/** The view as a text to compare, without the fields that change with time alone. */
 function shown({ status, changedAt, findings, isOutdated }: RoleView): string {
   const { observedAt: _, lease, ...rest } = status.toJSON()
   const age = [lease?.expiresInMs === undefined, isLongExpired(status)]

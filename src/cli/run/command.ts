@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { passes } from '../../base/passes.js'
 import { systemRuntime, type Timer } from '../../base/runtime.js'
 import { CommandError, type ExitStatus, exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
@@ -94,7 +95,7 @@ export function checkCommand(name: string, path: string = process.env.PATH ?? de
       `${JSON.stringify(name)} was not found; give the path of a file, or a command on the PATH`,
     )
   }
-  if (!files.some(isExecutable)) throw startError(name, { code: 'EACCES' })
+  if (!files.some((file) => passes(() => accessSync(file, constants.X_OK)))) throw startError(name, { code: 'EACCES' })
 }
 
 /** Undefined if the folder of `place` may not be read. */
@@ -103,15 +104,6 @@ function isFile(place: string): boolean | undefined {
     return statSync(place, { throwIfNoEntry: false })?.isFile() === true
   } catch {
     return undefined
-  }
-}
-
-function isExecutable(file: string): boolean {
-  try {
-    accessSync(file, constants.X_OK)
-    return true
-  } catch {
-    return false
   }
 }
 

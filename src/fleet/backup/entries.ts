@@ -1,5 +1,6 @@
 /** The entries of a backup, one for each line, and their JSON. `golden-vectors/backup.md` describes the format. Pure. */
 import { isUtf8 } from 'node:buffer'
+import { passes } from '../../base/passes.js'
 import { maxInt32 } from '../../format/bytes.js'
 import { isWithin } from '../../format/fleet/document.js'
 import { isSavedFeed, type SavedFeed } from '../../format/fleet/feed-records.js'
@@ -106,11 +107,7 @@ function isBytes(value: unknown): boolean {
 }
 
 function isJson(value: unknown): boolean {
-  try {
-    return typeof value === 'string' && JSON.parse(value) !== undefined
-  } catch {
-    return false
-  }
+  return typeof value === 'string' && passes(() => JSON.parse(value))
 }
 
 const idChecks = Object.entries({ id: isText, at: isNumber, result: optional(isJson), fingerprint: optional(isText) })

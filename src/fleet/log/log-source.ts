@@ -2,6 +2,8 @@
  * Opens a fleet's log at first use, and keeps it open until the client closes. Only a member creates the fleet topic. A
  * process that only routes or observes treats a missing topic as an empty fleet.
  */
+
+import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
@@ -15,10 +17,8 @@ const sources = new WeakMap<Services, Map<FleetName, LogSource>>()
 
 /** Returns the client's one source for the fleet. Two would share a connection and block each other's fetches. */
 export function logSourceOf(services: Services, fleet: FleetName): LogSource {
-  const ofClient = sources.get(services) ?? new Map<FleetName, LogSource>()
-  const source = ofClient.get(fleet) ?? new LogSource(services, fleet)
-  sources.set(services, ofClient.set(fleet, source))
-  return source
+  const ofClient = entryOf(sources, services, () => new Map())
+  return entryOf(ofClient, fleet, () => new LogSource(services, fleet))
 }
 
 export class LogSource extends LazyTopic<FleetLog> {

@@ -5,6 +5,7 @@
  * cut off from Kafka cannot do that read, so it sees no lease expire and keeps routing to the owners it last knew.
  */
 
+import { entryOf } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { sleep } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
@@ -27,11 +28,7 @@ const peersByLog = new WeakMap<FleetLog, Peers>()
 
 /** Returns the log's one `Peers`, created at the first call. It runs until the client closes. */
 export function peersOf(client: ClientInternals, log: FleetLog): Peers {
-  const known = peersByLog.get(log)
-  if (known !== undefined) return known
-  const peers = new Peers(client, log)
-  peersByLog.set(log, peers)
-  return peers
+  return entryOf(peersByLog, log, () => new Peers(client, log))
 }
 
 /**

@@ -5,6 +5,7 @@
  * Only for requests that are safe to repeat. A plain mint is not: see `mint.ts`.
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from './api-table.js'
@@ -126,9 +127,7 @@ export class Coordinators {
     for (const id of ids) {
       const node = this.#known.get(nameOf(transactionKey(id)))
       if (node === undefined) continue
-      const group = byNode.get(node.id) ?? { node, ids: [] }
-      group.ids.push(id)
-      byNode.set(node.id, group)
+      entryOf(byNode, node.id, () => ({ node, ids: [] })).ids.push(id)
     }
     return { groups: [...byNode.values()], refused }
   }

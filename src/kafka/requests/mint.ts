@@ -5,6 +5,7 @@
  * whether to mint, in the tick in which a lookup is answered.
  */
 
+import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Node, TransactionDescription } from './api-table.js'
 import type { ClusterConnection } from './connection.js'
@@ -95,7 +96,7 @@ export class Minting {
   ): Promise<MintTurn> {
     const node = await this.#coordinatorOf(role, permission, deadline)
     deadline.signal?.throwIfAborted()
-    const queue = this.#queueOf(node)
+    const queue = entryOf(this.#queues, node.id, () => ({ taken: false, waiting: [], fastestLookupMs: undefined }))
     if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
     return new MintTurn(this.#cluster, role, node, queue, () => this.#passOn(queue))
@@ -123,14 +124,6 @@ export class Minting {
   #coordinatorOf(role: string, operation: NeededPermission, deadline: Deadline): Promise<Node> {
     const attempted = { operation, resource: `transactional id '${role}'` }
     return this.#cluster.coordinators.find(transactionKey(role), attempted, deadline)
-  }
-
-  #queueOf(node: Node): TurnQueue {
-    const known = this.#queues.get(node.id)
-    if (known !== undefined) return known
-    const queue: TurnQueue = { taken: false, waiting: [], fastestLookupMs: undefined }
-    this.#queues.set(node.id, queue)
-    return queue
   }
 
   async #wait(queue: TurnQueue, priority: TurnPriority, deadline: Deadline, prepare: () => void): Promise<void> {

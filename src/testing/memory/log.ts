@@ -3,6 +3,8 @@
  *
  * It knows no broker, replica or clock. An offset is used once; only `truncate` frees offsets.
  */
+
+import { groupBy } from '../../base/maps.js'
 import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import {
   type BatchVerdict,
@@ -167,12 +169,7 @@ export class PartitionLog {
 
   /** A function that answers whether the transaction of a batch was aborted. */
   abortedBatches(): (batch: StoredBatch) => boolean {
-    const ofProducer = new Map<bigint, EndedTransaction[]>()
-    for (const ended of this.#ended) {
-      const before = ofProducer.get(ended.producerId)
-      if (before === undefined) ofProducer.set(ended.producerId, [ended])
-      else before.push(ended)
-    }
+    const ofProducer = groupBy(this.#ended, ({ producerId }) => producerId)
     return ({ transactional, producerId, baseOffset, lastOffset }) => {
       const ended = transactional ? (ofProducer.get(producerId) ?? []) : []
       // A producer has one transaction at a time, so the first of its markers after the batch ends the batch's transaction.

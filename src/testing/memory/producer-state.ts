@@ -4,6 +4,8 @@
  *
  * Whether the partition is part of the producer's transaction is for the coordinator to decide.
  */
+
+import { entryOf } from '../../base/maps.js'
 import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import { code } from './codes.js'
 
@@ -69,12 +71,7 @@ export function noteBatch(
   position: { readonly baseOffset: bigint; readonly count: number; readonly timestamp: bigint },
 ): void {
   if (batch.producerId < 0n) return
-  const state = stateOf(states, batch.producerId)
-  if (batch.producerEpoch > state.epoch) {
-    state.epoch = batch.producerEpoch
-    state.recent = []
-    state.lastSequence = noSequence
-  }
+  const state = stateAt(states, batch)
   if (batch.baseSequence !== noSequence) {
     const last = (batch.baseSequence + position.count - 1) % sequences
     state.lastSequence = last
@@ -90,12 +87,7 @@ export function noteMarker(
   states: Map<bigint, ProducerState>,
   marker: { readonly producerId: bigint; readonly producerEpoch: number; readonly timestamp: bigint },
 ): bigint | undefined {
-  const state = stateOf(states, marker.producerId)
-  if (marker.producerEpoch > state.epoch) {
-    state.epoch = marker.producerEpoch
-    state.recent = []
-    state.lastSequence = noSequence
-  }
+  const state = stateAt(states, marker)
   const start = state.transactionStart
   state.transactionStart = -1n
   state.lastTimestamp = marker.timestamp
@@ -106,17 +98,23 @@ export function lastSequenceOf(batch: ProducedBatch): number {
   return (batch.baseSequence + batch.records.length - 1) % sequences
 }
 
-function stateOf(states: Map<bigint, ProducerState>, producerId: bigint): ProducerState {
-  const known = states.get(producerId)
-  if (known !== undefined) return known
-  const state = {
+/** The state of a producer, whose sequences begin anew with a higher epoch. */
+function stateAt(
+  states: Map<bigint, ProducerState>,
+  { producerId, producerEpoch }: Pick<ProducedBatch, 'producerId' | 'producerEpoch'>,
+): ProducerState {
+  const state = entryOf(states, producerId, () => ({
     producerId,
     epoch: -1,
     lastSequence: noSequence,
     transactionStart: -1n,
     lastTimestamp: -1n,
     recent: [],
+  }))
+  if (producerEpoch > state.epoch) {
+    state.epoch = producerEpoch
+    state.recent = []
+    state.lastSequence = noSequence
   }
-  states.set(producerId, state)
   return state
 }
