@@ -4,7 +4,8 @@
  *
  * `a/` is the files directly in a folder, and `a/**` includes its subfolders. A row of a file replaces that of its folder.
  */
-const pure = 'base/errors.ts format/**'
+const errors = 'base/{config-errors,errors,thrown}.ts'
+const pure = `${errors} format/**`
 const seam = 'kafka/requests/{api-table,connection,record-types}.ts'
 const recordBuffer = 'kafka/wire/bytes/record-buffer.ts'
 const waits = 'kafka/requests/{deadline,retry}.ts'
@@ -22,14 +23,16 @@ const nodeOfCli =
 
 const layers = {
   'base/': 'node:{async_hooks,fs,net,os,perf_hooks}',
-  'base/errors.ts': '',
+  'base/{similar-name,thrown}.ts': '',
+  'base/errors.ts': 'base/thrown.ts',
+  'base/config-errors.ts': 'base/{errors,similar-name}.ts',
   'base/runtime.ts': 'base/ node:{crypto,os,perf_hooks,timers}',
   'version.ts': 'base/errors.ts',
   'telemetry/': 'base/ node:{diagnostics_channel,util}',
   'format/': 'base/errors.ts',
-  'format/partition.ts': 'format/ base/errors.ts npm:murmurhash',
+  'format/partition.ts': `format/ ${errors} npm:murmurhash`,
   'format/position.ts': 'format/ format/fleet/tagged-fields.ts',
-  'format/fleet/': 'format/ base/errors.ts',
+  'format/fleet/': `format/ ${errors}`,
   'format/fleet/{call,call-batch,state}.ts': 'format/ format/fleet/ base/errors.ts node:{buffer,crypto}',
   'format/notes/': 'format/ format/fleet/tagged-fields.ts base/errors.ts',
   'election/': pure,
