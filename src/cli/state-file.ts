@@ -10,10 +10,10 @@ const textOrNumber = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g
 export async function readStateFile(file: string): Promise<object> {
   const refusal = (why: string): Error => usageError(`--set ${JSON.stringify(file)} ${why}`)
   const bytes = await (file === '-' ? buffer(process.stdin) : readFile(file)).catch((error: unknown) => {
-    throw refusal(`cannot be read: ${thrownMessage(error)}`)
+    throw refusal(`cannot be read: ${thrownMessage(error)}; check the path and its permissions`)
   })
   const text = decodeText(bytes).trim()
-  if (text === '') throw refusal('is empty')
+  if (text === '') throw refusal('is empty; put the new state in it, as JSON')
   let state: unknown
   try {
     state = JSON.parse(text)

@@ -104,7 +104,7 @@ export class Loop {
     const consumersCame = (): void => {
       // A partition that has not been opened waits for the consumers instead.
       if (this.#cursors.length === 0) return
-      const message = `Consumers have joined the group '${group?.id}', and get the same messages as this reader; stop them`
+      const message = `Consumers have joined the group '${group?.id}', and get the same messages as this reader; stop them, or give this reader its own groupId`
       this.end(retriableError(message))
     }
     const topicChecked = (topic: string, partitions: number | undefined): void => this.#noteTopic(topic, partitions)
@@ -279,7 +279,7 @@ export class Loop {
     if (this.#signal.aborted) return
     const { stopsAtEnd } = this.#plan
     if (partitions === undefined) {
-      const message = `Topic '${topic}' was deleted before it was read to its end`
+      const message = `Topic '${topic}' was deleted before it was read to its end; check who deleted it, and read again once it exists`
       if (stopsAtEnd) this.end(coordinationError('REFUSED', message, { topic, partition: -1, kafkaCode: 3 }))
       return
     }

@@ -80,7 +80,8 @@ export async function notesTopicForPositions(services: Services, role: string): 
     const needed = (1 << operations.read) | (1 << operations.write)
     if (((asked.value.topics[0]?.authorizedOperations ?? needed) & needed) === needed) return spec.topic
     const attempted = { operation: 'Write', resource: `topic '${spec.topic}'` }
-    throw coordinationError('UNAUTHORIZED', `READ and WRITE on ${attempted.resource} are not both granted`, attempted)
+    const message = `READ and WRITE on ${attempted.resource} are not both granted; grant both to this client's Kafka user`
+    throw coordinationError('UNAUTHORIZED', message, attempted)
   } catch (error) {
     if (!isCoordinationError(error) || error.code === 'CLOSED' || !isPermanent(error)) throw error
     const message = `The offsets of '${role}' are stored only in their consumer group, so messages are read again if the offsets expire. The notes topic, which would keep a copy, cannot be used: ${error.message}`

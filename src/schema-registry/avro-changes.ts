@@ -78,9 +78,10 @@ function writtenEmpty(value: unknown): Misfit {
 }
 
 function changeOfText(value: unknown): Misfit | undefined {
-  return isWellFormed(value as string) ? undefined : new Misfit([], 'has a lone surrogate, which UTF-8 cannot encode')
+  if (isWellFormed(value as string)) return undefined
+  return new Misfit([], 'has a lone surrogate, which UTF-8 cannot encode; give valid Unicode')
 }
 
 function changeOfFloat(value: unknown): Misfit | undefined {
-  return fitsFloat(value as number) ? undefined : new Misfit([], 'is beyond the range of a float')
+  return fitsFloat(value as number) ? undefined : new Misfit([], 'is beyond the range of a float; use a double')
 }

@@ -4,9 +4,9 @@ import { hidesContent, isDate, kindOf, Misfit } from './schemas.js'
 /** `given` must not contain itself. */
 export function jsonChangeOf(given: unknown): Misfit | undefined {
   if (typeof given === 'number' && !Number.isFinite(given))
-    return new Misfit([], 'is not finite, which JSON cannot hold')
+    return new Misfit([], 'is not finite, which JSON cannot hold; give a finite number or null')
   if (typeof given !== 'object' || given === null) return undefined
-  if (isDate(given) && Number.isNaN(given.getTime())) return new Misfit([], 'is an invalid Date')
+  if (isDate(given) && Number.isNaN(given.getTime())) return new Misfit([], 'is an invalid Date; give a valid one')
   if ('toJSON' in given && typeof given.toJSON === 'function') return undefined
   if (hidesContent(given)) {
     return new Misfit([], `is ${kindOf(given)}, which would be written empty; give a plain object or a list`)

@@ -75,7 +75,7 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
   const body = fieldsOf(Buffer.concat(chunks))
   if (status !== 200) {
     const words = typeof body.message === 'string' ? ` ${JSON.stringify(thrownText(body.message).slice(0, 200))}` : ''
-    throw registryError(url, `answered ${status}${words}${remedies[status] ?? ''}`, status)
+    throw registryError(url, `answered ${status}${words}${remedies[status] ?? "; see the registry's log"}`, status)
   }
   if (typeof body.schema !== 'string') throw registryError(url, 'answered with no schema; check the option url', status)
   return { ...body, schema: body.schema }

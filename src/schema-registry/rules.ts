@@ -37,7 +37,8 @@ export function rulesOf(name: string, answer: SchemaAnswer, texts: readonly stri
     checkWrite() {
       if (encrypting) refuse(encrypting, 'this codec would write plain text')
       for (const rule of applying) {
-        warn(`rule ${String(rule.name)}`, `values are written without running the rule ${JSON.stringify(rule.name)}`)
+        const message = `values are written without running the rule ${JSON.stringify(rule.name)}; if it matters, apply it in your code before encoding`
+        warn(`rule ${String(rule.name)}`, message)
       }
     },
     checkRead() {

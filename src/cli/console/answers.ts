@@ -110,12 +110,12 @@ export function answerTo(
     if (path === '/api/events') return follow(request, response)
     if (path === '/api/roles' || path.startsWith(oneRole)) {
       const role = roleIn(path, query)
-      if (role === 'malformed') return refuse(response, 400, 'the role is not well-formed percent-encoded UTF-8')
+      if (role === 'malformed') return refuse(response, 400, 'the role is not percent-encoded UTF-8; write % as %25')
       return role === undefined ? await answerRoles(response) : await answerRole(response, role)
     }
     const fleetAnswer = fleetAnswers.get(path)
     if (fleetAnswer !== undefined) return await answerFleet(response, fleetAnswer, new URLSearchParams(query))
-    return refuse(response, 404, 'there is nothing at this path')
+    return refuse(response, 404, 'there is nothing at this path; try / or /api/roles')
   }
 
   async function answerFleet(response: ServerResponse, ask: FleetAnswer, query: URLSearchParams): Promise<void> {
@@ -126,7 +126,8 @@ export function answerTo(
       // The list of roles shows which fleets exist, and which members are late.
       await observer.refreshed()
       const fleet = fleets.known(name)
-      if (fleet === undefined) return refuse(response, 404, `the console knows no fleet ${JSON.stringify(name)}`)
+      const unknown = `the console knows no fleet ${JSON.stringify(name)}; check the name and the console's --topic`
+      if (fleet === undefined) return refuse(response, 404, unknown)
       const unserved = fleets.unserved.includes(name) && { isUnserved: true }
       send(response, 200, json, textOf({ fleet: name, ...unserved, ...(await ask(fleet, query, gone.signal)) }))
     } catch (error) {
@@ -149,7 +150,7 @@ export function answerTo(
   async function answerRole(response: ServerResponse, role: string): Promise<void> {
     if (registry.view(role) === undefined) await observer.refreshed()
     if (registry.view(role) === undefined)
-      return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}`)
+      return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}; see /api/roles for the names`)
     const [{ terms, problem }] = await Promise.all([histories.of(role), observer.refreshed()])
     const timeline = timelineOf(terms, registry.terms(role))
     const history = { startedAt, ...(problem === undefined ? {} : { problem }), terms: timeline }

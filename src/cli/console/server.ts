@@ -150,7 +150,7 @@ async function listen(server: Server, host: string, port: number): Promise<numbe
     })
   } catch (error) {
     const reason = thrownMessage(error)
-    const message = `The console cannot listen on ${host}, port ${port}: ${reason}. Choose another port, or 0 for a free one`
+    const message = `The console cannot listen on ${host}, port ${port}: ${reason}. Choose another port, or 0 for a free one, and check that the host is an address of this machine`
     throw coordinationError('CONFIG', message, { option: 'port' }, { cause: error })
   }
   const address = server.address()

@@ -53,7 +53,7 @@ export async function runOnSchedule(job: CommandJob, role: string, cron: string,
       const { status, ending } = await execute(job, leadership, run)
       if (ending !== undefined)
         termOf(leadership).abandonInDoubt('its lease could not be renewed in time', ending.error)
-      if (status !== exitCodes.ok) throw new Error(`The command ended with ${status}`)
+      if (status !== exitCodes.ok) throw new Error(`The command ended with ${status}; see its output for the cause`)
     } finally {
       isRunning = false
       stopIfAsked()
@@ -76,7 +76,7 @@ export async function runUnlessDone(
 ): Promise<CommandEnd> {
   const cutOff = new AbortController()
   const { signal, unlink } = linkedSignal([job.endRequested, cutOff.signal])
-  const failure = new Error('The command failed or was interrupted')
+  const failure = new Error('The command failed or was interrupted; see its output for the cause')
   let end: CommandEnd = { status: exitCodes.alreadyRun, ending: undefined }
   const late = new AbortController()
   const giveUp = (): void => {

@@ -201,7 +201,7 @@ function authoritiesOf(
       return []
     }
   })
-  if (certificates.length === 0) throw usageError(`${source} is a folder without a PEM certificate`)
+  if (certificates.length === 0) throw usageError(`${source} is a folder without a PEM certificate; name the CA's file`)
   return certificates.join('')
 }
 

@@ -37,13 +37,15 @@ export function certificatesIn(content: string | Uint8Array, source: string): st
     const der = typeof content === 'string' ? undefined : derCertificate(content)
     if (der !== undefined) return der
     const format = binaryFormatOf(Buffer.from(content).toString())
-    throw usageError(`${source} ${format ?? 'holds no PEM certificate: it has no line -----BEGIN CERTIFICATE-----'}`)
+    const missing = `holds no PEM certificate: it has no line -----BEGIN CERTIFICATE-----; give the path or the text of a certificate that has one`
+    throw usageError(`${source} ${format ?? missing}`)
   }
   for (const [index, { pem }] of found.entries()) {
     try {
       createSecureContext({ cert: pem })
     } catch (error) {
-      throw usageError(`${source}: certificate ${index + 1} of ${found.length} cannot be read (${tlsMessageOf(error)})`)
+      const message = `${source}: certificate ${index + 1} of ${found.length} cannot be read (${tlsMessageOf(error)}); copy it again, whole`
+      throw usageError(message)
     }
   }
   return found.map(({ pem }) => pem).join('')
@@ -53,14 +55,14 @@ export function certificatesIn(content: string | Uint8Array, source: string): st
 export function keyIn(content: string | Uint8Array, passphrase: string | undefined, source: string): string {
   const text = typeof content === 'string' ? content : decodeText(content)
   const key = blocksOf(text).find(({ label }) => label.endsWith('PRIVATE KEY'))?.pem
-  if (key === undefined)
-    throw usageError(`${source} holds no PEM private key: it has no line -----BEGIN PRIVATE KEY-----`)
+  const missing = `${source} holds no PEM private key: it has no line -----BEGIN PRIVATE KEY-----; give the path or the text of the client's key`
+  if (key === undefined) throw usageError(missing)
   try {
     createSecureContext({ key, ...(passphrase === undefined ? {} : { passphrase }) })
   } catch (error) {
     const isLocked = passphrase === undefined && key.includes('ENCRYPTED')
     const remedy = isLocked ? 'it is encrypted: set KAFKA_SSL_KEY_PASSWORD or ssl.key.password' : tlsMessageOf(error)
-    throw usageError(`${source}: the private key cannot be read (${remedy})`)
+    throw usageError(`${source}: the private key cannot be read (${remedy}); check the key and its password`)
   }
   return key
 }

@@ -165,7 +165,7 @@ export function readFileOf(files: Files, path: string, source: string): Uint8Arr
   } catch (error) {
     // The path is not shown: it may be the text of a key whose first line is missing.
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'no such file'
-    throw usageError(`${source} is not the path of a readable file (${code})`)
+    throw usageError(`${source} is not the path of a readable file (${code}); check the path and its permissions`)
   }
 }
 
@@ -252,12 +252,12 @@ function addJaas(settings: Map<SettingName, Setting>, text: string, source: stri
   if (named !== undefined && !mechanism.test(named.value)) {
     const value = JSON.stringify(named.value)
     throw usageError(
-      `${named.source} is ${value}, but ${source} names the login module of another mechanism (${module})`,
+      `${named.source} is ${value}, but ${source} names the login module of another mechanism (${module}); use PlainLoginModule with PLAIN, and ScramLoginModule with SCRAM`,
     )
   }
   for (const name of ['username', 'password'] as const) {
     const value = options.get(name)
-    if (value === undefined) throw usageError(`${source} has no ${name}`)
+    if (value === undefined) throw usageError(`${source} has no ${name}; add ${name}="..." to it`)
     setOnce(settings, name, { value, source })
   }
 }

@@ -40,8 +40,8 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
   const write = async (text: string): Promise<void> => {
     writeOutput(text)
     await outputWritten()
-    if (isLost)
-      throw new CommandError(exitCodes.failed, 'The backup is incomplete, because its output was closed or is full')
+    const message = 'The backup is incomplete, because its output was closed or is full; export to a file with room'
+    if (isLost) throw new CommandError(exitCodes.failed, message)
   }
   return await withSession(flags, fleetSession, async ({ client }) => {
     let progress = 'reading the topic'

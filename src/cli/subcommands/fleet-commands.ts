@@ -85,8 +85,8 @@ export async function setState(name: string, typed: string | undefined, flags: S
   return await withSession(flags, fleetSession, async ({ client }) => {
     const target = await targetOf(client, names, 'set', flags)
     const { message } = await storedState(client, name, typed, { timeoutMs })
-    if (message === undefined)
-      throw new CommandError(exitCodes.notHeld, `Nothing was written, because ${named(names)} has no state`)
+    const absent = `Nothing was written, because ${named(names)} has no state; check the name`
+    if (message === undefined) throw new CommandError(exitCodes.notHeld, absent)
     const shape = checkedShape(message, target)
     const subject = { ...names, request: 'set' }
     if (stateDigest({ encoded: message.value, shape }, 'hex') !== digest) return report(output, 'changed', subject)

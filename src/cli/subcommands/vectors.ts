@@ -35,7 +35,7 @@ export function verifyVectors(file: string, flags: VerifyVectorsFlags): number {
     const standardInput = 0
     printed = readFileSync(file === '-' ? standardInput : file)
   } catch (error) {
-    throw usageError(`${file} cannot be read: ${thrownMessage(error)}`)
+    throw usageError(`${file} cannot be read: ${thrownMessage(error)}; check the path and its permissions`)
   }
   const report = compareVectors(published(folderOf(printed)), printed, flags)
   if (report.kind === 'unreadable') throw usageError(`${file === '-' ? 'standard input' : file}: ${report.reason}`)
