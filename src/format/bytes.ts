@@ -101,6 +101,8 @@ export const foreignAdvice = 'the record is ignored. If more follow, find the pr
 
 /** Calls and responses travel over HTTP. All other things are parts of records. */
 function adviceFor(thing: string, field: string): string {
+  if (['ids', 'ids-header', 'timers', 'partitions', 'import', 'message'].includes(thing))
+    return 'the record is damaged or too new. If a newer mandate wrote it, upgrade; otherwise stop its writer and repair it'
   if (thing !== 'call' && thing !== 'response')
     return 'the record is skipped. Find out which producer wrote it: if a newer mandate did, upgrade; otherwise stop it'
   if (field === 'input') return 'the call did not run. Pass a flatter input'

@@ -48,7 +48,7 @@ export interface Lease {
 export function encodeLease(lease: Lease): Uint8Array {
   const { token } = lease
   if (token.producerId < 0n || token.producerEpoch < 0) {
-    throw coordinationError('CONFIG', `token ${token} was never minted, so no lease can carry it; give a minted one`, {
+    throw coordinationError('CONFIG', `token ${token} was never minted, so no lease can carry it; use term.token`, {
       option: 'token',
     })
   }

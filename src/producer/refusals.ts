@@ -48,6 +48,8 @@ export function refusedError(refusal: Refusal): Error {
   if (error !== undefined) return error
   const what = consumerGroupId === undefined ? 'a record for' : `what group '${consumerGroupId}' was to commit for`
   const cause = missingPermissionOf(refusal)
-  const message = `The broker refused ${what} ${topic}-${partition}: ${(cause ?? refusal).message}`
+  const reason = (cause ?? refusal).message
+  const advice = reason.includes('; ') ? '' : '; check that the topic exists and that its settings allow this write'
+  const message = `The broker refused ${what} ${topic}-${partition}: ${reason}${consumerGroupId === undefined ? advice : ''}`
   return coordinationError('REFUSED', message, { topic, partition, kafkaCode }, { cause })
 }

@@ -198,7 +198,7 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 // The message of the cause is left out, because a parser's message may quote the state.
 export function undecodable(names: EntityNames, cause: unknown, what = 'state'): unknown {
   if (isCoordinationError(cause, 'REGISTRY') || isCoordinationError(cause, 'UNSUPPORTED')) return cause
-  const message = `The stored ${what} of ${named(names)} cannot be decoded; look at it with \`mandate fleet state\`, then correct the codec or the record, or ${what === 'state' ? 'forget the entity' : 'forget the entity with `mandate fleet forget`'}`
+  const message = `The stored ${what} of ${named(names)} cannot be decoded; ${what === 'state' ? 'look at it with `mandate fleet state`, then correct the codec or the record, or forget the entity' : 'your codec is not involved. If a newer mandate wrote it, upgrade; otherwise repair the record, or erase the entity with `mandate fleet forget`'}; see docs/operations/runbooks.md#repair-one-entity`
   return coordinationError('SCHEMA', message, names, { cause })
 }
 

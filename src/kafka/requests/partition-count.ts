@@ -50,7 +50,7 @@ export async function askPartitionCount(
   }
   const problem = `Metadata answered ${kafkaErrorName(errorCode)}`
   if (dispositionOf('Metadata', errorCode) !== 'permanent') throw new OperatingFailure(problem)
-  throw refusedTopic(topic, `The broker refused to describe ${resource}: ${problem}`, errorCode)
+  throw refusedTopic(topic, `The broker refused to describe ${resource}: ${problem}; check its name`, errorCode)
 }
 
 export function missingTopicError(topic: string): CoordinationError {

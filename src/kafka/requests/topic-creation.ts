@@ -110,7 +110,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
     }
     if (lookup.kind === 'refused') {
       if (isInvalidTopicName(lookup.errorCode)) {
-        const message = `The cluster refuses the name of topic '${spec.topic}'${namingHint(spec.topic)}`
+        const message = `The cluster refuses the name of topic '${spec.topic}'; use 1 to 249 characters of a-z A-Z 0-9 . _ -${namingHint(spec.topic)}`
         throw coordinationError('TOPIC', message, { topic: spec.topic })
       }
       // READ includes DESCRIBE, and would be refused next.
@@ -179,7 +179,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       if (refusal.code === 'UNAUTHORIZED') throw refusal
       throw coordinationError(
         'TOPIC',
-        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication factor ${replicationFactor}: ${created.errorMessage ?? refusal.message}${namingHint(spec.topic)}`,
+        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication factor ${replicationFactor}: ${created.errorMessage ?? refusal.message}; choose settings that the cluster allows, or create the topic yourself as in docs/operations/topics.md${namingHint(spec.topic)}`,
         { topic: spec.topic },
         { cause: refusal },
       )

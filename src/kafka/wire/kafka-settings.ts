@@ -108,7 +108,8 @@ function sslOf(ssl: unknown): boolean | ConnectionOptions {
   } catch (error) {
     // Node.js quotes a value of the wrong type, which may be the passphrase.
     const [reason] = tlsMessageOf(error).split(' Received ')
-    throw refusal(`The configured TLS certificates or keys cannot be used: ${reason}`)
+    const advice = 'check that cert and key belong together, and that an encrypted key has the right passphrase'
+    throw refusal(`The configured TLS certificates or keys cannot be used: ${reason}; ${advice}`)
   }
   return ssl
 }

@@ -61,7 +61,7 @@ export class AbsentReplicas {
         this.#absences.delete(broker)
         if (absence.reported < stagesMs.length) continue
         warn(
-          `is no longer out of sync for topic '${this.#topic}', after more than ${allowance}. If it has kept its old copy of the topic, deleted records can come back when it leads`,
+          `is no longer out of sync for topic '${this.#topic}', after more than ${allowance}. If it has kept its old copy of the topic, deleted records can come back when it leads. Replace its replicas`,
         )
         continue
       }
@@ -72,7 +72,7 @@ export class AbsentReplicas {
       const seen = `is out of sync for topic '${this.#topic}'. This process has seen that for ${durationText(seenMs)}, and it may have begun earlier`
       warn(
         seenMs < limitMs
-          ? `${seen}. A replica may be out of sync for ${allowance}, so at most ${durationText(limitMs - seenMs)} are left. After that, it can bring deleted records back`
+          ? `${seen}. A replica may be out of sync for ${allowance}, so at most ${durationText(limitMs - seenMs)} are left. After that, it can bring deleted records back. Get the broker in sync before then`
           : `${seen}. That is longer than ${allowance}. Do not let the broker return with its old copy of the topic, which can bring deleted records back`,
       )
     }

@@ -194,7 +194,7 @@ function settle(lookups: Lookups, asked: number, batches: readonly FetchedBatch[
       const { offset, resolve, reject } = next
       const record = records.find((candidate) => candidate.offset === offset)
       if (undecodable !== undefined && offset >= baseOffset) {
-        const message = `The batch at offset ${baseOffset} of ${nameOf(lookups)} cannot be read: ${undecodable}; check which producer wrote it, and the topic's compression.type`
+        const message = `The batch at offset ${baseOffset} of ${nameOf(lookups)} cannot be read: ${undecodable}; unless a package is missing, stop the program that wrote it, and write the record again as in docs/operations/runbooks.md#repair-one-entity`
         reject(coordinationError('TOPIC', message, { topic: lookups.topic }))
       } else if (record === undefined) resolve(undefined)
       else

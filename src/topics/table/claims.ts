@@ -95,7 +95,7 @@ export class Claims<Name, Owner> {
   constructor(options: ClaimsOptions<Name, Owner>) {
     this.#options = options
     this.#deadlines = new Deadlines(options.cluster.runtime, (claim) => {
-      const message = `Timed out claiming ownership of ${claim.name}; try again`
+      const message = `Timed out claiming ownership of ${claim.name}; try again, and if it persists, check the brokers`
       this.#giveUp(claim, retriableError(message))
     })
   }
@@ -120,7 +120,9 @@ export class Claims<Name, Owner> {
       signal?.throwIfAborted()
       if (this.#claims.has(name)) throw new Error(`${name} is being claimed already`)
       if (this.#claims.size >= maxClaims) {
-        throw retriableError(`${maxClaims} ownership claims are already pending; try again later`)
+        throw retriableError(
+          `${maxClaims} ownership claims are already pending; try again later, and check the brokers`,
+        )
       }
       const claim: Claim<Name, Owner> = {
         name,

@@ -71,7 +71,7 @@ async function compress(batch: ProducedBatch, codec: Compressor): Promise<Buffer
 
 function run(codec: Compressor, bytes: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    if (codec.compress === undefined) throw new Error('This version of Node.js lacks the compression codec')
+    if (codec.compress === undefined) throw new Error('This version of Node.js lacks the compression codec; use gzip')
     codec.compress(bytes, codec.options, (error, result) => (error === null ? resolve(result) : reject(error)))
   })
 }
