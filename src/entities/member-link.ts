@@ -171,7 +171,7 @@ export class MemberLink implements ExchangeTarget {
   #repeat(exchange: Exchange): void {
     if (this.#responses !== 'buffered') {
       this.warn(
-        `a response of '${this.#hop.member}' was lost or held back; if a proxy lies between, turn its buffering off`,
+        `a response of '${this.#hop.member}' was lost or held back; if a proxy lies between, turn its buffering off, or else check the network if this repeats`,
       )
       this.#responses = this.#responses === 'streamed' ? 'unknown' : 'buffered'
     }

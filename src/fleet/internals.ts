@@ -18,6 +18,6 @@ export function lendFleet(fleet: object, internals: FleetInternals): void {
 
 export function internalsOfFleet(fleet: object): FleetInternals {
   const internals = lent.get(fleet)
-  if (internals === undefined) throw new Error('The object is not a Fleet')
+  if (internals === undefined) throw new Error('The object is not a Fleet; pass one made by this copy of the package')
   return internals
 }

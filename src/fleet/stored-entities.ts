@@ -69,7 +69,7 @@ function stateOf(
     shape = shapeIn(Array.isArray(header) ? header.at(-1) : header)
   } catch (error) {
     // Without migrations no shape is in doubt.
-    if (durable.migrations.length > 0) throw undecodable(names, error, 'list of ids')
+    if (durable.migrations.length > 0) throw undecodable(names, error, 'state version')
   }
   return currentState(durable, names, { encoded: encodedOf(durable, value), shape })
 }

@@ -15,7 +15,7 @@ export function dialectHint(cron: string): string | undefined {
   const meant = [...fields, withNames(weekday)].join(' ').replaceAll('?', '*')
   const dialect = fields.length === 4 ? "AWS's form, with the minutes first and" : "Quartz's form, with"
   const limit = year === '*' ? '' : `, which is due in every year and not only in ${year}`
-  return `it looks like ${dialect} the year last; you probably mean '${meant}'${limit}`
+  return `it looks like ${dialect} the year last; you probably mean '${meant}'${limit}. It runs as written until you change it`
 }
 
 /** AWS and Quartz count from Sunday as 1, and a lone `L` is Saturday. A number behind `#` or `/` is no weekday. */

@@ -72,8 +72,8 @@ export async function scheduledWork(
       outcome = signal.aborted ? 'interrupted' : 'failed'
       const fields = { role, err: error }
       const subject = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()}`
-      if (outcome === 'failed')
-        diagnostics.alert(fields, `${subject} failed: ${thrownText(error)}. It is not retried; the schedule continues`)
+      const next = 'It is not retried; the schedule continues. Fix the cause, and run the job by hand if it cannot wait'
+      if (outcome === 'failed') diagnostics.alert(fields, `${subject} failed: ${thrownText(error)}. ${next}`)
       else if (!onlyReportsStop(error, leadership))
         diagnostics.warn(fields, `${subject} threw after its signal had aborted; the error is only logged`)
     }

@@ -54,7 +54,8 @@ export class RequestFailures {
     if (now - this.#failingSince < silentForMs || this.#hasAlerted) return
     this.#hasAlerted = true
     const seconds = Math.round((now - this.#failingSince) / 1_000)
-    this.#diagnostics.alert({}, `No Kafka broker has answered for ${seconds} s: ${error.message}; trying again`)
+    const message = `No Kafka broker has answered for ${seconds} s: ${error.message}; trying again. Check the brokers and the network`
+    this.#diagnostics.alert({}, message)
   }
 
   /** A broker answered. An answer to the address in the user's list does not count: the addresses that brokers advertise may still be wrong. */

@@ -50,7 +50,7 @@ export async function saveFeeds(
       )
     } catch (error) {
       problems.push(
-        `The backup is complete, but lacks the offsets of the feed of '${source.topic}', so a restored feed must be told where to begin: ${reasonOf(error)}`,
+        `The backup is complete, but lacks the offsets of the feed of '${source.topic}', so a restored feed must be told where to begin: ${reasonOf(error)}. Fix that and export again to include them`,
       )
     } finally {
       done.abort()

@@ -147,7 +147,7 @@ export class StateIndex {
     await this.#readPast((open) => open.get(text) ?? [], deadline)
     const offset = this.offsetOf(key)
     if (this.#undecodable === undefined || (offset ?? -1n) > this.#undecodable.offset) return offset
-    const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}. An entity is not loaded if that batch may hold its newest state; find out which producer wrote it`
+    const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}. An entity is not loaded if that batch may hold its newest state; find out which producer wrote it, and stop it`
     throw coordinationError('TOPIC', message, { topic: follower.topic })
   }
 
@@ -199,7 +199,7 @@ export class StateIndex {
     const { follower, partition } = this.#options
     do {
       // A later index may follow the same partition, so the follower would go on answering.
-      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} has left this member; try again`)
+      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} moved to another member; try again`)
       const open = await this.#nextEnd()
       for (const { offset, producerId } of choose(open)) {
         await follower.readTo(partition, offset, deadline, producerId)

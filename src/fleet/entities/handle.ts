@@ -223,6 +223,6 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   #errorOf(reason: Reason): Error {
     if (typeof reason !== 'string') return reason
     const details = reason === closedByCaller ? { retriable: false } : {}
-    return coordinationError('CLOSED', `Access to '${this.name}' has ended: ${reason}`, details)
+    return coordinationError('CLOSED', `Access to '${this.name}' has ended: ${reason}. Stop using this handle`, details)
   }
 }

@@ -558,7 +558,9 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
       try {
         if (!this.isLost) await this.#traced('release', () => this.#writeLastRow())
       } catch (error) {
-        if (!this.isLost) this.#warn(error, 'The release could not be written, so this member keeps the entity')
+        const remedy = 'check the brokers, then repeat your release or move, if you asked for one'
+        const message = `The release could not be written, so this member keeps the entity; ${remedy}`
+        if (!this.isLost) this.#warn(error, message)
       }
     }
     this.#keeper.endings.countUnwritten(-1)

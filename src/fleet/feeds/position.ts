@@ -101,7 +101,7 @@ async function offsetsToAdopt(
     if (decision.kind === 'adopt') offsets.set(partition, decision.offset)
     else if (typeof known.offset === 'bigint' && known.offset !== known.stored?.offset) {
       context.warn(
-        `The feed begins in ${topic}-${partition} at offset ${known.stored?.offset} and not at the backup's ${known.offset}, because the group '${groupId}' was reset, or was used after the import`,
+        `The feed begins in ${topic}-${partition} at offset ${known.stored?.offset} and not at the backup's ${known.offset}, because the group '${groupId}' was reset, or was used after the import. If that was not intended, stop the feed and reset the group`,
       )
     }
   }

@@ -365,7 +365,7 @@ export class Member implements Membership {
         void this.#terms.stop(decommissionedError(this.fleet, this.member))
       } catch (error) {
         if (error instanceof Withdrawn || this.session === undefined) return
-        const message = 'The decommission of this member could not be written; trying again'
+        const message = 'The decommission of this member could not be written; trying again. If it lasts, check Kafka'
         this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
       }
     })

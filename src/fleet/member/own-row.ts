@@ -77,7 +77,8 @@ export class OwnRow {
     for (let attempt = 3; !this.isPublished && !signal.aborted; attempt++) {
       await inSession((roleTerm) => this.write(roleTerm)).catch(async (error: unknown) => {
         if (signal.aborted) return
-        diagnostics.warn({ fleet, err: error }, "The member's record could not be written; trying again")
+        const message = "The member's record could not be written; trying again. If this lasts, check the brokers"
+        diagnostics.warn({ fleet, err: error }, message)
         await sleep(runtime, backoffMs(runtime, attempt), signal).catch(() => undefined)
       })
     }

@@ -79,7 +79,7 @@ export class RoleTerms {
     const warn = (error: unknown): void =>
       services.diagnostics.warn(
         { role: this.#role, err: error },
-        'This member could not register in its fleet; trying again',
+        'This member could not register in its fleet; trying again. If this lasts, check the brokers',
       )
     const tools: LeadTools = {
       runtime: services.runtime,

@@ -127,7 +127,7 @@ async function replaceState(
     if (context.inbox.erasures !== erasures) throw retriableError('an erasure may have deleted it')
     if (hasLapsed()) return 'lapsed'
     if (before === undefined || stateDigest(before, 'hex') !== digest) return 'changed'
-    if (settings.codec !== undefined) throw coordinationError('SCHEMA', 'its fleet has a codec', names)
+    if (settings.codec !== undefined) throw coordinationError('SCHEMA', 'its fleet has a codec; use a method', names)
     const after = { encoded: encodeState(settings, names, state), shape: before.shape, isLoaded: true }
     checkReplacement(settings, names, before, after)
     control.resetTo(after)
@@ -169,7 +169,7 @@ function checkReplacement(
   if (early !== undefined)
     throw coordinationError(
       'SCHEMA',
-      `its field ${JSON.stringify(early)} belongs to a later state version than ${before.shape}`,
+      `its field ${JSON.stringify(early)} belongs to a later state version than ${before.shape}; leave that field out`,
       names,
     )
 }

@@ -48,7 +48,7 @@ export function admitMove(
 ): readonly Request[] {
   const isPartition = partitionOfRow(entity) !== undefined
   if (isShard(entity) && !isPartition && (to !== undefined || !isForced)) {
-    const remedy = 'change a weight or drain its owner. If its work hangs, force the move, without a target'
+    const remedy = 'change a weight or drain its owner. If its work hangs, force the move (--force), without a target'
     throw refusal('entity', `Rebalancing would move '${entity}' back; ${remedy}`)
   }
   const owner = ownerOf(view, entity)

@@ -29,7 +29,7 @@ export async function requestDueDiscards(
   const { services, ask, closing } = client
   const pass = await openPasses(client, fleet, { ...options, signal: options.signal ?? closing })
   const place = { topic: pass.topic, partition: partitionOf(entity, pass.partitions) }
-  if (!pass.isByPartition) throw badValueError('fleet', fleet, 'a fleet that takes messages')
+  if (!pass.isByPartition) throw badValueError('fleet', fleet, 'a fleet that takes messages (placed by partition)')
   // This record tells the broker's time, and divides earlier messages from later ones.
   const cut = await sendCommand(client, { ...place, entity }, null, options)
   let now: bigint | undefined

@@ -123,7 +123,7 @@ export class Operator {
     const { fleet } = this.#source
     const log = await this.#source.find(deadline.signal)
     if (log === undefined) {
-      const message = `The fleet '${fleet}' has never had a member; check the brokers and the topic`
+      const message = `The fleet '${fleet}' has never had a member; check the brokers and the topic, and the fleet's name`
       throw coordinationError('CONFIG', message, { option: 'name' })
     }
     await log.readCommits(this.#client.services.runtime, deadline)

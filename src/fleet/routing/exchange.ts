@@ -66,5 +66,6 @@ export function hasBrokenOff(response: ServerResponse): boolean {
 
 export function replyBroken(exchange: HttpExchange): void {
   broken.add(exchange.response)
-  reply(exchange, 502, 'The connection to the owner broke off. It is unknown whether the request took effect.')
+  const remedy = 'It is unknown whether the request took effect. Retry it only if it is idempotent.'
+  reply(exchange, 502, `The connection to the owner broke off. ${remedy}`)
 }

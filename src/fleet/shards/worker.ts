@@ -73,14 +73,15 @@ export class Worker {
       const fields = { fleet: reading.fleet, ...thrown }
       if (signal.aborted) {
         if (thrown !== undefined && !isAbortOf(thrown.err, signal))
-          diagnostics.warn(fields, `${subject} threw while it stopped`)
+          diagnostics.warn(fields, `${subject} threw while it stopped; the error is only logged`)
         break
       }
       const { count = 0, since = runtime.monotonicNow() } = (this.failingMs > 0 && this.#failures) || {}
       this.#failures = { count: count + 1, since }
       const pauseMs = Math.round(pauseFactor * backoffMs(runtime, count))
       const outcome = thrown === undefined ? 'returned before its signal aborted' : 'threw'
-      diagnostics.alert(fields, `${subject} ${outcome}. It starts again in ${pauseMs} ms`)
+      const remedy = thrown === undefined ? 'make it wait for that signal' : 'fix the cause if this repeats'
+      diagnostics.alert(fields, `${subject} ${outcome}. It starts again in ${pauseMs} ms; ${remedy}`)
       await sleep(runtime, pauseMs, signal).catch(() => undefined)
       this.#failures.retriedAt = runtime.monotonicNow()
     }

@@ -48,7 +48,7 @@ export class Tables {
   detach(user: RowListener): void {
     if (!this.#users.delete(user) || this.#users.size > 0) return
     tablesOfClients.delete(this.#services)
-    this.#closed.abort(coordinationError('CLOSED', 'The lease store is closed', {}))
+    this.#closed.abort(coordinationError('CLOSED', 'The lease store is closed; create a new one', {}))
     this.#topic.current?.close()
   }
 

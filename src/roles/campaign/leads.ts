@@ -65,7 +65,7 @@ export class Leads {
           thrown = error
           health.workThrew(error, leaseMs)
           if (!retriesWork) return
-          const message = `The work of role '${role}' threw; this process has resigned, and rejoins the election by itself`
+          const message = `The work of role '${role}' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
           diagnostics.alert({ role, err: error }, message)
         },
         workThrewLate: (error) =>

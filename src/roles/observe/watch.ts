@@ -190,7 +190,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const check = (error: unknown, attempt: number): void => {
       signal.throwIfAborted()
       if (isPermanent(error) || !isOperatingFailure(error)) throw error
-      if (attempt === 0) diagnostics.warn({ err: error }, 'watch() could not read from Kafka; trying again')
+      const message = 'watch() could not read from Kafka; trying again. If this lasts, check the brokers'
+      if (attempt === 0) diagnostics.warn({ err: error }, message)
     }
     signal.throwIfAborted()
     return await retry(runtime, untilAborted(signal), { check }, () =>

@@ -124,7 +124,9 @@ describe('the work', () => {
     const a = lead('a', 1, (shard) => idle(shard).then(() => shard.send({ topic: 'missing', messages: [] })))
     await until(() => sizes(a) === '1')
     await clock.settle(a.client.close())
-    expect(a.warnings.join()).toContain("threw while it stopped Topic 'missing' does not exist")
+    expect(a.warnings.join()).toContain(
+      "threw while it stopped; the error is only logged Topic 'missing' does not exist",
+    )
   })
 
   test('starts again with growing pauses after a throw or an early return, while other shards go on', async () => {
