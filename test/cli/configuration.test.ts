@@ -342,7 +342,12 @@ describe('the settings are refused', () => {
       { ...brokers, KAFKA_SSL_CA: certificate + certificate.replace('MII', 'MIJ') },
       ['KAFKA_SSL_CA', 'certificate 2 of 2'],
     ],
-    ['with a key for an authority', undefined, { ...brokers, KAFKA_SSL_CA: key }, ['KAFKA_SSL_CA', 'no PEM certificate']],
+    [
+      'with a key for an authority',
+      undefined,
+      { ...brokers, KAFKA_SSL_CA: key },
+      ['KAFKA_SSL_CA', 'no PEM certificate'],
+    ],
     [
       'with a key whose passphrase is missing',
       undefined,

@@ -87,7 +87,9 @@ describeWithChromium('the console', () => {
     await page.until(`${names}.join() === '${nameIn(2)}' && ${summary}.endsWith('belongs to the partition 2.')`)
     expect(await page.evaluate(texts('#fleet-table tbody a'))).toEqual([nameIn(2), 'pod-a'])
     await page.evaluate("document.querySelector('#fleet-table a').click()")
-    await page.until(`${summary} === 'pod-a owns its partition 2: assigned to even out the shares.' && ${names}.join() === 'pod-a'`)
+    await page.until(
+      `${summary} === 'pod-a owns its partition 2: assigned to even out the shares.' && ${names}.join() === 'pod-a'`,
+    )
     expect(page.complaints).toEqual([])
   })
 
