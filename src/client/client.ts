@@ -6,7 +6,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { withCallerLines } from '../base/caller-lines.js'
-import { type CoordinationError, coordinationError, retriableError } from '../base/errors.js'
+import { type CoordinationError, coordinationError, retriableError, withBrokerAdvice } from '../base/errors.js'
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
 import { checkWork } from '../base/option-checks.js'
 import { waitAtMost } from '../base/runtime.js'
@@ -626,7 +626,7 @@ export class CoordinationClient implements AsyncDisposable {
       const cause = failures.since(startedAt) ?? coordinators.refusalSince(startedAt)
       const why = cause?.message ?? firstReads.slow.map(progressText).join(', ')
       const message = `${what} was not answered within ${timeoutMs} ms${why === '' ? '' : `: ${why}`}`
-      late.abort(retriableError(message, cause))
+      late.abort(retriableError(withBrokerAdvice(message), cause))
     })
     try {
       return await withSignal(question(deadline), signal)

@@ -35,7 +35,8 @@ function deliver(host: RunHost, state: unknown, body: unknown, turn: EntityTurn,
   const { behaviour } = host
   const instruction = instructionIn(body)
   if (instruction?.kind === 'erase') return eraseIfUnused(turn, instruction.digest)
-  if (instruction?.kind === 'unknown') throw notDeployedError(behaviour, 'code for this body')
+  if (instruction?.kind === 'unknown')
+    throw notDeployedError(behaviour, 'code for this message, which a newer version of mandate may have written')
   const handler = instruction ? behaviour.methods.get(instruction.method) : behaviour.receive
   if (handler === undefined) {
     const missing = instruction

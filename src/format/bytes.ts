@@ -101,10 +101,14 @@ export const foreignAdvice = 'the record is ignored. If more follow, find the pr
 
 /** Calls and responses travel over HTTP. All other things are parts of records. */
 function adviceFor(thing: string, field: string): string {
+  const repair =
+    thing === 'partitions'
+      ? 'repair it as in docs/operations/runbooks.md#repair-the-layout'
+      : 'restore a backup as in docs/operations/backup.md#restore-a-fleet'
   if (['ids', 'ids-header', 'timers', 'partitions', 'import', 'message'].includes(thing))
-    return 'the record is damaged or too new. If a newer mandate wrote it, upgrade; otherwise stop its writer and repair it'
+    return `the '${thing}' record in the fleet's state topic is damaged or too new. If a newer mandate wrote it, upgrade; otherwise stop its writer, and ${repair}`
   if (thing !== 'call' && thing !== 'response')
-    return 'the record is skipped. Find out which producer wrote it: if a newer mandate did, upgrade; otherwise stop it'
+    return "the record is skipped. Find out which producer wrote it to mandate's topic: if a newer mandate did, upgrade; otherwise stop it"
   if (field === 'input') return 'the call did not run. Pass a flatter input'
   return `the ${thing} is refused. Check that caller and owner both run mandate, and that no proxy changes the body`
 }

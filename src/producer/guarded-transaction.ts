@@ -94,7 +94,9 @@ export class GuardedTransaction implements TransactionScope {
       timer.cancel()
       halfway.cancel()
       unlisten()
-      this.#closed ??= this.#aborted('it was used after its callback had ended', { retriable: false })
+      this.#closed ??= this.#aborted('it was used after its callback had ended; await each send inside it', {
+        retriable: false,
+      })
       for (const call of this.#waiting.splice(0)) call.fail(this.#closed)
       await this.#pumping
     }

@@ -163,7 +163,9 @@ function headersOf(given: SchemaRegistryOptions['headers'] = {}): RegistrySettin
     try {
       validateHeaderName(name)
     } catch {
-      throw refusal(`The name of header ${index + 1} in headers is not a valid HTTP header name`)
+      throw refusal(
+        `The name of header ${index + 1} in headers (counted from 1) is not a valid HTTP header name. Use only letters, digits and hyphens in it`,
+      )
     }
     try {
       validateHeaderValue(name, value)
@@ -195,7 +197,8 @@ function authorizationOf(auth: SchemaRegistryOptions['auth']): RegistrySettings[
   if (typeof auth === 'function') return async () => `Bearer ${tokenOf(await auth())}`
   if (typeof auth === 'object' && auth !== null) checkAuth(auth)
   if (typeof auth?.username !== 'string' || typeof auth.password !== 'string') {
-    const message = 'auth is neither { username, password }, both as text, nor a function that gives a bearer token'
+    const message =
+      'auth is neither { username, password }, both as text, nor a function that gives a bearer token; give one of the two, and check that no value is undefined'
     throw coordinationError('CONFIG', message, { option: 'auth' })
   }
   hideCredentials('registry', auth.password)

@@ -127,6 +127,6 @@ async function failureOf(
       fields: {},
     }
   } catch (error) {
-    return { what: 'failed', fields: { err: error } }
+    return { what: 'failed; the shutdown goes on. Fix the error that cleanup threw', fields: { err: error } }
   }
 }

@@ -118,7 +118,8 @@ export class ManualClock implements Runtime {
 
   /** @internal Moves the clock from one timer to the next until `isDone` answers true. Rejects after `withinMs`. */
   async advanceUntil(isDone: () => boolean, withinMs: number): Promise<void> {
-    await this.#advanceUntil(isDone, withinMs, `The condition has not become true within ${withinMs} ms of this clock`)
+    const whenNot = `The condition has not become true within ${withinMs} ms of this clock; check it, or allow more time`
+    await this.#advanceUntil(isDone, withinMs, whenNot)
   }
 
   /** @internal Moves the clock and calls no timer: what a process sees that was stopped, or whose event loop was blocked. */

@@ -117,6 +117,9 @@ function startError(
       `${JSON.stringify(name)} cannot be started; check that the file, the interpreter in its #! line and the working directory exist`,
     )
   }
-  if (code === 'EACCES') return new CommandError(exitCodes.notExecutable, `${JSON.stringify(name)} is not executable`)
-  return new CommandError(exitCodes.notExecutable, `${JSON.stringify(name)} cannot be started: ${message ?? code}`)
+  const problem =
+    code === 'EACCES'
+      ? 'is not executable; run chmod +x on it, or name its interpreter first'
+      : `cannot be started: ${message ?? code}; check that it runs from a shell`
+  return new CommandError(exitCodes.notExecutable, `${JSON.stringify(name)} ${problem}`)
 }

@@ -27,7 +27,9 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
   return await withSession(flags, fleetSession, async ({ client }) => {
     const { topic, partition, message } = await storedState(client, fleet, entity, { timeoutMs: flags.timeoutMs })
     if (message === undefined) {
-      printMessage(`The entity ${JSON.stringify(entity)} has no state: it was never changed, or it was forgotten`)
+      printMessage(
+        `The entity ${JSON.stringify(entity)} has no state: it was never changed, or it was forgotten. If you expected state, check the name`,
+      )
       const text = tableText({ columns: columns.slice(0, 2), rows: [cells(entity, partition)] })
       output.print({ document: { fleet, entity, topic, partition, state: null }, text })
       return exitCodes.notHeld

@@ -281,7 +281,8 @@ export class StateStore {
   }
 
   close(): void {
-    this.#closed.abort(coordinationError('CLOSED', `This process has left the fleet of '${this.topic}'`, {}))
+    const message = `This process has left the fleet of '${this.topic}'; stop using it`
+    this.#closed.abort(coordinationError('CLOSED', message, {}))
     this.#follower.close()
     for (const index of this.#indexes.values()) index.close()
     this.#indexes.clear()

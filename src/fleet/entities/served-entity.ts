@@ -533,7 +533,11 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
       this.#hasFailed = !this.isEnding
       this.#ending ??= { why: '`start` has failed' }
       if (this.#hasFailed && this.#waiters !== undefined) this.#rejectWaiters(error)
-      else this.#warn(error, '`start` failed, so the entity is released; its next use calls `start` again')
+      else
+        this.#warn(
+          error,
+          '`start` failed, so the entity is released; its next use calls `start` again. Fix the cause if this repeats',
+        )
     }
     if (this.#started !== undefined) this.#last = { memberId: membership.member, isClean: false }
     if (this.#ending === undefined) this.#enter('serving')
@@ -590,7 +594,10 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
         return await (throttle === undefined ? call() : this.#unlessForced(throttle.run(call)))
       } catch (error) {
         if (this.isLost || this.#isForced) return
-        this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
+        this.#warn(
+          error,
+          '`finish` failed. It is called again; nobody serves the entity until it has succeeded. Fix the cause if this repeats',
+        )
         await this.#unlessForced(sleep(runtime, backoffMs(runtime, attempt))).catch(() => undefined)
       }
     }

@@ -474,7 +474,8 @@ export class Member implements Membership {
   }
 
   #overError(): CoordinationError {
-    return this.#lastEnd ?? coordinationError('CLOSED', `This process is not a member of the fleet '${this.fleet}'`, {})
+    const message = `This process is not a member of the fleet '${this.fleet}': it has left, or has not joined yet; use the fleet only between joining and leaving`
+    return this.#lastEnd ?? coordinationError('CLOSED', message, {})
   }
 }
 

@@ -154,7 +154,8 @@ export class Shards {
   }
 
   close(): void {
-    this.#closed.abort(coordinationError('CLOSED', `This process has left the fleet '${this.#member.fleet}'`, {}))
+    const message = `This process has left the fleet '${this.#member.fleet}'; stop using it`
+    this.#closed.abort(coordinationError('CLOSED', message, {}))
     for (const unlisten of this.#unlisten) unlisten()
     this.#nextRound?.cancel()
     this.#terms.close()

@@ -74,9 +74,8 @@ export function checkAnswer(api: ApiName, errorCode: number, attempted: Attempte
 export function permanentError(failure: RequestFailure, attempted: Attempted): CoordinationError | undefined {
   if (isCoordinationError(failure.cause, 'CONFIG')) return failure.cause
   if (failure.kind === 'authentication') {
-    return coordinationError('UNAUTHORIZED', `Kafka refused the credentials: ${failure.message}`, attempted, {
-      cause: failure,
-    })
+    const message = `Kafka refused the credentials: ${failure.message}; check the client's sasl and ssl settings`
+    return coordinationError('UNAUTHORIZED', message, attempted, { cause: failure })
   }
   if (failure.kind === 'unsupported') {
     return coordinationError('UNSUPPORTED', failure.message, { wanted: attempted.operation }, { cause: failure })

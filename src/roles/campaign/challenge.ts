@@ -33,6 +33,8 @@ import type { EndReached } from '../../topics/read/followed.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
 
+const tooSlow = 'The coordinator responded too slowly; check the load of the brokers and the network if this repeats'
+
 export type ChallengeOutcome =
   | { readonly kind: 'led'; readonly won: WonTerm }
   /** The rules no longer ask for a challenge, or somebody else was first: evaluate again. */
@@ -212,8 +214,7 @@ export class Challenge {
         endMs: now - end.askedAt + asleepMs,
       }
       if (!isFresh(ages, fastestBefore, this.#policy)) {
-        if (now >= deadline.expiresAt)
-          return { kind: 'failed', cause: new LookupFailure('The coordinator responded too slowly', undefined) }
+        if (now >= deadline.expiresAt) return { kind: 'failed', cause: new LookupFailure(tooSlow, undefined) }
         readAgain()
         continue
       }

@@ -68,8 +68,10 @@ export class Leads {
           const message = `The work of role '${role}' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
           diagnostics.alert({ role, err: error }, message)
         },
-        workThrewLate: (error) =>
-          diagnostics.warn({ role, err: error }, `The work of role '${role}' threw after its signal had aborted`),
+        workThrewLate: (error) => {
+          const message = `The work of role '${role}' threw after its signal had aborted; the error is only logged`
+          diagnostics.warn({ role, err: error }, message)
+        },
       },
       run,
       { signal, abandoned: lead.abandoned.signal, retriesWork },

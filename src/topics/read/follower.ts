@@ -218,7 +218,7 @@ export class Follower {
 
   /** Stops following; waits for an end reject with `CLOSED`. */
   close(): void {
-    this.#stop(coordinationError('CLOSED', 'The client is closed', {}))
+    this.#stop(coordinationError('CLOSED', 'The client is closed; create a new one', {}))
     // Otherwise the next follower on this channel would wait behind a long poll that nobody needs.
     for (const poll of this.#polls.values()) poll.cut()
   }
