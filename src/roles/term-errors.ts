@@ -10,7 +10,7 @@ import type { TransactionLookup } from '../kafka/requests/mint.js'
 
 const fencedWords: { readonly [Reason in FencedReason]: string } = {
   takeover: 'another member took over and has given the role up since, or an operator deposed this one',
-  'transaction-timeout': 'a transaction outlived its timeout and the coordinator aborted it',
+  'transaction-timeout': 'a transaction outlived transactionTimeoutMs and the coordinator aborted it',
   'external-mint': 'another producer bumped the epoch of its transactional id',
   unknown: 'the reason could not be looked up in time, or the transactional id has expired',
 }

@@ -36,7 +36,8 @@ export class ScratchTopic {
     const spec = { topic: this.name, create: true, partitions: 1, partitionsAreFixed: false }
     const cluster = { ...this.#cluster, connection: this.#notingCreation() }
     await ensureTopic(cluster, { ...spec, replicationFactor: undefined }, deadline)
-    if (this.#made === 'no') throw new OperatingFailure(`topic '${this.name}' existed before, and is left alone`)
+    if (this.#made === 'no')
+      throw new OperatingFailure(`topic '${this.name}' existed before, and is left alone; run this again`)
     this.#made = 'yes'
   }
 

@@ -171,7 +171,7 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
     'ignores the expected pair',
     conditionalMints((request, _, serve) => serve({ ...request, ...plain })),
     'conditional-mint',
-    'repetition',
+    'a retry raised the epoch again',
   ],
   [
     'refuses every expected pair',

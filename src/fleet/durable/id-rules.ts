@@ -70,7 +70,7 @@ async function readAnswer(storage: EntityStorage, id: string, record: number): P
   try {
     return JSON.parse((await storage.answersIn?.(record))?.get(id) ?? '')
   } catch (cause) {
-    const message = `The stored result of a call to ${named(names)} was not read: ${thrownMessage(cause)}. Retry the call with the same id`
+    const message = `A call to ${named(names)} has taken effect, but its stored result was not read: ${thrownMessage(cause)}. Retry the call with the same id`
     throw coordinationError('COMMIT_UNKNOWN', message, { role: `${names.fleet}/${names.entity}` }, { cause })
   }
 }

@@ -331,9 +331,9 @@ describe('npm run vectors', () => {
 
   test('verify says clearly what it cannot use', () => {
     expect(vectors(['verify', 'absent.tsv']).said).toContain('absent.tsv cannot be read: ENOENT')
-    expect(vectors(['verify', '-']).said).toBe('standard input: the input is empty')
+    expect(vectors(['verify', '-']).said).toContain('standard input: it is empty; expected the vectors')
     const other = published.toString('latin1').replace('vectors\t0', 'vectors\t1')
-    expect(vectors(['verify', '-'], { input: Buffer.from(other) }).said).toContain('says version 1')
+    expect(vectors(['verify', '-'], { input: Buffer.from(other) }).said).toContain('has format version 1; expected 0')
     for (const args of [['verify'], ['verify', 'a', 'b'], ['check']]) {
       expect(vectors(args)).toMatchObject({ code: 2, said: expect.stringContaining('Usage: npm run vectors') })
     }
