@@ -16,6 +16,7 @@ import { hasSubscribers, isTraced, traced } from '../telemetry/tracing.js'
 import type { Behaviour } from './behaviour.js'
 import { isDefinedIn } from './behaviour.js'
 import { callMsOf, expired, marginOf } from './call-rules.js'
+import { firstState, maxLostOwners, stepAfter, withoutOwner } from './call-state.js'
 import { type Endpoint, endpointOf } from './endpoint.js'
 import type { CallHop, RemoteAttempt } from './exchange.js'
 import { MethodRun } from './method-run.js'
@@ -31,14 +32,13 @@ import {
   errorAtEnd,
   mayHaveEffect,
   rejectedWith,
+  requestOf,
   type WaitingCall,
   whenEnded,
 } from './waiting-call.js'
 import { WaitingCalls } from './waiting-calls.js'
 
 const idBytes = 9
-/** A call that harms its owner must not go through the whole fleet. */
-const maxLostOwners = 3
 /** The pause of a call whose owner lacks the method. A move ends it. */
 const deployPauseMs = 2_000
 const gone: CallOutcome = { outcome: 'retry', why: 'its caller has stopped waiting' }
@@ -145,13 +145,8 @@ export class Caller {
         older: undefined,
         newer: undefined,
         isInDoubt: false,
-        hasCalled: false,
+        state: firstState,
         attempt: undefined,
-        retries: 0,
-        lostOwners: 0,
-        suspect: undefined,
-        wasLookedUp: false,
-        why: 'its owner has not responded',
         onEnd: undefined,
         resolve,
         reject,
@@ -193,7 +188,7 @@ export class Caller {
     }
     if (isLocal) return void this.#beginHere(call, attempt, owner, done)
     // Only a retry, or a call without a reachable owner, needs the router's search.
-    const hop = call.retries === 0 ? this.#internals.router.hopTo(call.entity) : undefined
+    const hop = call.state.retries === 0 ? this.#internals.router.hopTo(call.entity) : undefined
     if (hop === undefined) done(undefined)
     else this.#send(call, attempt, hop, now, done)
   }
@@ -207,7 +202,7 @@ export class Caller {
     )
     const runMs = waitMs - marginOf(waitMs)
     // Attempts that may run share their deadline, by which an owner finds the library's id. An inner call has a derived id.
-    if (this.#brokerAheadMs !== undefined && (!call.isInDoubt || outer !== undefined)) {
+    if (this.#brokerAheadMs !== undefined && (!call.state.isInDoubt || outer !== undefined)) {
       call.deadline = Math.max(1, Math.floor((this.#client.testTime?.now ?? beganAt + this.#brokerAheadMs) + runMs))
     }
     if (now < beganAt + runMs) return true
@@ -219,7 +214,7 @@ export class Caller {
   #beginHere(call: WaitingCall, attempt: Attempt, owner: Owner, done: Done): void {
     if (!this.#mayGoTo(call, undefined)) return void done(gone)
     attempt.isSent = true
-    const work = owner.begin(call, done, false)
+    const work = owner.begin(requestOf(call), done, false)
     if (work === undefined) return
     attempt.cancel = () => {
       if (owner.withdraw(work, done)) attempt.isSent = false
@@ -260,36 +255,32 @@ export class Caller {
       if (ended instanceof Error) return this.#fail(call, ended)
       if (clock !== undefined) {
         this.#learn(clock.now, clock.callMs, sentAt)
-        call.suspect = undefined
+        if (call.state.suspect !== undefined) call.state = { ...call.state, suspect: undefined }
       } else if (ended?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired)
-        call.suspect = hop
+        call.state = { ...call.state, suspect: hop }
       done(ended)
     }
-    this.#members.send({ hop, request: call, flight: attempt, reply, silent: () => this.#repeat(call, attempt) })
+    const silent = (): void => this.#repeat(call, attempt)
+    this.#members.send({ hop, request: requestOf(call), flight: attempt, reply, silent })
   }
 
   /** Call it when the response to the attempt may have been lost. */
   #repeat(call: WaitingCall, attempt: Attempt): void {
     if (call.isOver || call.attempt !== attempt) return
-    call.isInDoubt ||= call.deadline !== expired
+    if (call.deadline !== expired) call.state = { ...call.state, isInDoubt: true }
     this.#attempt(call, this.#client.services.runtime.monotonicNow(), attempt)
   }
 
   /** Ends a call that has lost too many owners. `next` is undefined for this process. */
   #mayGoTo(call: WaitingCall, next: CallHop | undefined): boolean {
-    const { suspect, entity } = call
-    if (suspect !== undefined && (suspect.silence?.aborted === true || suspect.calls?.token !== next?.calls?.token)) {
-      call.suspect = undefined
-      if (!this.#internals.router.wasHandedOverBy(suspect.member, entity)) call.lostOwners += 1
-    }
-    if (call.lostOwners >= maxLostOwners) {
-      call.isInDoubt = true
-      this.#giveUp(
-        call,
-        `${maxLostOwners} owners crashed or lost their lease while handling it, so check whether it crashes or blocks the process`,
-      )
-    }
-    return !call.isOver
+    const { suspect } = call.state
+    if (suspect !== undefined && (suspect.silence?.aborted === true || suspect.calls?.token !== next?.calls?.token))
+      call.state = withoutOwner(call.state, this.#internals.router.wasHandedOverBy(suspect.member, call.entity))
+    if (call.state.lostOwners < maxLostOwners) return !call.isOver
+    const why = `${maxLostOwners} owners crashed or lost their lease while handling it, so check whether it crashes or blocks the process`
+    call.state = { ...call.state, isInDoubt: true }
+    this.#giveUp(call, why)
+    return false
   }
 
   #afterAttempt(call: WaitingCall, attempt: Attempt, ended: CallOutcome): void {
@@ -297,76 +288,49 @@ export class Caller {
     if (call.isOver || (call.attempt !== attempt && ended.outcome !== 'returned')) return
     attempt.isSent = false
     attempt.cancel = undefined
-    call.hasCalled ||= ended.hasCalled === true
-    // An origin tells the next owner that its run may be a repeat.
-    if (call.hasCalled) call.origin ??= call.call
-    if (ended.outcome === 'returned' || ended.outcome === 'failed') {
-      if (ended.outcome === 'failed' && this.#goesOnWithoutMethod(call, ended)) return
-      if (ended.outcome === 'returned' || Object(ended.error.details).overloaded !== true)
-        this.#internals.participation.calls.noteResponded(call.entity)
-      call.isInDoubt = false
-      this.#remove(call, ended.outcome === 'returned')?.resolve(
-        ended.outcome === 'returned' ? ended.result : rejectedWith(ended.error, call.hasCalled),
-      )
-      return
+    const { participation, router } = this.#internals
+    if (ended.outcome === 'returned') {
+      participation.calls.noteResponded(call.entity)
+      return void this.#remove(call, true)?.resolve(ended.result)
     }
-    if (call.deadline === expired && this.#brokerAheadMs !== undefined) {
-      cancelAttempts(attempt)
-      return void this.#attempt(call, this.#client.services.runtime.monotonicNow())
+    const isMember = this.#endpoint.ownerOf(this.#fleet) !== undefined
+    const step = stepAfter(call.state, ended, {
+      probe: call.deadline !== expired ? undefined : this.#brokerAheadMs === undefined ? 'unanswered' : 'answered',
+      hasOwnId: call.id !== undefined && !call.isRead,
+      isDefined: isDefinedIn(this.#behaviour, call.method ?? ''),
+      hasOutlivedFleet: this.#client.isShuttingDown() && isMember && !router.hasMembers,
+    })
+    call.state = step.needsNewId ? { ...step.state, newId: this.#nextId() } : step.state
+    switch (step.next) {
+      case 'reject':
+        if (Object(step.error.details).overloaded !== true) participation.calls.noteResponded(call.entity)
+        return void this.#remove(call)?.resolve(rejectedWith(step.error, call.state.hasCalled === true))
+      case 'repeat':
+        cancelAttempts(attempt)
+        return void this.#attempt(call, this.#client.services.runtime.monotonicNow())
+      case 'retry':
+        return void (this.#mayGoTo(call, call.state.suspect) && this.#pause(call, 0))
+      case 'awaitDeploy':
+        return void this.#awaitDeploy(call)
+      case 'stop':
+        return void this.#fail(call, this.#stoppingError())
     }
-    call.isInDoubt ||= ended.outcome === 'unknown' && call.deadline !== expired
-    call.why = ended.why
-    if (ended.hasBlocked === true) call.lostOwners += 1
-    if (ended.isSettled === true) this.#beginAnew(call)
-    if (this.#hasOutlivedFleet) this.#fail(call, this.#stoppingError())
-    else if (this.#mayGoTo(call, call.suspect)) this.#pause(call, 0)
   }
 
-  /** Whether this process is stopping, and was the last member. */
-  get #hasOutlivedFleet(): boolean {
-    return (
-      this.#client.isShuttingDown() &&
-      this.#endpoint.ownerOf(this.#fleet) !== undefined &&
-      !this.#internals.router.hasMembers
-    )
-  }
-
-  /** An owner that lacks a method of this process's definition is behind in a deploy. */
-  #goesOnWithoutMethod(call: WaitingCall, { error, isSettled }: CallOutcome & { readonly outcome: 'failed' }): boolean {
-    const { option }: Readonly<Record<string, unknown>> = Object(error.details)
-    if (error.code !== 'CONFIG' || option !== 'method') return false
-    // An owner of 0.6.0 looks for the id only if the call is in doubt.
-    const needsLookup =
-      call.id !== undefined && !call.isRead && !call.wasLookedUp && !call.isInDoubt && isSettled !== true
-    if (!needsLookup && !isDefinedIn(this.#behaviour, call.method ?? '')) return false
-    if (call.isInDoubt) this.#beginAnew(call)
-    call.wasLookedUp = true
-    call.isInDoubt = needsLookup
-    call.why = `its owner runs older code: ${error.message}`
-    if (!needsLookup && !this.#hasWarnedOfDeploy) {
-      this.#hasWarnedOfDeploy = true
-      const message = `A call waits for a deploy, because ${call.why}. It is retried until its deadline; deploy the new code to all members`
-      this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
-    }
-    this.#pause(call, needsLookup ? 0 : deployPauseMs)
-    return true
-  }
-
-  /** The owner has stored a failure under the library's id, so the call needs another. */
-  #beginAnew(call: WaitingCall): void {
-    call.origin ??= call.call
-    call.call = this.#nextId()
-    call.isInDoubt = false
+  #awaitDeploy(call: WaitingCall): void {
+    const message = `A call waits for a deploy, because ${call.state.why}. It is retried until its deadline; deploy the new code to all members`
+    if (!this.#hasWarnedOfDeploy) this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
+    this.#hasWarnedOfDeploy = true
+    this.#pause(call, deployPauseMs)
   }
 
   #pause(call: WaitingCall, leastMs: number): void {
     const retry = (): void => this.#attempt(call, this.#client.services.runtime.monotonicNow())
     cancelAttempts(call.attempt)
-    call.attempt = {
-      isSent: false,
-      earlier: undefined,
-      cancel: this.#pauses.begin(call.entity, call.retries++, leastMs, retry),
-    }
+    const { retries } = call.state
+    call.state = { ...call.state, retries: retries + 1 }
+    const cancel = this.#pauses.begin(call.entity, retries, leastMs, retry)
+    call.attempt = { isSent: false, earlier: undefined, cancel }
   }
 
   /** The owner has read its clock at some time between the request and the response. */
@@ -378,22 +342,17 @@ export class Caller {
 
   #add(call: WaitingCall, signal: AbortSignal | undefined): void {
     const { closing, services } = this.#client
-    if (signal !== undefined)
-      whenEnded(
-        call,
-        whenAborted(signal, () => this.#abort(call, signal)),
-      )
+    const unlink = signal && whenAborted(signal, () => this.#abort(call, signal))
+    if (unlink !== undefined) whenEnded(call, unlink)
     if (call.outer !== undefined) {
       const { run, endsAt } = call.outer
       const timer = services.runtime.setTimer(endsAt - call.beganAt, () => {
-        if (run.control.isOpen) this.#giveUp(call, `the method that made it has no time left: ${call.why}`)
+        if (run.control.isOpen) this.#giveUp(call, `the method that made it has no time left: ${call.state.why}`)
       })
       if (!call.isRead) run.effects += 1
       whenEnded(call, () => timer.cancel())
-      whenEnded(
-        call,
-        whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError())),
-      )
+      const unlinkRun = whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError()))
+      whenEnded(call, unlinkRun)
     }
     this.#client.busyCallers.add(this)
     this.#waiting.add(call)
@@ -408,7 +367,7 @@ export class Caller {
     if (!this.#waiting.delete(call)) return undefined
     this.#places.release(call, call.place)
     cancelAttempts(call.attempt)
-    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.hasCalled && !mayHaveEffect(call)) {
+    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.state.hasCalled && !mayHaveEffect(call)) {
       call.outer.run.effects -= 1
       call.outer.run.release(call.origin)
     }
@@ -422,12 +381,12 @@ export class Caller {
 
   #abort(call: WaitingCall, signal: AbortSignal): void {
     this.#remove(call)?.reject(signal.reason)
-    if (mayHaveEffect(call) || call.hasCalled) noteUnknownEffect(signal)
+    if (mayHaveEffect(call) || call.state.hasCalled) noteUnknownEffect(signal)
     else noteNoEffect(signal)
   }
 
   #expire(call: WaitingCall): void {
-    this.#giveUp(call, `its deadline passed after ${this.#waiting.limitMs} ms: ${call.why}`)
+    this.#giveUp(call, `its deadline passed after ${this.#waiting.limitMs} ms: ${call.state.why}`)
   }
 
   #giveUp(call: WaitingCall, why: string): void {

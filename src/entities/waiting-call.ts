@@ -5,13 +5,13 @@ import { named } from '../fleet/durable/encoding.js'
 import type { CallError, CallRequest } from '../format/fleet/call.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { errorFrom, expired, raisedByLibrary, withInnerCalls } from './call-rules.js'
-import type { CallHop } from './exchange.js'
+import { type CallState, firstState } from './call-state.js'
 import type { MethodRun } from './method-run.js'
 import type { Flight } from './network.js'
 import type { Place } from './places.js'
 import type { Waiting } from './waiting-calls.js'
 
-/** A call also serves as the request of its next attempt. */
+/** In its first state, a call is also its own request, which saves an object. `requestOf` gives that of any state. */
 export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly fleet: string
   readonly entity: EntityName
@@ -19,22 +19,9 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly place: Place
   /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */
   readonly outer: { readonly run: MethodRun; readonly endsAt: number } | undefined
-  call: string
-  origin: string | undefined
   deadline: number
-  isInDoubt: boolean
-  /** A run of its method has made inner calls. */
-  hasCalled: boolean
+  state: CallState
   attempt: Attempt | undefined
-  retries: number
-  /** How many owners have died or lost their lease while they had the call. */
-  lostOwners: number
-  /** The member whose connection broke last, until it is known whether it has died. */
-  suspect: CallHop | undefined
-  /** An owner without the method has looked for the call's id. */
-  wasLookedUp: boolean
-  /** Why the last attempt did not end the call. */
-  why: string
   /** Each is called when the call ends. */
   onEnd: (() => void)[] | undefined
   resolve(result: unknown): void
@@ -46,6 +33,15 @@ export interface Attempt extends Flight {
   readonly earlier: Attempt | undefined
 }
 
+export function requestOf(first: WaitingCall): CallRequest {
+  if (first.state === firstState) return first
+  const { entity, method, input, call, id, deadline, trace, within } = first
+  const { isInDoubt, hasCalled, newId } = first.state
+  // An origin tells the next owner that its run may be a repeat.
+  const origin = first.origin ?? (hasCalled || newId !== undefined ? call : undefined)
+  return { entity, method, input, call: newId ?? call, id, deadline, isInDoubt, trace, origin, within }
+}
+
 export function whenEnded(call: WaitingCall, callback: () => void): void {
   call.onEnd = [...(call.onEnd ?? []), callback]
 }
@@ -55,8 +51,8 @@ export function cancelAttempts(newest: Attempt | undefined): void {
 }
 
 /** Call it after `cancelAttempts`, which can show that an attempt has not begun. */
-export function mayHaveEffect({ isInDoubt, attempt, deadline, isRead }: WaitingCall): boolean {
-  return !isRead && (isInDoubt || (attempt?.isSent === true && deadline !== expired))
+export function mayHaveEffect({ state, attempt, deadline, isRead }: WaitingCall): boolean {
+  return !isRead && (state.isInDoubt || (attempt?.isSent === true && deadline !== expired))
 }
 
 /** `cause` is the error to give if the call is certain to have had no effect. */
@@ -66,7 +62,7 @@ export function errorAtEnd(call: WaitingCall, why: string, cause?: unknown): unk
   const mayStand = cause === undefined && !call.isRead && call.outer?.run.mayBeRepeat === true
   if (!mayHaveEffect(call) && !mayStand) {
     const error = cause ?? retriableError(`${subject} had no effect, because ${why}. Retry the call`)
-    return call.hasCalled ? errorOfOwner(raisedByLibrary(error), true) : error
+    return call.state.hasCalled ? errorOfOwner(raisedByLibrary(error), true) : error
   }
   const remedy =
     id === undefined || id === call.origin
