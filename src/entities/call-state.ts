@@ -12,7 +12,7 @@ export interface CallState {
   readonly retries: number
   /** How many owners have died or lost their lease while they had the call. */
   readonly lostOwners: number
-  /** The member whose connection broke last, until it is known whether it has died. */
+  /** The member whose connection broke or fell silent last, until it is known whether it has died. */
   readonly suspect?: CallHop | undefined
   /** An owner without the method has looked for the call's id. */
   readonly wasLookedUp?: boolean
@@ -65,6 +65,12 @@ function stepAfterFailure(state: CallState, error: CallError, isSettled: boolean
   const why = `its owner runs older code: ${error.message}`
   const after = { ...state, isInDoubt: needsLookup, wasLookedUp: true, why }
   return { next: needsLookup ? 'retry' : 'awaitDeploy', state: after, needsNewId: state.isInDoubt }
+}
+
+/** A signed response clears its member, unless it is `unknown`: a restarted process with the same secret signs that too. */
+export function afterResponse(state: CallState, { calls }: Pick<CallHop, 'calls'>, ended?: CallOutcome): CallState {
+  const isAlive = ended?.outcome !== 'unknown' && state.suspect?.calls?.token === calls?.token
+  return isAlive ? { ...state, suspect: undefined } : state
 }
 
 /** The suspect no longer has the entity. It counts as lost, unless it has handed the entity over. */

@@ -13,10 +13,9 @@ import { noTrail } from '../fleet/routing/trail.js'
 import type { CallOutcome, CallRequest } from '../format/fleet/call.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
 import { hasSubscribers, isTraced, traced } from '../telemetry/tracing.js'
-import type { Behaviour } from './behaviour.js'
-import { isDefinedIn } from './behaviour.js'
+import { type Behaviour, isDefinedIn } from './behaviour.js'
 import { callMsOf, expired, marginOf } from './call-rules.js'
-import { firstState, maxLostOwners, stepAfter, withoutOwner } from './call-state.js'
+import { afterResponse, firstState, maxLostOwners, stepAfter, withoutOwner } from './call-state.js'
 import { type Endpoint, endpointOf } from './endpoint.js'
 import type { CallHop, RemoteAttempt } from './exchange.js'
 import { MethodRun } from './method-run.js'
@@ -253,22 +252,18 @@ export class Caller {
     if (call.attempt !== attempt || !this.#mayGoTo(call, hop)) return void done(gone)
     const reply: RemoteAttempt['reply'] = (ended, clock) => {
       if (ended instanceof Error) return this.#fail(call, ended)
-      if (clock !== undefined) {
-        this.#learn(clock.now, clock.callMs, sentAt)
-        if (call.state.suspect !== undefined) call.state = { ...call.state, suspect: undefined }
-      } else if (ended?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired)
+      if (clock !== undefined) this.#learn(clock.now, clock.callMs, sentAt)
+      if (clock !== undefined) call.state = afterResponse(call.state, hop, ended)
+      else if (ended?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired)
         call.state = { ...call.state, suspect: hop }
       done(ended)
     }
-    const silent = (): void => this.#repeat(call, attempt)
+    const silent = (): void => {
+      if (call.isOver || call.attempt !== attempt) return
+      if (call.deadline !== expired) call.state = { ...call.state, isInDoubt: true, suspect: hop }
+      this.#attempt(call, this.#client.services.runtime.monotonicNow(), attempt)
+    }
     this.#members.send({ hop, request: requestOf(call), flight: attempt, reply, silent })
-  }
-
-  /** Call it when the response to the attempt may have been lost. */
-  #repeat(call: WaitingCall, attempt: Attempt): void {
-    if (call.isOver || call.attempt !== attempt) return
-    if (call.deadline !== expired) call.state = { ...call.state, isInDoubt: true }
-    this.#attempt(call, this.#client.services.runtime.monotonicNow(), attempt)
   }
 
   /** Ends a call that has lost too many owners. `next` is undefined for this process. */

@@ -1,6 +1,15 @@
 /** The rules of a call, as a table. */
 import { describe, expect, it } from 'vitest'
-import { type CallFacts, type CallState, firstState, stepAfter, withoutOwner } from '../../src/entities/call-state.js'
+import {
+  afterResponse,
+  type CallFacts,
+  type CallState,
+  firstState,
+  stepAfter,
+  withoutOwner,
+} from '../../src/entities/call-state.js'
+import type { CallHop } from '../../src/entities/exchange.js'
+import { parseMemberId } from '../../src/format/names.js'
 
 type Ended = Parameters<typeof stepAfter>[1]
 /** The state and the facts name only what differs from an ordinary call. `changes` is what differs afterwards. */
@@ -24,6 +33,14 @@ const doubt = { isInDoubt: true }
 const certain = { isInDoubt: false }
 const ownId = { hasOwnId: true }
 const behind = { wasLookedUp: true, why: 'its owner runs older code: no such method' }
+
+const hopTo = (token: string): CallHop => ({
+  member: parseMemberId('a'),
+  url: new URL('http://a'),
+  calls: { host: undefined, token, needsSecret: true, takesBatches: true },
+  silence: undefined,
+  warnUnreachable: () => undefined,
+})
 
 const rows: Row[] = [
   ['a refusal', {}, retry, {}, 'retry', { why }],
@@ -55,6 +72,17 @@ describe('the next step of a call', () => {
     expect(step.next + (step.needsNewId ? ' with a new id' : '')).toBe(next)
     expect(step.state).toEqual({ ...state, ...changes })
     if (step.next === 'reject') expect(ended).toMatchObject({ error: step.error })
+  })
+
+  it.each([
+    ['the suspect refuses the call', 'old', retry, false],
+    ['the suspect fails the call', 'old', threw, false],
+    ['a process at its address does not know the call', 'old', unknown, true],
+    ['another process refuses the call', 'new', retry, true],
+  ])('%s, in a signed response', (_name, token, ended, stays) => {
+    const state = { ...firstState, suspect: hopTo('old') }
+    expect(afterResponse(state, hopTo(token), ended).suspect).toBe(stays ? state.suspect : undefined)
+    expect(afterResponse(firstState, hopTo(token), ended)).toBe(firstState)
   })
 
   it.each([

@@ -111,6 +111,28 @@ test.each([
   expect([await clock.settle(call), runs]).toEqual([outcome, wantedRuns])
 })
 
+test('a call loses three owners whose connections only fall silent, and whose successors have their address', async () => {
+  const [Patient, { carry }] = [defineAccount({ timeoutMs: 200_000, idMs: 600_000 }), network]
+  const options = { address: 'http://pod-0:8080', secret: 'a secret that all pods of this test share' }
+  let [runs, link, deaths] = [0, cluster.link(), 0]
+  await served(processOf('a', { kafka: link }), options, Patient)
+  network.carry = async (request, respond) => {
+    const before = deaths
+    const response = await carry(request, respond)
+    return deaths === before ? response : new Promise(() => {})
+  }
+  const carol = Patient.connect({ client: processOf('caller').client, secret: options.secret }).get('carol')
+  const call = ending(carol.run(script(() => (++runs < 4 ? new Promise(() => {}) : 'done'))))
+  while (deaths < 3) {
+    await until(() => runs > deaths, 60_000)
+    link.cut()
+    deaths += 1
+    link = cluster.link()
+    await served(processOf('a', { kafka: link }), options, Patient)
+  }
+  expect([await clock.settle(call), runs]).toEqual(['COMMIT_UNKNOWN', 3])
+})
+
 test('health recovers with the first call that succeeds after an expired one', async () => {
   await served()
   const [accounts, { carry }] = [connected(), network]
