@@ -1,4 +1,5 @@
 /** Makes the calls of one process to one fleet. It retries each under one id, until the call has an outcome or its deadline. */
+import { AsyncResource } from 'node:async_hooks'
 import { coordinationError, isRetriableTransport, overloadError, thrownMessage } from '../base/errors.js'
 import { noteNoEffect, noteUnknownEffect } from '../base/http-errors.js'
 import { whenAborted } from '../base/linked-signal.js'
@@ -131,6 +132,7 @@ export class Caller {
         method,
         input,
         trace,
+        context: trace && new AsyncResource('mandate'),
         place,
         beganAt,
         id: id ?? inner?.origin,
@@ -213,7 +215,9 @@ export class Caller {
   #beginHere(call: WaitingCall, attempt: Attempt, owner: Owner, done: Done): void {
     if (!this.#mayGoTo(call, undefined)) return void done(gone)
     attempt.isSent = true
-    const work = owner.begin(requestOf(call), done, false)
+    const work = call.context
+      ? call.context.runInAsyncScope(owner.begin, owner, requestOf(call), done, false)
+      : owner.begin(requestOf(call), done, false)
     if (work === undefined) return
     attempt.cancel = () => {
       if (owner.withdraw(work, done)) attempt.isSent = false

@@ -1,5 +1,5 @@
 /** A call in its caller, and the errors with which it ends if no owner gives it an outcome. */
-
+import type { AsyncResource } from 'node:async_hooks'
 import { coordinationError, retriableError } from '../base/errors.js'
 import { named } from '../fleet/durable/encoding.js'
 import type { CallError, CallRequest } from '../format/fleet/call.js'
@@ -17,6 +17,8 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly entity: EntityName
   readonly isRead: boolean
   readonly place: Place
+  /** The async context of a traced call. A retry begins in another one. */
+  readonly context: AsyncResource | undefined
   /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */
   readonly outer: { readonly run: MethodRun; readonly endsAt: number } | undefined
   deadline: number

@@ -1,7 +1,16 @@
 /** Spans of calls to the methods of entities, as the SDK sees them. */
 import { context, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import { beforeEach, expect, test, vi } from 'vitest'
-import { Account, type Accounts, connected, network, script, served, useAccounts } from '../entities/accounts.js'
+import {
+  Account,
+  type Accounts,
+  connected,
+  network,
+  processOf,
+  script,
+  served,
+  useAccounts,
+} from '../entities/accounts.js'
 import { clock } from '../support/memory.js'
 import { inSpan, named, paths, recordEachTest, spans } from './recorded-spans.js'
 
@@ -67,4 +76,22 @@ test.each(places)('background work that a %s call starts does not inherit its sp
   await clock.advance(30_000)
   expect([...inherited]).toEqual([])
   expect(paths()).toContain('mandate.entity.update > later')
+})
+
+test("a call keeps its trace when its entity moves into the caller's process", async () => {
+  const [owner, successor] = [processOf('b'), processOf('c')]
+  await clock.settle(local.fleet.leave())
+  const leaving = await served(owner)
+  await clock.settle(leaving.get('carol').balance())
+  const calling = connected(successor)
+  await clock.settle(calling.get('carol').balance())
+  network.carry = () => Promise.reject(new Error('socket hang up'))
+  const call = (name: string) =>
+    inSpan(name, () => calling.get('carol').run(script(() => inSpan(`work of ${name}`, async () => 1))))
+  const calls = Promise.all([call('a'), call('b')])
+  await served(successor)
+  await clock.settle(leaving.fleet.leave())
+  await clock.settle(calls)
+  for (const name of ['a', 'b'])
+    expect(paths()).toContain(`${name} > mandate.call > mandate.entity.update > work of ${name}`)
 })
