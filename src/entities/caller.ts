@@ -76,7 +76,9 @@ export class Caller {
 
     const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
     this.#members = new RemoteMembers(client.services, this.#fleet, this.#endpoint.network, secrets, callMs)
-    this.#waiting = new WaitingCalls(runtime, callMs, (call) => this.#expire(call))
+    this.#waiting = new WaitingCalls(runtime, callMs, (call) =>
+      this.#giveUp(call, `its deadline passed after ${this.#waiting.limitMs} ms: ${call.state.why}`),
+    )
   }
 
   /** A `method` of null forgets the entity. */
@@ -246,13 +248,7 @@ export class Caller {
   }
 
   /** `done` gets undefined if nothing was sent. */
-  #send(
-    call: WaitingCall,
-    attempt: Attempt,
-    hop: CallHop,
-    sentAt: number,
-    done: (ended: CallOutcome | undefined) => void,
-  ): void {
+  #send(call: WaitingCall, attempt: Attempt, hop: CallHop, sentAt: number, done: (ended?: CallOutcome) => void): void {
     if (call.attempt !== attempt || !this.#mayGoTo(call, hop)) return void done(gone)
     const reply: RemoteAttempt['reply'] = (ended, clock) => {
       if (ended instanceof Error) return this.#fail(call, ended)
@@ -309,18 +305,15 @@ export class Caller {
         return void this.#attempt(call, this.#client.services.runtime.monotonicNow())
       case 'retry':
         return void (this.#mayGoTo(call, call.state.suspect) && this.#pause(call, 0))
-      case 'awaitDeploy':
-        return void this.#awaitDeploy(call)
+      case 'awaitDeploy': {
+        const message = `A call waits for a deploy, because ${call.state.why}. It is retried until its deadline; deploy the new code to all members`
+        if (!this.#hasWarnedOfDeploy) this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
+        this.#hasWarnedOfDeploy = true
+        return void this.#pause(call, deployPauseMs)
+      }
       case 'stop':
         return void this.#fail(call, this.#stoppingError())
     }
-  }
-
-  #awaitDeploy(call: WaitingCall): void {
-    const message = `A call waits for a deploy, because ${call.state.why}. It is retried until its deadline; deploy the new code to all members`
-    if (!this.#hasWarnedOfDeploy) this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
-    this.#hasWarnedOfDeploy = true
-    this.#pause(call, deployPauseMs)
   }
 
   #pause(call: WaitingCall, leastMs: number): void {
@@ -382,10 +375,6 @@ export class Caller {
     this.#remove(call)?.reject(signal.reason)
     if (mayHaveEffect(call) || call.state.hasCalled) noteUnknownEffect(signal)
     else noteNoEffect(signal)
-  }
-
-  #expire(call: WaitingCall): void {
-    this.#giveUp(call, `its deadline passed after ${this.#waiting.limitMs} ms: ${call.state.why}`)
   }
 
   #giveUp(call: WaitingCall, why: string): void {
