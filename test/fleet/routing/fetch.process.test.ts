@@ -138,7 +138,7 @@ test('names each refusal of a host with several addresses, and warns of each mem
   const errors = ['::1', '127.0.0.1'].map((ip) => Object.assign(new Error(`refused by ${ip}`), { syscall: 'connect' }))
   const spy = vi.spyOn(globalThis, 'fetch').mockRejectedValue(new TypeError('', { cause: new AggregateError(errors) }))
   onTestFinished(() => spy.mockRestore())
-  const both = 'refused by ::1, refused by 127.0.0.1'
+  const both = 'refused by ::1; refused by 127.0.0.1'
   await expect(driven(fleet.fetch('acme', '/'))).rejects.toThrow(both)
   expect(warnings).toEqual([expect.stringContaining(both), expect.stringContaining(both)])
 })

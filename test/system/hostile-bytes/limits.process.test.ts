@@ -152,9 +152,7 @@ describe('a properties file', () => {
 
   test.each(['constructor', '__proto__'])('may have the name %s', (name) => {
     expect(read(`${name}=1`).size).toBe(0)
-    expect(() => read(`sasl.mechanism=PLAIN\nsasl.jaas.config=${name} required;`)).toThrow(
-      `names ${name}; there may be`,
-    )
+    expect(() => read(`sasl.mechanism=PLAIN\nsasl.jaas.config=${name} required;`)).toThrow(`names ${name}, but only`)
   })
 
   test('has at most two million characters', () => {
