@@ -24,6 +24,7 @@ export type {
   MethodTurn,
   MigrationsTo,
   MigrationTo,
+  Plain,
   ServedEntities,
   ServeOptions,
   ShapeBefore,

@@ -94,7 +94,8 @@ export type JsonPart<T> = T extends string | number | boolean
 // keep the compiler from inferring `State` and `F` there. `NoInfer` would need TypeScript 5.4.
 // Against `void`, the compiler does not infer a method's result, so that result may come from the definition itself.
 /** The methods or the reads `F` of a definition. A wrong one must match a text, so that the compiler prints that text. */
-export type Checked<F, State, Third> = F &
+export type Checked<F, State, Third, Known = unknown> = F &
+  ([Known] extends [never] ? Known : unknown) &
   Record<
     string,
     ((state: [State][State extends unknown ? 0 : never], input: InputWithoutType, third: Third) => void) | object
@@ -157,11 +158,19 @@ export interface FailedMethod extends Omit<FailedMessage, 'body'> {
 /** The `FailedMethod` of one of the methods `M`, so that a check of `method` narrows `input`. */
 export type FailedMethodOf<M> = [keyof M] extends [never]
   ? FailedMethod
-  : {
-      [Name in keyof M & string]: FailedMethod & Readonly<Record<'method', Name> & Record<'input', InputOf<M[Name]>[0]>>
-    }[keyof M & string]
+  : FailedMethod &
+      {
+        [Name in keyof M & string]: Readonly<Record<'method', Name> & Record<'input', Plain<InputOf<M[Name]>[0]>>>
+      }[keyof M & string]
 
-// `Known` is `M` again. If `retry` stands before `methods`, the compiler settles it too early, and `M` must not suffer from that.
+/** `T`, with an interface spelled out as an object type. Only that can be cast to `Record<string, unknown>`. */
+export type Plain<T> = T extends object
+  ? { [Key in keyof T]: T[Key] } extends T
+    ? { [Key in keyof T]: T[Key] }
+    : T
+  : T
+
+// `Known` is `M` again, as a `retry` before `methods` settles it too early. Generic wrappers need it inside the alias `Checked`.
 /** The argument of `defineEntity`. */
 export interface EntityOptions<
   State,
@@ -174,7 +183,7 @@ export interface EntityOptions<
   /** The name of the fleet, which is part of its topic's name. */
   readonly name: string
   /** Functions `(state, input, turn)` that change the state in place. Each runs by a call, a message or a timer. */
-  readonly methods: Checked<M, State, MethodTurn> & ([Known] extends [never] ? Known : unknown)
+  readonly methods: Checked<M, State, MethodTurn, Known>
   /** Synchronous functions `(state, input, inbox)` of the last committed state. They do not wait for a running method. */
   readonly reads?: Checked<R, Readonly<State>, EntityInbox> | undefined
   /**

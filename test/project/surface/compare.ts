@@ -23,15 +23,11 @@ const typeParameters = {
   Decoded: 'Value',
 }
 
-/**
- * A sentence for each promise that is broken without a reason, and for each reason that is not needed.
- *
- * @param reasons by the name of the promise
- */
+/** A sentence for each broken promise that is not `waived`, and for each waiver that is not needed. */
 export function broken(
   released: Report,
   today: Report,
-  reasons: Readonly<Record<string, string>>,
+  waived: readonly string[],
   program: ts.Program,
 ): readonly string[] {
   const fits = fitting(released, today, program)
@@ -49,16 +45,14 @@ export function broken(
       breaks.set(name, `${toText(is)}\n  is demanded, and released programs do not give it`)
     }
   }
-  const unreasoned = [...breaks].filter(([name]) => !Object.hasOwn(reasons, name))
-  const unneeded = Object.keys(reasons).filter((name) => !breaks.has(name))
+  const unwaived = [...breaks].filter(([name]) => !waived.includes(name))
+  const unneeded = waived.filter((name) => !breaks.has(name))
   return [
-    ...unreasoned.map(
+    ...unwaived.map(
       ([name, text]) =>
-        `${text}\n  Keep it as it was, or give the reason in test/project/surface/reasons.ts under '${name}'.`,
+        `${text}\n  Keep it as it was. If no program breaks, show that in test/project/surface/waivers.ts for '${name}'.`,
     ),
-    ...unneeded.map(
-      (name) => `test/project/surface/reasons.ts has a reason for '${name}', which breaks no promise: take it out.`,
-    ),
+    ...unneeded.map((name) => `test/project/surface/waivers.ts waives '${name}', which is not broken: take it out.`),
   ]
 }
 

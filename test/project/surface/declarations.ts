@@ -1,8 +1,8 @@
 /** The declarations of the built package, compiled as a user's project sees them: without what is `@internal`. */
-import { createRequire } from 'node:module'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import ts from 'typescript'
-import { entries } from '../../support/entries.js'
-import { projectPath } from '../../support/project-root.js'
+import { projectPath, projectRoot } from '../../support/project-root.js'
 
 const options: ts.CompilerOptions = {
   module: ts.ModuleKind.NodeNext,
@@ -22,22 +22,26 @@ export interface Export {
   readonly isValue: boolean
 }
 
-/** The entries, and `more` files that exist in memory only. `earlier` saves most of the work. */
-export function compileSurface(more: ReadonlyMap<string, string> = new Map(), earlier?: ts.Program): ts.Program {
+/** The entries of the package in `root`, and `more` files that exist in memory only. `earlier` saves most of the work. */
+export function compileSurface(
+  more: ReadonlyMap<string, string> = new Map(),
+  earlier?: ts.Program,
+  root: string = projectRoot,
+): ts.Program {
   const host = ts.createCompilerHost(options)
   const { getSourceFile } = host
   host.getSourceFile = (path, languageVersion, ...rest) => {
     const text = more.get(path)
-    if (text !== undefined) return ts.createSourceFile(path, text, languageVersion)
+    if (text !== undefined) return ts.createSourceFile(path, text, languageVersion, true)
     return earlier?.getSourceFile(path) ?? getSourceFile(path, languageVersion, ...rest)
   }
-  return ts.createProgram([...entries.map(({ name }) => declarationsOf(name)), ...more.keys()], options, host)
+  return ts.createProgram([...declarationsIn(root).values(), ...more.keys()], options, host)
 }
 
-export function exportsOf(program: ts.Program): readonly Export[] {
+export function exportsOf(program: ts.Program, root: string = projectRoot): readonly Export[] {
   const checker = program.getTypeChecker()
-  return entries.flatMap(({ name: entry }) => {
-    const file = program.getSourceFile(declarationsOf(entry))
+  return [...declarationsIn(root)].flatMap(([entry, path]) => {
+    const file = program.getSourceFile(path)
     const module = file && checker.getSymbolAtLocation(file)
     if (module === undefined) throw new Error(`${entry} has no declarations; run: npm run build:all`)
     return checker.getExportsOfModule(module).map((alias) => {
@@ -48,6 +52,11 @@ export function exportsOf(program: ts.Program): readonly Export[] {
   })
 }
 
-function declarationsOf(entry: string): string {
-  return createRequire(projectPath('package.json')).resolve(entry).replace(/\.js$/, '.d.ts')
+/** The file of declarations of each entry. */
+function declarationsIn(root: string): ReadonlyMap<string, string> {
+  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const targets = Object.entries<{ readonly types?: string }>(manifest.exports)
+  return new Map(
+    targets.flatMap(([path, { types }]) => (types ? [[`mandate${path.slice(1)}`, join(root, types)]] : [])),
+  )
 }

@@ -5,18 +5,24 @@ import { projectPath } from '../../support/project-root.js'
 import { broken } from './compare.js'
 import { compileSurface } from './declarations.js'
 import { parseReport, toText } from './promise-line.js'
-import { reasons } from './reasons.js'
 import { publicSurface } from './surface.js'
 import { promisesOfTypes } from './types.js'
+import { refusalsOf } from './waiver-check.js'
+import { waivers } from './waivers.js'
 
 const program = compileSurface()
 const released = parseReport(readFileSync(projectPath('test/project/surface/released.txt'), 'utf8'))
+const waived = waivers.flatMap(({ promises }) => promises)
 
 test('the source keeps what the last release promised', async () => {
   const today = parseReport((await publicSurface(program, released)).map(toText).join('\n'))
-  expect(broken(released, today, reasons, program).join('\n\n')).toBe('')
+  expect(broken(released, today, waived, program).join('\n\n')).toBe('')
   // A fleet takes a client. The next release must not freeze the client's options in both ways because of that.
   expect(today.get('mandate ClientOptions.memberId')?.way).toBe('takes')
+})
+
+test('each waiver has a program that uses its promises, and that passes under both builds', async () => {
+  expect((await refusalsOf(waivers, released, program)).flat()).toEqual([])
 })
 
 test('a type that the release spelled out may be exported', () => {
@@ -29,8 +35,11 @@ test('a type that the release spelled out may be exported', () => {
     before.set(inPlace, { ...line, name: inPlace })
   }
   expect(before.get(place)?.type).toBe('object')
-  const today = new Map([...released, ...parseReport(promisesOfTypes(program, before).map(toText).join('\n'))])
-  const ofTypes = Object.fromEntries(Object.entries(reasons).filter(([name]) => name.startsWith('mandate')))
+  const today = new Map([
+    ...[...released].filter(([name]) => !name.startsWith('mandate')),
+    ...parseReport(promisesOfTypes(program, before).map(toText).join('\n')),
+  ])
+  const ofTypes = waived.filter((name) => name.startsWith('mandate'))
   expect(broken(before, today, ofTypes, program)).toEqual([])
 })
 
@@ -100,27 +109,27 @@ describe('of a later source', () => {
   }
   let told: readonly string[]
   beforeAll(() => {
-    told = broken(released, later, { 'exit code 0': 'nothing changed' }, program)
+    told = broken(released, later, ['exit code 0'], program)
   })
 
   test.each(breaks)('%s is a break', (_what, was, is) => {
     const name = was ?? [...parseReport(is ?? '').keys()][0] ?? ''
     const found = told.filter((text) => text.startsWith(`${name} `))
     expect(found).toHaveLength(1)
-    expect(found[0]).toContain(`give the reason in test/project/surface/reasons.ts under '${name}'`)
+    expect(found[0]).toContain(`show that in test/project/surface/waivers.ts for '${name}'`)
   })
 
   test('nothing else is, so that additions pass', () => {
     expect(told).toHaveLength(breaks.length + 1)
   })
 
-  test('a reason that is not needed is told', () => {
-    expect(told.at(-1)).toContain("a reason for 'exit code 0', which breaks no promise")
+  test('a waiver that is not needed is told', () => {
+    expect(told.at(-1)).toContain("waives 'exit code 0', which is not broken")
   })
 
-  test('a break with a reason passes', () => {
+  test('the comparison leaves a waived break to the waiver’s program', () => {
     const gone = new Map([...released].filter(([name]) => name !== 'exit code 5'))
-    expect(broken(released, gone, {}, program)).toHaveLength(1)
-    expect(broken(released, gone, { 'exit code 5': 'the code was never given' }, program)).toEqual([])
+    expect(broken(released, gone, [], program)).toHaveLength(1)
+    expect(broken(released, gone, ['exit code 5'], program)).toEqual([])
   })
 })

@@ -13,23 +13,28 @@ type Direction = 'gives' | 'takes'
 /** Clients and the dev broker reach the cluster in memory by these members. Only their presence is promised. */
 const wiring = /^mandate\/testing .*\.(connectCluster|serve|carry|dial|enter)$/
 
+/** A promise of a type, with the declarations of its export, its member, its parameter, or the signature of its result. */
+export interface DeclaredLine extends PromiseLine {
+  readonly declarations: readonly ts.Node[]
+}
+
 /** A type that `released` has spelled out stays spelled out in that place, so that exporting it is an addition. */
-export function promisesOfTypes(program: ts.Program, released: Report): readonly PromiseLine[] {
+export function promisesOfTypes(program: ts.Program, released: Report, root?: string): readonly DeclaredLine[] {
   const checker = program.getTypeChecker()
-  const exported = exportsOf(program)
+  const exported = exportsOf(program, root)
   const types = exported.filter(({ symbol }) => symbol.flags & ts.SymbolFlags.Type)
   const bySymbol = new Map(types.map((one) => [one.symbol, one]))
   const byType = new Map(types.map((one) => [checker.getDeclaredTypeOfSymbol(one.symbol), one]))
   const spelledOut = placesIn(released)
-  const lines = new Map<string, PromiseLine>()
+  const lines = new Map<string, DeclaredLine>()
   const reached = { gives: new Set<Export>(), takes: new Set<Export>() }
   const waiting: (readonly [Export, Direction])[] = []
   /** The types that are being spelled out. One that contains itself is not entered again. */
   const entered = new Set<ts.Type>()
 
-  function add(name: string, way: Direction, type: string): void {
+  function add(name: string, way: Direction, type: string, declarations: readonly ts.Node[] = []): void {
     const before = lines.get(name)?.way ?? way
-    lines.set(name, { name, way: before === way ? way : 'gives and takes', type })
+    lines.set(name, { name, way: before === way ? way : 'gives and takes', type, declarations })
   }
 
   function reach(one: Export, direction: Direction): void {
@@ -107,14 +112,19 @@ export function promisesOfTypes(program: ts.Program, released: Report): readonly
 
   function spellOut(type: ts.Type, place: string, way: Direction): void {
     addSignatures(type.getCallSignatures(), place, way)
-    for (const { keyType, type: value } of checker.getIndexInfosOfType(type)) {
+    for (const { keyType, type: value, declaration } of checker.getIndexInfosOfType(type)) {
       const name = `${place}[${printed(keyType)}]`
-      add(name, way, textOf(value, name, way))
+      add(name, way, textOf(value, name, way), declaration && [declaration])
     }
     for (const member of checker.getPropertiesOfType(type)) {
       if (isForeign(member) || member.name === 'prototype' || member.declarations?.some(isPrivate)) continue
       const name = `${place}.${nameOf(member)}`
-      add(name, way, wiring.test(name) ? 'object' : textOf(checker.getTypeOfSymbol(member), name, way))
+      add(
+        name,
+        way,
+        wiring.test(name) ? 'object' : textOf(checker.getTypeOfSymbol(member), name, way),
+        member.declarations,
+      )
     }
   }
 
@@ -124,9 +134,9 @@ export function promisesOfTypes(program: ts.Program, released: Report): readonly
       const place = overload === 0 ? owner : `${owner}#${overload + 1}`
       for (const [index, parameter] of signature.parameters.entries()) {
         const name = `${place}(${index + 1})`
-        add(name, back, textOf(checker.getTypeOfSymbol(parameter), name, back))
+        add(name, back, textOf(checker.getTypeOfSymbol(parameter), name, back), parameter.declarations)
       }
-      add(`${place}()`, way, textOf(signature.getReturnType(), `${place}()`, way))
+      add(`${place}()`, way, textOf(signature.getReturnType(), `${place}()`, way), [signature.getDeclaration()])
     }
   }
 
@@ -151,7 +161,7 @@ export function promisesOfTypes(program: ts.Program, released: Report): readonly
     const type = checker.getTypeOfSymbol(symbol)
     const isClass = (symbol.flags & ts.SymbolFlags.Class) !== 0
     const place = `${entry} ${isClass ? 'typeof ' : ''}${name}`
-    add(place, 'gives', definitionOf(type, place, 'gives'))
+    add(place, 'gives', definitionOf(type, place, 'gives'), symbol.declarations)
     const constructors = type
       .getConstructSignatures()
       .filter(({ declaration }) => !(declaration && isPrivate(declaration)))
@@ -162,7 +172,7 @@ export function promisesOfTypes(program: ts.Program, released: Report): readonly
     for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
       const [{ entry, name, symbol }, way] = next
       const place = `${entry} ${name}`
-      add(place, way, definitionOf(checker.getDeclaredTypeOfSymbol(symbol), place, way))
+      add(place, way, definitionOf(checker.getDeclaredTypeOfSymbol(symbol), place, way), symbol.declarations)
     }
   }
 

@@ -5,7 +5,7 @@
  * dependencies of the current tree.
  */
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { projectPath, projectRoot } from '../../support/project-root.js'
@@ -93,14 +93,40 @@ export function olderPath({ commit }: Release, path: string): string {
 
 /** Builds the release unless it is there. Rejects if the clone lacks its commit. */
 export async function buildOlder(release: Release): Promise<void> {
-  const folder = projectPath('build', 'older', release.commit)
-  if (existsSync(folder)) return
+  const program = `${release.memberProgram}.ts`
+  await createOnce(release.commit, async (folder) => {
+    await unpack(release, ['package.json', 'tsconfig.json', 'src', 'test/support', program], folder)
+    await compile(release, folder, ['src', program], {
+      outDir: 'compiled',
+      declaration: false,
+      isolatedDeclarations: false,
+    })
+  })
+}
+
+/** Resolves with a folder that holds the release as a package, with declarations. A file in it can import `mandate`. */
+export function olderPackage(release: Release): Promise<string> {
+  return createOnce(`${release.commit}-package`, async (folder) => {
+    await unpack(release, ['package.json', 'tsconfig.json', 'src'], folder)
+    await compile(release, folder, ['src'], { rootDir: 'src', outDir: 'dist', stripInternal: true })
+    cpSync(join(folder, 'src/cli/console/page'), join(folder, 'dist/cli/console/page'), { recursive: true })
+  })
+}
+
+/** Resolves with a folder that holds the release's pages, examples and tests, but not its `src`. */
+export function olderSamples(release: Release): Promise<string> {
+  const paths = ['package.json', 'README.md', 'docs', 'examples', 'test']
+  return createOnce(`${release.commit}-samples`, (folder) => unpack(release, paths, folder))
+}
+
+async function createOnce(name: string, fill: (folder: string) => Promise<void>): Promise<string> {
+  const folder = projectPath('build', 'older', name)
+  if (existsSync(folder)) return folder
   // Made aside and moved into place whole, so that another process never finds half of it.
   const draft = `${folder}.${process.pid}`
   mkdirSync(draft, { recursive: true })
   try {
-    await unpack(release, draft)
-    await compile(release, draft)
+    await fill(draft)
     renameSync(draft, folder)
   } catch (error) {
     // Another process may have been first.
@@ -108,11 +134,11 @@ export async function buildOlder(release: Release): Promise<void> {
   } finally {
     rmSync(draft, { recursive: true, force: true })
   }
+  return folder
 }
 
-async function unpack({ version, commit, memberProgram }: Release, folder: string): Promise<void> {
+async function unpack({ version, commit }: Release, paths: readonly string[], folder: string): Promise<void> {
   const archive = join(folder, 'sources.tar')
-  const paths = ['package.json', 'tsconfig.json', 'src', 'test/support', `${memberProgram}.ts`]
   try {
     await run('git', ['-c', 'safe.directory=*', 'archive', '-o', archive, commit, ...paths], { cwd: projectRoot })
   } catch (cause) {
@@ -125,16 +151,14 @@ async function unpack({ version, commit, memberProgram }: Release, folder: strin
   rmSync(archive)
 }
 
-async function compile({ version, memberProgram }: Release, folder: string): Promise<void> {
+async function compile(
+  { version }: Release,
+  folder: string,
+  include: readonly string[],
+  output: object,
+): Promise<void> {
   // Without checks, so that newer types of a dependency cannot break a release.
-  const compilerOptions = {
-    noEmit: false,
-    noCheck: true,
-    outDir: 'compiled',
-    declaration: false,
-    isolatedDeclarations: false,
-  }
-  const config = { extends: './tsconfig.json', compilerOptions, include: ['src', `${memberProgram}.ts`] }
+  const config = { extends: './tsconfig.json', compilerOptions: { noEmit: false, noCheck: true, ...output }, include }
   writeFileSync(join(folder, 'tsconfig.older.json'), JSON.stringify(config))
   const tsc = projectPath('node_modules', '@typescript', 'native', 'bin', 'tsc')
   try {
