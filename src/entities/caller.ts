@@ -348,10 +348,12 @@ export class Caller {
     }
     this.#client.busyCallers.add(this)
     this.#waiting.add(call)
-    if (this.#waiting.size > 1) return
-    this.#unlinkClosing = whenAborted(closing, () => {
-      for (const waiting of this.#waiting.all()) this.#fail(waiting, closing.reason)
-    })
+    if (this.#waiting.size === 1) this.#unlinkClosing = whenAborted(closing, this.#failAll)
+  }
+
+  /** A closure in `#add` would keep the first call for as long as any other waits. */
+  readonly #failAll = (): void => {
+    for (const call of this.#waiting.all()) this.#fail(call, this.#client.closing.reason)
   }
 
   /** Undefined if the call has ended before. */

@@ -1,5 +1,6 @@
 /** The definitions that one client serves, and their one listener. It checks each request's signature before anything runs. */
 import { badValueError } from '../base/config-errors.js'
+import { deferred } from '../base/deferred.js'
 import { coordinationError, thrownMessage } from '../base/errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import {
@@ -16,8 +17,7 @@ import { hasSubscribers, traced } from '../telemetry/tracing.js'
 import { expired, raisedByLibrary } from './call-rules.js'
 import { DuplicateBatches } from './duplicate-batches.js'
 import { httpNetwork } from './http-network.js'
-import type { Connection } from './network.js'
-import { type Network, type Responder, refused, type WireResponse } from './network.js'
+import { type Connection, type Network, type Responder, refused, type WireResponse } from './network.js'
 import type { Done, Owner } from './owner.js'
 import { type OutcomeWriter, ResponseStream, singleResponse } from './response-stream.js'
 
@@ -124,41 +124,42 @@ export class Endpoint {
         : new ResponseStream(this.#client.services.runtime, served.owner, connection, key, signature)
     if (served.duplicates.includes(request.batch ?? ''))
       for (const index of request.calls.keys()) writer.add(index, repeated)
-    else if (request.calls.length > 0) await this.#runAll(served, request, writer, connection)
+    else if (request.calls.length > 0) return this.#runAll(served, request, writer, connection)
     return writer.end()
   }
 
+  /** No closure may name `calls`, and no caller may await this, or one waiting call would keep all the others. */
   #runAll(
     served: ServedFleet,
     { batch, calls }: CallBatch,
     writer: OutcomeWriter,
     connection: Connection,
-  ): Promise<void> {
-    return new Promise((resolve) => {
-      const name = `${served.fleet}/${batch}`
-      const withdrawals: (Withdraw | undefined)[] = []
-      let left = calls.length
-      if (batch !== undefined) this.#open.set(name, withdrawals)
-      connection.cancel = () => {
-        for (const withdraw of withdrawals) withdraw?.()
+  ): Promise<WireResponse> {
+    const { promise, resolve } = deferred<WireResponse>()
+    const name = `${served.fleet}/${batch}`
+    const withdrawals: (Withdraw | undefined)[] = []
+    let left = calls.length
+    if (batch !== undefined) this.#open.set(name, withdrawals)
+    connection.cancel = () => {
+      for (const withdraw of withdrawals) withdraw?.()
+    }
+    calls.forEach((call, index) => {
+      const done: Done = (ended) => {
+        withdrawals[index] = undefined
+        writer.add(index, ended)
+        if (batch !== undefined && left > 1 && ended.outcome !== 'returned') served.duplicates.add(batch)
+        if (--left > 0) return
+        this.#open.delete(name)
+        resolve(writer.end())
       }
-      calls.forEach((call, index) => {
-        const done: Done = (ended) => {
-          withdrawals[index] = undefined
-          writer.add(index, ended)
-          if (batch !== undefined && left > 1 && ended.outcome !== 'returned') served.duplicates.add(batch)
-          if (--left > 0) return
-          this.#open.delete(name)
-          resolve()
-        }
-        if (call instanceof Error) done({ outcome: 'failed', error: raisedByLibrary(call) })
-        else
-          withdrawals[index] =
-            call.deadline !== expired && hasSubscribers('call')
-              ? this.#beginTraced(served, call, done)
-              : begin(served.owner, call, done)
-      })
+      if (call instanceof Error) done({ outcome: 'failed', error: raisedByLibrary(call) })
+      else
+        withdrawals[index] =
+          call.deadline !== expired && hasSubscribers('call')
+            ? this.#beginTraced(served, call, done)
+            : begin(served.owner, call, done)
     })
+    return promise
   }
 
   #beginTraced({ fleet, owner }: ServedFleet, call: CallRequest, done: Done): Withdraw {
@@ -177,11 +178,9 @@ export class Endpoint {
 
 function begin(owner: Owner, call: CallRequest, done: Done): Withdraw | undefined {
   const work = owner.begin(call, done, true)
-  return (
-    work &&
-    (() => {
-      owner.withdraw(work, done)
-      done(withdrawn)
-    })
-  )
+  if (work === undefined) return undefined
+  return () => {
+    owner.withdraw(work, done)
+    done(withdrawn)
+  }
 }

@@ -76,14 +76,18 @@ export class Exchange {
     return this.#left > 0
   }
 
-  /** Resolves when the connection is done with. Never rejects. */
-  async run(body: Uint8Array): Promise<void> {
+  /** Resolves when the connection is done with. Never rejects. An `await` here would keep the body. */
+  run(body: Uint8Array): Promise<void> {
     const { fleet, network, key } = this.#target
     const path = callPath(fleet, this.#hop.member)
     const signature = signatureOf(key, path, body)
     const take = this.#batch === undefined ? undefined : this.#readerFor(signature)
+    return this.#finish(network.send(this.#hop, { path, signature, body }, this.#flight, take), signature, take)
+  }
+
+  async #finish(sent: Promise<WireResponse>, signature: string, take?: (bytes: Uint8Array) => void): Promise<void> {
     try {
-      const response = await network.send(this.#hop, { path, signature, body }, this.#flight, take)
+      const response = await sent
       if (response.status === 200) take?.(response.body)
       if (this.isAwaited) this.#takeWhole(response, signature)
     } catch (error) {

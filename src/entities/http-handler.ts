@@ -3,8 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import { Deadlines } from '../base/deadlines.js'
 import type { Services } from '../client/internals.js'
 import { callContentType, callPathPrefix, maxCallBytes, refusalHeader, signatureHeader } from '../format/fleet/call.js'
-import type { Connection } from './network.js'
-import { type Responder, refused, type WireResponse } from './network.js'
+import { type Connection, type Responder, refused, type WireResponse } from './network.js'
 import type { ServedEntities } from './types.js'
 
 export const requestMs = 5_000

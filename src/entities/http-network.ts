@@ -16,6 +16,7 @@ import { type Network, type Responder, refused } from './network.js'
 const serverOptions = { headersTimeout: requestMs, connectionsCheckingInterval: 1_000, keepAliveTimeout: 30_000 }
 /** Each waiting call of a caller of 0.6.0 has a connection of its own, and a burst opens them faster than Node accepts them. */
 const backlog = 4_096
+const noBytes = new Uint8Array(0)
 
 export function httpNetwork(client: ClientInternals): Network {
   return { host: hostname(), listen: (address, respond) => listen(client, new URL(address), respond), send }
@@ -73,6 +74,8 @@ const send: Network['send'] = ({ url, silence }, { path, signature, body }, flig
       leaveQueue(origin, connect)
       flight.isSent = true
       request?.end(body)
+      // The response stays open for as long as any of its calls waits.
+      body = noBytes
     }
     const connect = (): void => {
       try {

@@ -120,8 +120,8 @@ export class MemberLink implements ExchangeTarget {
     while (attempts.length + this.#withdrawals.length > 0) request()
   }
 
-  /** Resolves with whether the member has sent a part. Never rejects. */
-  async #request(
+  /** Resolves with whether the member has sent a part. Never rejects. An `await` here would keep the ended calls. */
+  #request(
     attempts: readonly RemoteAttempt[],
     texts: readonly string[],
     withdrawals: readonly Withdrawal[],
@@ -130,10 +130,11 @@ export class MemberLink implements ExchangeTarget {
     const batch = this.#idPrefix + (this.#count++).toString(36)
     const exchange = new Exchange(this, this.#hop, single ? undefined : batch, attempts)
     const unwatch = this.#watch(exchange)
-    await exchange
-      .run(single ? encodeCallRequest(single.request) : encodeCallBatch(batch, texts, withdrawals))
-      .finally(unwatch)
-    return exchange.clock !== undefined
+    const body = single ? encodeCallRequest(single.request) : encodeCallBatch(batch, texts, withdrawals)
+    return exchange.run(body).then(() => {
+      unwatch()
+      return exchange.clock !== undefined
+    })
   }
 
   /** Repeats the calls of a response that stays silent. Returns how to stop watching. */

@@ -45,9 +45,12 @@ export class RetryPauses {
     let timer = this.#runtime.setTimer(Math.max(backoffMs(this.#runtime, retries, pauses), leastMs, crowdMs), end)
     this.#paused.set(partition, paused.add(hurry))
     this.#count += 1
-    this.#unlisten ??= this.#router.onMove((moved) => {
-      for (const one of this.#paused.get(moved) ?? []) one()
-    })
+    this.#unlisten ??= this.#router.onMove(this.#hurryAll)
     return cancel
+  }
+
+  /** A closure in `begin` would keep the first call for as long as any other pauses. */
+  readonly #hurryAll = (partition: string): void => {
+    for (const hurry of this.#paused.get(partition) ?? []) hurry()
   }
 }
