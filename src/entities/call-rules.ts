@@ -8,6 +8,8 @@ import type { CallError } from '../format/fleet/call.js'
 /** No owner runs an attempt with this deadline, so the attempt only asks for the time and for `callMs`. */
 export const expired = 0
 
+export const stillQueued = 'it was still queued at its owner'
+
 const maxTextLength = 4_000
 
 /** Leaves time for a failover and a slow method. The call's id lasts at least twice as long. */

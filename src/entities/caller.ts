@@ -15,11 +15,13 @@ import type { CallOutcome, CallRequest } from '../format/fleet/call.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
 import { hasSubscribers, isTraced, traced } from '../telemetry/tracing.js'
 import { type Behaviour, isDefinedIn } from './behaviour.js'
-import { callMsOf, expired, marginOf } from './call-rules.js'
+import { callMsOf, expired, marginOf, stillQueued } from './call-rules.js'
 import { afterResponse, firstState, maxLostOwners, stepAfter, withoutOwner } from './call-state.js'
 import { type Endpoint, endpointOf } from './endpoint.js'
+import type { InnerCall, Obstacle } from './escape-rules.js'
 import type { CallHop, RemoteAttempt } from './exchange.js'
 import { MethodRun } from './method-run.js'
+import type { Flight } from './network.js'
 import { checkOptionsOf } from './options.js'
 import type { Done, Owner } from './owner.js'
 import { Places } from './places.js'
@@ -77,7 +79,7 @@ export class Caller {
     const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
     this.#members = new RemoteMembers(client.services, this.#fleet, this.#endpoint.network, secrets, callMs)
     this.#waiting = new WaitingCalls(runtime, callMs, (call) =>
-      this.#giveUp(call, `its deadline passed after ${this.#waiting.limitMs} ms: ${call.state.why}`),
+      this.#timeOut(call, `its deadline passed after ${this.#waiting.limitMs} ms`),
     )
   }
 
@@ -112,7 +114,9 @@ export class Caller {
     options: CallOptions,
     trace: CallRequest['trace'],
   ): Promise<unknown> {
-    return new Promise((resolve, reject) => {
+    const run = MethodRun.current
+    let inner: InnerCall | undefined
+    const answer = new Promise((resolve, reject) => {
       checkOptionsOf.call(options)
       const { id, signal } = options
       checkId(id)
@@ -120,11 +124,11 @@ export class Caller {
       noteNoEffect(signal)
       signal?.throwIfAborted()
       this.#client.closing.throwIfAborted()
-      const run = MethodRun.current
-      const inner = run?.innerCall(this.#fleet, entity, method, input)
+      const isRead = method !== null && this.#behaviour?.reads.has(method) === true
+      inner = run?.innerCall(this.#fleet, entity, method, input, isRead)
       const place = this.#client.refusesCalls ? undefined : this.#places.take({ entity, input })
       if (place === undefined) {
-        run?.release(inner?.origin)
+        if (inner !== undefined) run?.release(inner)
         return resolve(this.#refuse(entity))
       }
       const beganAt = this.#client.services.runtime.monotonicNow()
@@ -139,9 +143,9 @@ export class Caller {
         beganAt,
         id: id ?? inner?.origin,
         origin: inner?.origin,
-        within: inner?.within,
-        outer: run && { run, endsAt: beganAt + run.control.msLeft - marginOf(run.control.msLeft) },
-        isRead: method !== null && this.#behaviour?.reads.has(method) === true,
+        within: run?.path,
+        outer: run && inner && { run, inner, endsAt: beganAt + run.control.msLeft - marginOf(run.control.msLeft) },
+        isRead,
         call: this.#nextId(),
         deadline: expired,
         isOver: false,
@@ -157,6 +161,7 @@ export class Caller {
       this.#add(call, signal)
       this.#attempt(call, beganAt)
     })
+    return run && inner ? run.follow(inner, answer) : answer
   }
 
   #nextId(): string {
@@ -286,6 +291,8 @@ export class Caller {
     const { participation, router } = this.#internals
     if (ended.outcome === 'returned') {
       participation.calls.noteResponded(call.entity)
+      if (call.outer !== undefined && !call.isRead && (ended.isMethod ?? this.#behaviour))
+        call.outer.inner.effect = 'committed'
       return void this.#remove(call, true)?.resolve(ended.result)
     }
     const isMember = this.#endpoint.ownerOf(this.#fleet) !== undefined
@@ -333,16 +340,12 @@ export class Caller {
   }
 
   #add(call: WaitingCall, signal: AbortSignal | undefined): void {
-    const { closing, services } = this.#client
+    const { closing } = this.#client
     const unlink = signal && whenAborted(signal, () => this.#abort(call, signal))
     if (unlink !== undefined) whenEnded(call, unlink)
     if (call.outer !== undefined) {
-      const { run, endsAt } = call.outer
-      const timer = services.runtime.setTimer(endsAt - call.beganAt, () => {
-        if (run.control.isOpen) this.#giveUp(call, `the method that made it has no time left: ${call.state.why}`)
-      })
-      if (!call.isRead) run.effects += 1
-      whenEnded(call, () => timer.cancel())
+      const { run } = call.outer
+      whenEnded(call, this.#watch(call, call.outer))
       const unlinkRun = whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError()))
       whenEnded(call, unlinkRun)
     }
@@ -356,15 +359,63 @@ export class Caller {
     for (const call of this.#waiting.all()) this.#fail(call, this.#client.closing.reason)
   }
 
+  /** Ends an inner call with its method's time. Until then, it probes the owner: often at first and last, and rarely between. */
+  #watch(call: WaitingCall, { run, inner, endsAt }: NonNullable<WaitingCall['outer']>): () => void {
+    const { runtime } = this.#client.services
+    const { beganAt } = call
+    const marginMs = marginOf(Math.min(endsAt - beganAt, this.#waiting.limitMs))
+    let flight: Flight | undefined
+    const probe = (): void => {
+      if (!run.control.isOpen) return
+      flight?.cancel?.()
+      flight = this.#probe(call, inner)
+      const now = runtime.monotonicNow()
+      const leftMs = Math.min(endsAt, beganAt + this.#waiting.limitMs) - now
+      timer =
+        leftMs > marginMs
+          ? runtime.setTimer(Math.min(now - beganAt, leftMs / 2), probe)
+          : runtime.setTimer(endsAt - now, end)
+    }
+    const end = (): void => {
+      if (run.control.isOpen) this.#timeOut(call, 'the method that made it has no time left')
+    }
+    let timer = runtime.setTimer(marginMs, probe)
+    return () => {
+      inner.isOpen = false
+      timer.cancel()
+      flight?.cancel?.()
+    }
+  }
+
+  /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
+  #probe(call: WaitingCall, inner: InnerCall): Flight {
+    const note = (found: Obstacle): void => {
+      inner.findings = [...inner.findings.slice(-1), found]
+      inner.isProbing = false
+    }
+    const reply: RemoteAttempt['reply'] = (ended, clock) => {
+      const isThere = call.attempt?.isSent === true || call.state.why.startsWith(stillQueued)
+      if (clock === undefined || ended === undefined || ended instanceof Error || ended.isDown) note('outage')
+      else note(ended.isBusy && isThere ? 'slow' : 'other')
+    }
+    if (inner.isProbing) note('outage')
+    inner.isProbing = true
+    const request = { ...requestOf(call), input: undefined, deadline: expired }
+    const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
+    const flight: Flight = { isSent: false, cancel: undefined }
+    if (hop !== undefined) this.#members.send({ hop, request, flight, reply, silent: () => undefined })
+    else if (owner !== undefined) owner.begin(request, (ended) => reply(ended, owner), false)
+    else note('outage')
+    return flight
+  }
+
   /** Undefined if the call has ended before. */
   #remove(call: WaitingCall, hasReturned = false): WaitingCall | undefined {
     if (!this.#waiting.delete(call)) return undefined
     this.#places.release(call, call.place)
     cancelAttempts(call.attempt)
-    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.state.hasCalled && !mayHaveEffect(call)) {
-      call.outer.run.effects -= 1
-      call.outer.run.release(call.origin)
-    }
+    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.state.hasCalled && !mayHaveEffect(call))
+      call.outer.run.release(call.outer.inner)
     if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
     if (this.#waiting.size > 0) return call
     this.#client.busyCallers.delete(this)
@@ -377,6 +428,11 @@ export class Caller {
     this.#remove(call)?.reject(signal.reason)
     if (mayHaveEffect(call) || call.state.hasCalled) noteUnknownEffect(signal)
     else noteNoEffect(signal)
+  }
+
+  #timeOut(call: WaitingCall, why: string): void {
+    if (call.outer !== undefined) call.outer.inner.hasTimedOut = true
+    this.#giveUp(call, `${why}: ${call.state.why}`)
   }
 
   #giveUp(call: WaitingCall, why: string): void {

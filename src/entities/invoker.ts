@@ -1,6 +1,6 @@
 /** Runs the user's function for a call, and turns its result or its error into what the caller gets. */
 
-import { coordinationError } from '../base/errors.js'
+import { coordinationError, thrownMessage } from '../base/errors.js'
 import { thrownText } from '../base/thrown.js'
 import type { Services } from '../client/internals.js'
 import { type EntityNames, encodeResult, isThenable, named } from '../fleet/durable/encoding.js'
@@ -37,6 +37,7 @@ export class Invoker {
   method(request: CallRequest, method: Method, state: unknown, run: MethodRun): unknown {
     if (method.length < 2 && request.input?.startsWith('{"id":') === true) this.#warnOfOptions(request)
     const threw = (error: unknown): never => {
+      if (run.sequel?.repeatsCall === true) throw new Ended({ outcome: 'retry', why: thrownMessage(error) })
       // A method that was given up passes the reason of its signal on.
       throw run.control.isGivenUp ? error : this.#thrown(request, error)
     }

@@ -8,7 +8,7 @@
 import { badValueError } from '../base/config-errors.js'
 import { runningMethod } from '../fleet/durable/cell.js'
 import { isThenable, named } from '../fleet/durable/encoding.js'
-import type { MethodHooks, TurnControl } from '../fleet/durable/methods.js'
+import type { MethodHooks, Sequel, TurnControl } from '../fleet/durable/methods.js'
 import type { EntityTurn } from '../fleet/durable/options.js'
 import { controlOf } from '../fleet/durable/turn.js'
 import { abortedError } from '../fleet/durable/update.js'
@@ -16,6 +16,7 @@ import type { CallRequest } from '../format/fleet/call.js'
 import { checkIsData, instructionIn } from '../format/fleet/method-body.js'
 import { fingerprintDigest } from '../format/fleet/state.js'
 import type { Behaviour, Method } from './behaviour.js'
+import { type InnerCall, sequelOf } from './escape-rules.js'
 import { keepEntity, resetEntity } from './forgetting.js'
 
 /** The context that the runs of one served definition share. */
@@ -32,8 +33,9 @@ const maxRingLength = 32
 export class MethodRun implements MethodHooks {
   readonly turn: EntityTurn
   readonly control: TurnControl
-  /** How many inner calls have taken effect, or still may. */
-  effects = 0
+  sequel: Sequel | undefined
+  /** The inner calls, in the order in which they began. */
+  calls: InnerCall[] | undefined
   readonly #host: RunHost
   readonly #request: CallRequest | undefined
   /** How often each inner call was made. */
@@ -88,32 +90,48 @@ export class MethodRun implements MethodHooks {
     )
   }
 
-  /** The fields of a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */
+  /** The `within` of its inner calls. */
+  get path(): readonly string[] {
+    return [...(this.#request?.within ?? []), this.origin].slice(-maxRingLength)
+  }
+
+  /** Notes a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */
   innerCall(
     fleet: string,
     entity: string,
     method: string | null,
     input: string | undefined,
-  ): Pick<CallRequest, 'origin' | 'within'> {
+    isRead: boolean,
+  ): InnerCall {
     if (this.control.isGivenUp) throw this.givenUpError()
-    const { origin } = this
-    const digest = fingerprintDigest(JSON.stringify([origin, fleet, entity, method]) + (input ?? ''))
+    const digest = fingerprintDigest(JSON.stringify([this.origin, fleet, entity, method]) + (input ?? ''))
     this.#counts ??= new Map()
     const count = this.#counts.get(digest) ?? 0
     const unusedAt = this.#unused?.findIndex((one) => one.startsWith(digest)) ?? -1
     const unused = unusedAt < 0 ? undefined : this.#unused?.splice(unusedAt, 1)[0]
     if (unused === undefined) this.#counts.set(digest, count + 1)
     this.#host.calling.set(this.turn.name, this)
-    return {
-      origin: unused ?? `${digest}.${count}`,
-      within: [...(this.#request?.within ?? []), origin].slice(-maxRingLength),
-    }
+    const [origin, target] = [unused ?? `${digest}.${count}`, `${fleet}/${entity}`]
+    const call: InnerCall = { origin, digest, target, effect: isRead ? 'none' : 'possible', isOpen: true, findings: [] }
+    this.calls ??= []
+    this.calls.push(call)
+    return call
+  }
+
+  /** Notes the failure of an inner call before the method hears of it. */
+  follow(call: InnerCall, answer: Promise<unknown>): Promise<unknown> {
+    return answer.catch((error: unknown) => {
+      call.failure = { error, begun: this.calls?.length ?? 0 }
+      throw error
+    })
   }
 
   /** Call it when an inner call has ended without an effect. */
-  release(origin: string | undefined): void {
+  release(call: InnerCall): void {
+    call.effect = 'none'
+    call.isOpen = false
     this.#unused ??= []
-    if (origin !== undefined) this.#unused.push(origin)
+    this.#unused.push(call.origin)
   }
 
   givenUpError(): Error {
@@ -142,6 +160,7 @@ export class MethodRun implements MethodHooks {
 
   #threw(error: unknown): never {
     this.#end()
+    if (!this.control.isGivenUp) this.sequel = this.calls && sequelOf(this.calls, error)
     throw error
   }
 

@@ -21,7 +21,7 @@ import { type CallError, type CallOutcome, type CallRequest, failureIdOf, finger
 import type { EntityName } from '../format/fleet/names.js'
 import { type Method, type Read, unknownMethodError } from './behaviour.js'
 import { BlockWatch } from './block-watch.js'
-import { callMsOf, isInTime, raisedByLibrary } from './call-rules.js'
+import { callMsOf, expired, isInTime, raisedByLibrary, stillQueued } from './call-rules.js'
 import { Ended, Invoker } from './invoker.js'
 import { closesRing, MethodRun, type RunHost } from './method-run.js'
 import { type Place, Places } from './places.js'
@@ -50,7 +50,7 @@ const late: CallOutcome = {
   outcome: 'retry',
   why: "by the brokers' clock, its deadline has passed or is too far ahead",
 }
-const overdue = { outcome: 'retry', why: 'it was still queued at its owner' } as const
+const overdue = { outcome: 'retry', why: stillQueued } as const
 const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
 /** A caller has at most a few attempts of one call open. */
@@ -101,6 +101,7 @@ export class Owner {
     const { timeError } = this.#participation
     if (timeError)
       return void done(request.isInDoubt ? { outcome: 'retry', why: timeError.message } : failed(timeError))
+    if (request.deadline === expired && request.within !== undefined) return void done(this.#probed(request.entity))
     if (!isInTime(request.deadline, now, this.#host.behaviour.settings.idMs)) return void done(late)
     const known = isRemote ? this.#remote.get(request.call) : undefined
     if (known !== undefined) return join(known, request, done)
@@ -145,6 +146,13 @@ export class Owner {
     if (work.waiters.length > 0 || !dequeue(work)) return false
     this.#end(work, overdue)
     return true
+  }
+
+  /** A method may itself wait for an outage, so what its own probes have found is passed on. */
+  #probed(entity: string): CallOutcome {
+    if (!this.#participation.isInTurn(entity) || this.#services.failures.isSilent) return { ...late, isDown: true }
+    const open = this.#host.calling.get(entity)?.calls?.filter((call) => call.isOpen) ?? []
+    return open.every(({ findings }) => (findings.at(-1) ?? 'slow') === 'slow') ? { ...late, isBusy: true } : late
   }
 
   #expire(work: Work): void {
@@ -239,9 +247,9 @@ export class Owner {
     const { request, run, waiters } = work
     let ended = outcome
     if (run !== undefined && ended.outcome !== 'returned') {
-      if (run.effects > 0) ended = { ...ended, hasCalled: true }
+      if (run.calls?.some(({ effect }) => effect !== 'none')) ended = { ...ended, hasCalled: true }
       if (this.#blocks.hasBlockedSince(work.blocks)) ended = { ...ended, hasBlocked: true }
-    }
+    } else if (request.within !== undefined && !this.#readOf(request)) ended = { ...ended, isMethod: true }
     work.waiters = []
     if (work.isRemote) this.#remote.delete(request.call)
     if (work.deadline !== 0) this.#deadlines.delete(work)

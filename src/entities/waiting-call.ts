@@ -6,6 +6,7 @@ import type { CallError, CallRequest } from '../format/fleet/call.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { errorFrom, expired, raisedByLibrary, withInnerCalls } from './call-rules.js'
 import { type CallState, firstState } from './call-state.js'
+import type { InnerCall } from './escape-rules.js'
 import type { MethodRun } from './method-run.js'
 import type { Flight } from './network.js'
 import type { Place } from './places.js'
@@ -20,7 +21,7 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   /** The async context of a traced call. A retry begins in another one. */
   readonly context: AsyncResource | undefined
   /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */
-  readonly outer: { readonly run: MethodRun; readonly endsAt: number } | undefined
+  readonly outer: { readonly run: MethodRun; readonly inner: InnerCall; readonly endsAt: number } | undefined
   deadline: number
   state: CallState
   attempt: Attempt | undefined

@@ -186,6 +186,10 @@ export class Participation<State> {
     return entities instanceof PartitionedEntities && entities.serves(entity)
   }
 
+  isInTurn(name: string): boolean {
+    return this.#parts?.entities instanceof PartitionedEntities && this.#parts.entities.isInTurn(name as EntityName)
+  }
+
   /** Whether this member serves every partition now. */
   get servesAll(): boolean {
     const entities = this.#parts?.entities

@@ -36,9 +36,9 @@ export class RequestFailures {
     return this.#hasAlerted
   }
 
-  /** For how long requests have waited without any answer, in ms. It shows a frozen cluster before they time out. */
-  get unansweredMs(): number {
-    return this.#waitingSince === undefined ? 0 : this.#runtime.monotonicNow() - this.#waitingSince
+  /** Whether requests have waited for a second without any answer. It shows a frozen cluster before they time out. */
+  get isSilent(): boolean {
+    return this.#waitingSince !== undefined && this.#runtime.monotonicNow() - this.#waitingSince >= 1_000
   }
 
   /** A Fetch does not count, because a healthy broker may hold it. */

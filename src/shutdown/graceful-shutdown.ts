@@ -10,8 +10,6 @@ const defaultTimeoutMs = 20_000
 /** The part of the timeout by which each step ends. A step that ends early leaves its time to the next. */
 const shares = { leave: 0.5, drain: 0.8, close: 0.9 }
 
-/** After so long without any response, Kafka counts as unreachable. */
-const outageMs = 1_000
 const unwindMs = 100
 
 /** The drains that have begun, by client. The requests of one call's server need the client that another call closes. */
@@ -93,7 +91,7 @@ async function shutDown(
 
   await waitAtMost(runtime, msUntil(1), client.closeWithin(msUntil(shares.close)))
   let cutWork = describeCutWork()
-  if (cutWork !== undefined && failures.unansweredMs >= outageMs) {
+  if (cutWork !== undefined && failures.isSilent) {
     // Work that waits for Kafka ends now, because the closed client has rejected its calls.
     await sleep(runtime, Math.min(unwindMs, msUntil(1) / 2))
     userWork.excuseEnded()

@@ -19,8 +19,16 @@ export interface MethodCall {
   dequeue: ((error: Error) => void) | undefined
 }
 
+/** What follows a run that has passed on the error of an inner call. The first two fields are for a message. */
+export interface Sequel {
+  readonly usesAttempt: boolean
+  readonly hasNewIds: boolean
+  readonly repeatsCall: boolean
+}
+
 /** The definition's side of one run of a method. */
 export interface MethodHooks {
+  readonly sequel: Sequel | undefined
   /** @throws `CONFIG` for a body that the entity could not receive */
   checkTimerBody(body: unknown): void
   of(definition: unknown): unknown

@@ -23,7 +23,7 @@ export interface UpdateCaller {
 
 export interface Delivery {
   readonly attempt: number
-  /** Rises with each run that the message has ended by itself. A death or a refused write does not count. */
+  /** Rises with each run that the message has ended by itself. A death, a refused write or a slow inner call does not count. */
   readonly round: number
   /** No other update of the entity shares the write, so none is aborted with it. */
   readonly commitsAlone: boolean

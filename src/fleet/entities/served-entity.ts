@@ -186,6 +186,11 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return this.#cell?.bytes ?? 0
   }
 
+  /** Whether a function of an update is running. */
+  get isInTurn(): boolean {
+    return this.#phase === 'serving' && this.#cell?.current !== undefined
+  }
+
   get hasIdRecords(): boolean {
     return this.#cell?.hasIdRecords === true
   }

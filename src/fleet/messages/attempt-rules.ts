@@ -89,9 +89,12 @@ export function afterDeath(
   }
 }
 
-/** A failure that the message has not caused does not clear a suspect, because `receive` may not have run. */
-export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean, isOfWrite = false): Attempts {
-  const cutOff = isCaused && isOfWrite ? (attempts.cutOff ?? 0) + 1 : attempts.cutOff
+/**
+ * A failure that the message has not caused does not clear a suspect, because `receive` may not have run. If it needs new
+ * inner ids, it counts as a postponement, from which 0.7.0 derives the same ids.
+ */
+export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean, hasNewIds = isCaused): Attempts {
+  const cutOff = isCaused && !hasNewIds ? (attempts.cutOff ?? 0) + 1 : attempts.cutOff
   const { failures, caused, deaths, unfinished } = attempts
   const counts = isCaused ? { caused: caused + 1, unfinished: 0 } : { caused, unfinished }
   return {
@@ -100,7 +103,7 @@ export function afterFailure(attempts: Attempts, error: unknown, isCaused: boole
     ...counts,
     cutOff,
     ...storedFailureOf(error),
-    ...onlyCounted(attempts.postponed),
+    ...onlyCounted(hasNewIds && !isCaused ? { count: (attempts.postponed?.count ?? 0) + 1 } : attempts.postponed),
   }
 }
 

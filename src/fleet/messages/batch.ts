@@ -50,6 +50,7 @@ export interface BatchFailure {
   readonly isOfFirst: boolean
   /** The first message that is left is certain to be the cause. */
   readonly isCaused: boolean
+  readonly hasNewIds?: boolean | undefined
 }
 
 /** A batch receives no further message after this long, because the entity's other updates wait for it. */
@@ -169,9 +170,10 @@ export class Batch implements Delivery {
     const { index: received, error } = this.#firstRejected
     const isOfFirst = received === calls - 1 && this.#last?.isApplied === false
     const fault = this.#last?.fault
+    const sequel = isOfFirst && fault?.error === error ? this.#last?.method?.sequel : undefined
     const isCaused = isOfFirst
-      ? fault !== undefined && Object.is(fault.error, error) && !isOfOutage(error)
+      ? fault !== undefined && Object.is(fault.error, error) && (sequel?.usesAttempt ?? !isOfOutage(error))
       : calls === 1 && this.#messages.length === 1 && isOfRecords(error, this.#context.store.topic)
-    return { received, failure: { error, isOfFirst, isCaused } }
+    return { received, failure: { error, isOfFirst, isCaused, hasNewIds: sequel?.hasNewIds } }
   }
 }

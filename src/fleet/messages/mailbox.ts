@@ -245,7 +245,7 @@ export class Mailbox implements BatchOwner {
         // An erasure ends only a pause that has begun.
         if (inbox.erasures !== erasures || this.isClosed) return undefined
         if (this.#failure?.attempts !== before) this.#setFailure(undefined)
-      }
+      } else if (before.postponed !== undefined) await log.storeAgain(next[0])
       const wait = this.#waitBefore(next[0], before)
       if (wait !== undefined) return wait
       const batch = this.#sharingAttempt(next, before)
@@ -335,21 +335,22 @@ export class Mailbox implements BatchOwner {
       this.#batchSize = 1
       return undefined
     }
-    const { error, isCaused } = failure
+    const { error, isCaused, hasNewIds = isCaused && failure.isOfFirst } = failure
     // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
     const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
     const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
     const attempts = withPolicy(
       retry,
       before,
-      afterFailure(before, error, isCaused, !failure.isOfFirst),
+      afterFailure(before, error, isCaused, hasNewIds),
       membership.latestBrokerNow(),
     )
     const wait = this.#pauseAfter(message, attempts, error)
     // A discard makes the mailbox load its messages during a pause. If that fails, the pause still holds.
     const isInPause = !isCaused && isPausing(before, membership.brokerNow())
     if (isLoaded && isInPause) log.note(message, { ...before, failures: attempts.failures })
-    else if (isLoaded && (isCaused || isStuck(attempts) || isSuspect(attempts))) await log.store(message, attempts)
+    else if (isLoaded && (isCaused || hasNewIds || isStuck(attempts) || isSuspect(attempts)))
+      await log.store(message, attempts)
     else if (isLoaded) log.note(message, attempts)
     return this.#ifStored(message, wait)
   }

@@ -116,6 +116,10 @@ export class PartitionedEntities<State> extends Entities<State> {
     return this.served.get(entity)?.phase === 'serving' || this.servedPartitionOf(entity) !== undefined
   }
 
+  isInTurn(entity: EntityName): boolean {
+    return this.served.get(entity)?.isInTurn === true
+  }
+
   /** Undefined unless this member serves the entity's partition now. */
   servedPartitionOf(entity: EntityName): ServedPartition<State> | undefined {
     return this.partitions.open(this.#partitionOf(entity))

@@ -52,7 +52,7 @@ export type CallOutcome = OutcomeFlags &
     | { readonly outcome: 'retry' | 'unknown'; readonly why: string }
   )
 
-const outcomeFlags = ['isSettled', 'hasCalled', 'hasBlocked'] as const
+const outcomeFlags = ['isSettled', 'hasCalled', 'hasBlocked', 'isMethod', 'isBusy', 'isDown'] as const
 
 interface OutcomeFlags {
   /** The entity's ids lack the call, and no attempt that was sent so far will run. */
@@ -61,6 +61,12 @@ interface OutcomeFlags {
   readonly hasCalled?: boolean
   /** The owner's event loop was blocked for half a lease while the method ran. */
   readonly hasBlocked?: boolean
+  /** The result of an inner call is that of a method. A caller by type cannot tell it from a read's. */
+  readonly isMethod?: boolean
+  /** For an inner call's probe: the entity runs a method that waits for no outage. */
+  readonly isBusy?: boolean
+  /** For an inner call's probe: the entity runs no method here, or Kafka does not respond. */
+  readonly isDown?: boolean
 }
 
 export interface CallResponse extends OwnerClock {
