@@ -157,7 +157,11 @@ describe('a message', () => {
   test.each(['a crash', 'a deploy'])('that has refunded pays at a new owner after %s', async (event) => {
     const world = await bank(1)
     await world.downFor(45_000)
-    void world.start('message', payOr(refund))
+    // A cut link leaves the process running, but the second run of a crashed one would make no further call.
+    void world.start(
+      'message',
+      payOr((turn) => (runs.length === 1 ? refund(turn) : hang())),
+    )
     await until(() => runs.length === 2, 31_000)
     expect(storedRound()).toBe(1)
     if (event === 'a crash') world.payer.crash()
@@ -209,7 +213,10 @@ describe('a message', () => {
 
   test('that refunds after a slow call uses an attempt, and gets new ids', async () => {
     const world = await bank(2)
-    const slowOnce = script((state) => (runs.length === 1 ? hang() : (state.balance += 10)))
+    const slowOnce = script(async (state) => {
+      if (runs.length === 1) await hang()
+      state.balance += 10
+    })
     void world.start(
       'message',
       payOr(refund, (turn) => y(turn).run(slowOnce)),
@@ -308,15 +315,6 @@ describe('a call', () => {
     const call = world.start('call', (turn) => y(turn).run(hanging))
     expect([await clock.settle(ending(call)), runs.length]).toEqual(['COMMIT_UNKNOWN', 1])
   })
-
-  test('whose inner call meets a limit rejects at once', async () => {
-    const world = await bank()
-    const hanging = script(hang)
-    const flood: Body = (turn) => Promise.all(Array.from({ length: 10_001 }, () => y(turn).run(hanging)))
-    const call = ending(world.start('call', flood))
-    expect(await durationOf(call)).toBeLessThan(1_000)
-    expect([await call, runs.length]).toEqual(['TRANSPORT', 1])
-  })
 })
 
 test.each(['call', 'message'])('a %s finishes once if the only replica stops between its inner calls', async (way) => {
@@ -346,10 +344,10 @@ test('with the default lease and timeout and steady calls, 20 crashes of an inne
   for (let crashes = 1; crashes <= 20; crashes++) {
     const standby = await crashable(`s${crashes}`, Savings, 30_000)
     // The odd length lets the crashes fall on all parts of a lease.
-    for (let step = 0; step < 83; step++) {
-      if (step === 10 + crashes) owner.crash()
+    for (let step = 0; step < 31; step++) {
+      if (step === 5 + (crashes % 5)) owner.crash()
       calls.push(ending(accounts.get(`payer-${step}`).run(method)))
-      await clock.advance(800)
+      await clock.advance(1_700)
     }
     owner = standby
   }

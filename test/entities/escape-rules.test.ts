@@ -1,0 +1,53 @@
+/** The table of what follows when an inner call's error escapes its method. */
+import { expect, test } from 'vitest'
+import { coordinationError, overloadError, retriableError } from '../../src/base/errors.js'
+import { type InnerCall, type Obstacle, sequelOf } from '../../src/entities/escape-rules.js'
+
+const [late, overload] = [retriableError('late'), overloadError('full')]
+const [closed, refused] = [
+  coordinationError('CLOSED', 'stopping', {}),
+  coordinationError('CONFIG', 'bad', { option: 'id' }),
+]
+
+/** The first letter of a digest names its entity. */
+function call(digest: string, more: Partial<InnerCall> = {}): InnerCall {
+  return { origin: digest, digest, target: digest.charAt(0), effect: 'committed', isOpen: false, findings: [], ...more }
+}
+const failed = (error: Error, more: Partial<InnerCall> = {}): InnerCall =>
+  call('y+', { effect: 'none', failure: { error, begun: 2 }, ...more })
+const timedOut = (...findings: Obstacle[]): InnerCall => failed(late, { hasTimedOut: true, findings })
+const outage = timedOut('outage', 'outage')
+
+test.each<[string, InnerCall, InnerCall[], string]>([
+  ['a refund in an outage', outage, [call('x+')], 'hasNewIds'],
+  ['a refund after a slow call', timedOut('slow', 'slow'), [call('x+')], 'usesAttempt hasNewIds'],
+  ['a refund after overload', failed(overload), [call('x+')], 'hasNewIds'],
+  ['a refund in doubt', outage, [call('x+', { effect: 'possible' })], ''],
+  ['a slow call', timedOut('slow', 'slow'), [], 'usesAttempt'],
+  ['an outage', outage, [], 'repeatsCall'],
+  ['an owner that has just come', timedOut('outage', 'slow'), [], 'repeatsCall'],
+  ['an owner that has just gone silent', { ...timedOut('slow', 'slow'), isProbing: true }, [], 'repeatsCall'],
+  ['a stopping process', failed(closed), [], 'repeatsCall'],
+  ['a read after an outage', outage, [call('x?', { effect: 'none' })], 'repeatsCall'],
+  ['a call to a further entity', outage, [call('z+'), call('z-')], 'repeatsCall'],
+  ['a repeat of the failed call', { ...outage, digest: 'x2', target: 'x' }, [call('x2')], 'repeatsCall'],
+  ['an owner of 0.7.0', timedOut('other', 'other'), [], ''],
+  ['overload', failed(overload), [], ''],
+  ['overload after an outage', failed(overload, { findings: ['outage'] }), [], ''],
+  ['a refusal', failed(refused), [], 'usesAttempt hasNewIds'],
+])('%s', (_, failing, later, wanted) => {
+  const sequel = sequelOf([call('x-'), failing, ...later], failing.failure?.error)
+  expect(
+    Object.entries(sequel ?? { none: true })
+      .flatMap(([key, isSet]) => (isSet ? [key] : []))
+      .join(' '),
+  ).toBe(wanted)
+})
+
+test("a wrapped error and an inner method's own error are not in the table", () => {
+  const own = new Error('No')
+  expect([sequelOf([outage], new Error('No', { cause: late })), sequelOf([failed(own)], own)]).toEqual([
+    undefined,
+    undefined,
+  ])
+})
