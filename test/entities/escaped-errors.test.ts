@@ -349,6 +349,7 @@ test('with the default lease and timeout and steady calls, 20 crashes of an inne
       calls.push(ending(accounts.get(`payer-${step}`).run(method)))
       await clock.advance(1_700)
     }
+    void ending(owner.member.client.close())
     owner = standby
   }
   const failed = (await clock.settle(Promise.all(calls))).filter((outcome) => outcome !== undefined)
