@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { MethodTurn } from '../../src/entities/types.js'
-import { decodeAttempts } from '../../src/format/fleet/attempts.js'
+import { attemptsIn } from '../../src/format/fleet/attempts.js'
 import { gracefulShutdown } from '../../src/index.js'
 import { clock, cluster, durationOf, failure, pause, until } from '../support/memory.js'
 import {
@@ -116,7 +116,7 @@ async function bank(attempts?: number, isTogether = false) {
 /** The number in a message's origin, as 0.7.0 derives it from the stored attempts. */
 function storedRound(): number {
   const stored = cluster.committed(stateTopic).findLast(({ key }) => String(key).startsWith('/a/'))
-  const { caused, cutOff = 0, postponed } = decodeAttempts(Buffer.from(stored?.value ?? ''))
+  const { caused, cutOff = 0, postponed } = attemptsIn(Buffer.from(stored?.value ?? ''))
   return caused - cutOff + (postponed?.count ?? 0)
 }
 
