@@ -340,7 +340,6 @@ export class Caller {
   }
 
   #add(call: WaitingCall, signal: AbortSignal | undefined): void {
-    const { closing } = this.#client
     const unlink = signal && whenAborted(signal, () => this.#abort(call, signal))
     if (unlink !== undefined) whenEnded(call, unlink)
     if (call.outer !== undefined) {
@@ -351,7 +350,7 @@ export class Caller {
     }
     this.#client.busyCallers.add(this)
     this.#waiting.add(call)
-    if (this.#waiting.size === 1) this.#unlinkClosing = whenAborted(closing, this.#failAll)
+    if (this.#waiting.size === 1) this.#unlinkClosing = whenAborted(this.#client.closing, this.#failAll)
   }
 
   /** A closure in `#add` would keep the first call for as long as any other waits. */

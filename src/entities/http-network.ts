@@ -74,8 +74,7 @@ const send: Network['send'] = ({ url, silence }, { path, signature, body }, flig
       leaveQueue(origin, connect)
       flight.isSent = true
       request?.end(body)
-      // The response stays open for as long as any of its calls waits.
-      body = noBytes
+      body = noBytes // This closure lives for as long as any call of the request waits.
     }
     const connect = (): void => {
       try {

@@ -1,8 +1,8 @@
 /**
  * One run of a method, for a call, a message or a timer.
  *
- * A call inside a method belongs to that method. Its id is derived from the run's origin, so a repeated run repeats no
- * effect. It ends with the method's time, and it names the runs that wait for it, so any owner can refuse a ring.
+ * A call inside a method belongs to that method. Its id is derived from the run's origin, so a repeat of the run gives the
+ * same call the same id. It ends with the method's time, and it names the runs that led to it, so any owner can find a ring.
  */
 
 import { badValueError } from '../base/config-errors.js'
@@ -170,8 +170,8 @@ export class MethodRun implements MethodHooks {
   }
 }
 
-/** Whether the call comes from a method that its entity is still running, so that it would wait for itself. */
-export function closesRing({ calling }: RunHost, { entity, within }: CallRequest): boolean {
+/** The run that has led to this call, if the call's entity is still running it. */
+export function runBehind({ calling }: RunHost, { entity, within }: CallRequest): MethodRun | undefined {
   const run = within && calling.get(entity)
-  return run?.control.isGivenUp === false && within?.includes(run.origin) === true
+  return run?.control.isGivenUp === false && within?.includes(run.origin) === true ? run : undefined
 }

@@ -23,7 +23,7 @@ import { type Method, type Read, unknownMethodError } from './behaviour.js'
 import { BlockWatch } from './block-watch.js'
 import { callMsOf, expired, isInTime, raisedByLibrary, stillQueued } from './call-rules.js'
 import { Ended, Invoker } from './invoker.js'
-import { closesRing, MethodRun, type RunHost } from './method-run.js'
+import { MethodRun, type RunHost, runBehind } from './method-run.js'
 import { type Place, Places } from './places.js'
 
 export type Done = (ended: CallOutcome) => void
@@ -51,10 +51,13 @@ const late: CallOutcome = {
   why: "by the brokers' clock, its deadline has passed or is too far ahead",
 }
 const overdue = { outcome: 'retry', why: stillQueued } as const
+const behindMethod = `${stillQueued}, where it waited behind another method that calls entities; if methods call each other, send a message instead`
 const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
 /** A caller has at most a few attempts of one call open. */
 const maxWaiters = 16
+/** Nothing shows whether a call is awaited, so a ring gets this long to open by itself. */
+const ringMs = 1_000
 
 export class Owner {
   readonly callMs: number
@@ -127,12 +130,12 @@ export class Owner {
       blocks: 0,
     }
     if (isRemote) this.#remote.set(request.call, work)
-    const refusal = this.#refusalOf(request)
+    const refusal = this.#refusalOf(request, work)
     if (refusal === undefined) this.#take(work, (ended) => this.#settle(work, ended))
     else this.#settle(work, refusal)
     if (work.waiters.length === 0) return undefined
-    // A local caller withdraws its call at the deadline.
-    if (work.run === undefined && (isRemote || work.isInDoubt)) {
+    // A local caller withdraws its call at the deadline, but an inner call must hear what it has waited for.
+    if (work.run === undefined && (isRemote || work.isInDoubt || request.within !== undefined)) {
       work.deadline = this.#services.runtime.monotonicNow() + request.deadline - now
       this.#deadlines.add(work)
     }
@@ -157,21 +160,32 @@ export class Owner {
 
   #expire(work: Work): void {
     if (!dequeue(work)) return
-    if (!this.#mustStoreFailure(work)) return void this.#end(work, overdue)
+    const ended = this.#host.calling.has(work.request.entity) ? { ...overdue, why: behindMethod } : overdue
+    if (!this.#mustStoreFailure(work)) return void this.#end(work, ended)
     const error = raisedByLibrary(
       retriableError(
         `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`,
       ),
     )
-    this.#storeFailure(work, error, { ...overdue, isSettled: true })
+    this.#storeFailure(work, error, { ...ended, isSettled: true })
   }
 
   /** Undefined if the attempt may open its entity. */
-  #refusalOf(request: CallRequest): CallOutcome | undefined {
+  #refusalOf(request: CallRequest, work: Work): CallOutcome | undefined {
     if (this.#readOf(request) !== undefined) return undefined
-    if (closesRing(this.#host, request)) return ring(this.#namesOf(request))
+    const run = runBehind(this.#host, request)
+    if (run !== undefined && run.origin === request.within?.at(-1)) return ring(this.#namesOf(request))
+    if (run !== undefined) this.#refuseIfStuck(work, request, Math.min(ringMs, request.deadline - this.now))
     // The id may be known from a member that has the method.
     return (this.#methodOf(request) ?? request.id) === undefined ? this.#unknown(request) : undefined
+  }
+
+  #refuseIfStuck(work: Work, request: CallRequest, afterMs: number): void {
+    work.ringTimer = this.#services.runtime.setTimer(afterMs, () => {
+      const open = runBehind(this.#host, request)?.calls?.filter((call) => call.isOpen)
+      const isStuck = open?.some(({ origin }) => request.within?.includes(origin))
+      if (isStuck && dequeue(work)) this.#settle(work, ring(this.#namesOf(request)))
+    })
   }
 
   #overload(request: CallRequest): CallOutcome {
@@ -252,6 +266,7 @@ export class Owner {
     } else if (request.within !== undefined && !this.#readOf(request)) ended = { ...ended, isMethod: true }
     work.waiters = []
     if (work.isRemote) this.#remote.delete(request.call)
+    work.ringTimer?.cancel()
     if (work.deadline !== 0) this.#deadlines.delete(work)
     this.#places.release(request, work.place)
     if (work.isRemote && ended.outcome === 'returned') this.#participation.calls.noteResponded(request.entity)
@@ -323,7 +338,7 @@ function failed(error: unknown): CallOutcome {
 }
 
 function ring(names: EntityNames): CallOutcome {
-  const message = `A method of ${named(names)} has called the same entity, and would wait for itself; change the state directly, or send the entity a message`
+  const message = `A method of ${named(names)} has called the same entity, directly or through others, and would wait for itself; change the state directly, or send the entity a message`
   return failed(coordinationError('CONFIG', message, { option: 'entity' }))
 }
 

@@ -1,6 +1,7 @@
 /** A call inside a method belongs to that method, in one process and in two. */
 
 import { describe, expect, test } from 'vitest'
+import { deferred } from '../../src/base/deferred.js'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { testEntities } from '../../src/testing/test-entities.js'
 import { clock, durationOf, failure, pause, record, until } from '../support/memory.js'
@@ -10,6 +11,7 @@ useAccounts()
 
 const Savings = defineAccount({ name: 'savings' })
 const bobOf = (turn: MethodTurn) => turn.of(Savings).get('bob')
+const carolOf = (turn: MethodTurn) => turn.of(Account).get('carol')
 
 describe.each([1, 2])('in %d processes', (count) => {
   async function both() {
@@ -112,13 +114,57 @@ describe.each([1, 2])('in %d processes', (count) => {
     expect(await clock.settle(bob.balance())).toBe(0)
   })
 
-  test('a ring fails at once, and a call back to a method that has returned does not', async () => {
+  test.each([
+    { awaits: 'both', carolMs: 0, bobMs: 0, outcome: 'CONFIG' },
+    { awaits: 'bob', carolMs: 0, bobMs: 0, outcome: 1 },
+    { awaits: 'bob', carolMs: 900, bobMs: 0, outcome: 1 },
+    { awaits: 'bob', carolMs: 1_200, bobMs: 0, outcome: 'CONFIG' },
+    { awaits: 'carol', carolMs: 0, bobMs: 0, outcome: 1 },
+    { awaits: 'carol', carolMs: 5_000, bobMs: 900, outcome: 1 },
+    { awaits: 'carol', carolMs: 0, bobMs: 1_200, outcome: 'CONFIG' },
+  ])('carol calls bob, and bob calls carol: %j', async ({ awaits, carolMs, bobMs, outcome }) => {
     const { carol } = await both()
-    const back = script((_, turn) => pause(10).then(() => turn.of(Account).get('carol').deposit(1)))
-    const ring = ending(carol.run(script((_, turn) => bobOf(turn).run(back))))
-    expect(await durationOf(ring)).toBeLessThan(1_000)
-    await clock.settle(carol.run(script((_, turn) => void bobOf(turn).run(back))).then(() => pause(1_000)))
-    expect([await ring, await clock.settle(carol.balance())]).toEqual(['CONFIG', 1])
+    const back = deferred<unknown>()
+    const callBack = script(async (_, turn) => {
+      back.resolve(ending(carolOf(turn).deposit(1)))
+      await (awaits === 'carol' ? pause(bobMs) : back.promise)
+    })
+    const outer = carol.run(
+      script(async (_, turn) => {
+        const inner = bobOf(turn).run(callBack)
+        if (awaits !== 'bob') await inner
+        await pause(carolMs)
+      }),
+    )
+    const ms = await durationOf(back.promise)
+    if (outcome === 'CONFIG') expect(Math.floor(ms / 200) * 200).toBe(1_000)
+    await clock.settle(outer.then(() => pause(2_000)))
+    expect([await back.promise, await clock.settle(carol.balance())]).toEqual([outcome, outcome === 1 ? 1 : 0])
+  })
+
+  test('a call back through a third entity runs, although its method waits for another call by then', async () => {
+    const { carol } = await both()
+    const back = deferred<unknown>()
+    const third = script((_, turn) => pause(100).then(() => back.resolve(ending(carolOf(turn).deposit(1)))))
+    const [second, slow] = [
+      script((_, turn) => void turn.of(Account).get('dave').run(third)),
+      script(() => pause(3_000)),
+    ]
+    const first = script(async (_, turn) => {
+      await bobOf(turn).run(second)
+      await bobOf(turn).run(slow)
+    })
+    await clock.settle(carol.run(first))
+    expect(await clock.settle(back.promise)).toBe(1)
+  })
+
+  test('the error of a deadlock says that the call waited behind another method', async () => {
+    const { carol, bob } = await both()
+    const payTo = (other: typeof bobOf) => script((_, turn) => pause(100).then(() => other(turn).deposit(1)))
+    const errors = Promise.all([carol.run(payTo(bobOf)), bob.run(payTo(carolOf))].map((call) => call.catch(String)))
+    const error = expect.stringMatching(/had no effect.*waited behind another method.*send a message/)
+    expect(await clock.settle(errors)).toEqual([error, error])
+    expect(await clock.settle(Promise.all([carol.balance(), bob.balance()]))).toEqual([0, 0])
   })
 
   test('the error of a method says whether its inner calls stand', async () => {
@@ -149,6 +195,14 @@ describe.each([1, 2])('in %d processes', (count) => {
       ),
     ).not.toHaveProperty('innerCallsStand')
   })
+})
+
+test.each([30_000, 500])('a ring fails with CONFIG in testEntities, with a timeoutMs of %d', async (timeoutMs) => {
+  const Brief = defineAccount({ timeoutMs })
+  await using world = await testEntities([Brief])
+  const back = script((_, turn) => carolOf(turn).deposit(1))
+  const ring = script((_, turn) => turn.of(Brief).get('bob').run(back))
+  expect(await ending(world.of(Brief).get('carol').run(ring))).toBe('CONFIG')
 })
 
 test('turn.of works in testEntities, for the definitions that it was given', async () => {

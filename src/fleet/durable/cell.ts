@@ -279,7 +279,7 @@ export class Cell implements WritesOwner {
   #checkAdmission(signal: AbortSignal | undefined, { call }: UpdateCaller): void {
     noteNoEffect(signal)
     signal?.throwIfAborted()
-    if (call?.failure !== undefined || !this.isCalledWithin) return
+    if ((call?.failure ?? call?.ringTimer) !== undefined || !this.isCalledWithin) return
     const message = `update() of ${named(this.storage.names)} was called inside an update of the same entity, and would wait for itself; change the state that the function was given`
     throw coordinationError('CONFIG', message, { option: 'update' })
   }
