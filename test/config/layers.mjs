@@ -80,7 +80,7 @@ const layers = {
   'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets,newest-offsets}.ts fleet/feeds/start-rules.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
-  'entities/': `${sendsNoRequest} fleet/ fleet/{durable,routing}/ fleet/entities/handle.ts fleet/messages/message-record.ts node:{async_hooks,events,http,net,os}`,
+  'entities/': `${sendsNoRequest} fleet/ fleet/{durable,routing}/ fleet/entities/handle.ts fleet/messages/{attempt-rules,message-record}.ts node:{async_hooks,events,http,net,os}`,
   'leases/table/': sendsRequests,
   'leases/': `${sendsNoRequest} leases/table/`,
   'metrics/': `${sendsNoRequest} npm:prom-client`,
