@@ -285,7 +285,7 @@ export class FleetWorld {
   /** Resolved and unset when the hooks that hang may return. */
   hangsEnd: Deferred<void> | undefined = deferred()
 
-  constructor(seed: number, kind: FleetKind) {
+  constructor(seed: number, kind: FleetKind, overrides: Partial<FleetSetting> = {}) {
     const isDurable = kind !== 'fleet'
     const random = seededRandom(seed)
     const pick = pickerOf(random)
@@ -319,6 +319,7 @@ export class FleetWorld {
       ...(kind === 'lifecycle' && withLifecycles(seed)),
       ...(kind === 'calls' && withCalls(seed)),
       ...(kind === 'retries' && { ...withCalls(seed), ...withRetries(seed) }),
+      ...overrides,
     }
     const { brokers, transactionVersion, markerMs, entities, statePartitions, hasGrown = false } = this.setting
     const upTo = (most: number) => () => random() * most
