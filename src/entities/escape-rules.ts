@@ -23,14 +23,15 @@ export interface InnerCall {
   failure?: { readonly error: unknown; readonly begun: number }
 }
 
+const isCommitted = ({ effect }: InnerCall): boolean => effect === 'committed'
+
 /** Undefined if no inner call has failed with this error of the library. */
 export function sequelOf(calls: readonly InnerCall[], error: unknown): Sequel | undefined {
   const failed = calls.find(({ failure }) => failure?.error === error)
   if (failed?.failure === undefined || !isCoordinationError(error)) return undefined
   const obstacle = obstacleOf(failed)
   const usesAttempt = obstacle === 'slow' || (obstacle === 'other' && !isOfOutage(error))
-  const hasCompensated = undoes(calls, failed.failure.begun, ({ effect }) => effect === 'committed')
-  if (hasCompensated) return { usesAttempt, hasNewIds: true, repeatsCall: false }
+  if (undoes(calls, failed.failure.begun)) return { usesAttempt, hasNewIds: true, repeatsCall: false }
   if (obstacle === 'slow') return { usesAttempt, hasNewIds: false, repeatsCall: false }
   if (obstacle === 'outage') return { usesAttempt, hasNewIds: false, repeatsCall: !mayHaveUndone(calls) }
   return { usesAttempt, hasNewIds: usesAttempt, repeatsCall: false }
@@ -44,7 +45,7 @@ function obstacleOf({ findings, isProbing, hasTimedOut, failure }: InnerCall): O
 }
 
 /** Whether a call from `begun` on changes an entity that an earlier call has changed, and repeats no failed call. */
-function undoes(calls: readonly InnerCall[], begun: number, changes: (call: InnerCall) => boolean): boolean {
+export function undoes(calls: readonly InnerCall[], begun: number, changes = isCommitted): boolean {
   const before = calls.slice(0, begun)
   const changed = new Set(before.map((one) => changes(one) && one.target))
   const failed = new Set(before.map(({ failure, digest }) => failure && digest))

@@ -16,7 +16,7 @@ import type { CallRequest } from '../format/fleet/call.js'
 import { checkIsData, instructionIn } from '../format/fleet/method-body.js'
 import { fingerprintDigest } from '../format/fleet/state.js'
 import type { Behaviour, Method } from './behaviour.js'
-import { type InnerCall, sequelOf } from './escape-rules.js'
+import { type InnerCall, sequelOf, undoes } from './escape-rules.js'
 import { keepEntity, resetEntity } from './forgetting.js'
 
 /** The context that the runs of one served definition share. */
@@ -68,6 +68,10 @@ export class MethodRun implements MethodHooks {
   /** Whether an earlier run may have made the same inner calls. No owner can rule that out for a message. */
   get mayBeRepeat(): boolean {
     return this.#request === undefined || this.#request.isInDoubt || this.#request.origin !== undefined
+  }
+
+  get hasCompensated(): boolean {
+    return this.calls?.some(({ failure }, _at, calls) => failure && undoes(calls, failure.begun)) === true
   }
 
   /** Returns a promise only if the method does. */

@@ -170,6 +170,21 @@ describe('a message', () => {
     expect([await world.balancesAfter(60_000), givenUp]).toEqual([[-10, 10], 0])
   })
 
+  test.each<[string, Body, number]>([
+    ['throws', refund, 29_000],
+    ['times out', (turn) => refund(turn).then(hang), 30_000],
+  ])('that refunds and %s while its owner hands it over pays at the new owner', async (_, onError, runMs) => {
+    const world = await bank(1)
+    await world.downFor(45_000)
+    void world.start('message', payOr(onError))
+    await until(() => runs.length === 1)
+    // A handover lets a running method go on for a second.
+    await clock.advance(runMs - 500)
+    await clock.settle(world.payer.entities.fleet.leave())
+    await served(processOf('b', { leaseMs: 30_000 }), {}, world.Payer)
+    expect([await world.balancesAfter(60_000), givenUp]).toEqual([[-10, 10], 0])
+  })
+
   const thrice: Body = async (turn) => {
     const once = () => y(turn).deposit(10)
     return once().catch(once).catch(once)

@@ -15,7 +15,7 @@ import type { PendingMessage } from '../durable/due-messages.js'
 import type { Inbox } from '../durable/inbox.js'
 import type { DurableSettings } from '../durable/options.js'
 import { mailboxRecords } from '../durable/state-records.js'
-import { afterDeath, afterWake, announced, type Company } from './attempt-rules.js'
+import { afterDeath, afterFailure, afterWake, announced, type Company } from './attempt-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 import { withPolicy } from './retry-policy.js'
 
@@ -39,7 +39,7 @@ export class AttemptLog {
   readonly #options: AttemptLogOptions
   /** By id, for each message that may have a record. Announcements of this term are left out: this process lives. */
   readonly #known = new Map<string, Attempts>()
-  /** By id, the messages whose newest record may be an announcement of this term. */
+  /** By id, the messages whose newest record may be an announcement of this term, or lacks their new inner ids. */
   readonly #announced = new Map<string, AnnouncedMessage>()
   /** The ids of the messages whose last `store` has failed. */
   readonly #unstored = new Set<string>()
@@ -129,6 +129,12 @@ export class AttemptLog {
   /** Changes the counts without a write. */
   note(message: MessageKey, attempts: Attempts): void {
     this.#known.set(message.id, attempts)
+  }
+
+  /** Gives the message's next run new inner ids. Call it after `stop`, because only `withdraw` writes them. */
+  renewIds(message: AnnouncedMessage, error: unknown): void {
+    this.note(message, afterFailure(this.of(message), error, false, true))
+    this.#announced.set(message.id, message)
   }
 
   /** Call it when the message is no longer pending. */

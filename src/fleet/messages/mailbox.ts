@@ -260,11 +260,8 @@ export class Mailbox implements BatchOwner {
       this.#batchSize = Math.max(1, 2 * received)
       return undefined
     } catch (error) {
-      return await this.#afterFailure(
-        left[0],
-        { error, isOfFirst: false, isCaused: false },
-        Math.min(size, left.length),
-      )
+      const failure = { error, isOfFirst: false, isCaused: false }
+      return await this.#afterFailure(left[0], failure, Math.min(size, left.length))
     } finally {
       this.#borrowedAt = undefined
       this.#due.takeBack(left.some(({ isNamed }) => isNamed))
@@ -339,12 +336,8 @@ export class Mailbox implements BatchOwner {
     // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
     const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
     const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
-    const attempts = withPolicy(
-      retry,
-      before,
-      afterFailure(before, error, isCaused, hasNewIds),
-      membership.latestBrokerNow(),
-    )
+    const after = afterFailure(before, error, isCaused, hasNewIds)
+    const attempts = withPolicy(retry, before, after, membership.latestBrokerNow())
     const wait = this.#pauseAfter(message, attempts, error)
     // A discard makes the mailbox load its messages during a pause. If that fails, the pause still holds.
     const isInPause = !isCaused && isPausing(before, membership.brokerNow())
