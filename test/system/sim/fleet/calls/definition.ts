@@ -14,7 +14,7 @@ export type Tenant = EntityDefinition<
   { list(state: Readonly<Applied>): string }
 >
 
-/** The code of the method's error, whose message is the state that it saw. */
+/** The code of the method's error, whose message is the state that it saw. It has brackets, because the library replaces an empty message. */
 export const flakyCode = 'FLAKY'
 export const methodTimeoutMs = 2_000
 
@@ -32,7 +32,7 @@ export function defineTenant(world: FleetWorld, process: SimulatedProcess, isOld
     if (order.forgets === true) turn.forget()
     const throws = order.isFlaky === true && !world.isWhole && process.random() < 0.5
     world.tell(`${process.name} ${throws ? 'throws on' : 'runs'} order ${number} of ${turn.name} after [${saw}]`)
-    if (throws) throw Object.assign(new Error(saw.join()), { code: flakyCode })
+    if (throws) throw Object.assign(new Error(`[${saw}]`), { code: flakyCode })
     return saw.join().padEnd(order.isLarge === true ? 20_000 : 0)
   }
   async function applyLater(state: Applied, order: Order, turn: MethodTurn): Promise<string> {

@@ -58,7 +58,7 @@ export class User {
       call.outcome = this.#outcomeOf(error, signal)
       if (order !== undefined && request.id === undefined && error === signal?.reason)
         calling.left.set(order.number, this.host.process)
-      if (call.outcome === 'threw') call.saw = (error as Error).message
+      if (call.outcome === 'threw') call.saw = (error as Error).message.slice(1, -1)
       world.tell(`${name} rejects as '${call.outcome}': ${error}`)
     }
     this.unsettled -= 1
