@@ -23,7 +23,8 @@ export interface InnerCall {
   failure?: { readonly error: unknown; readonly begun: number }
 }
 
-const isCommitted = ({ effect }: InnerCall): boolean => effect === 'committed'
+type CallTest = (call: InnerCall) => boolean
+const isCommitted: CallTest = ({ effect }) => effect === 'committed'
 
 /** Undefined if no inner call has failed with this error of the library. */
 export function sequelOf(calls: readonly InnerCall[], error: unknown): Sequel | undefined {
@@ -45,7 +46,7 @@ function obstacleOf({ findings, isProbing, hasTimedOut, failure }: InnerCall): O
 }
 
 /** Whether a call from `begun` on changes an entity that an earlier call has changed, and repeats no failed call. */
-export function undoes(calls: readonly InnerCall[], begun: number, changes = isCommitted): boolean {
+export function undoes(calls: readonly InnerCall[], begun: number, changes: CallTest = isCommitted): boolean {
   const before = calls.slice(0, begun)
   const changed = new Set(before.map((one) => changes(one) && one.target))
   const failed = new Set(before.map(({ failure, digest }) => failure && digest))
