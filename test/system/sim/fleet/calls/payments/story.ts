@@ -76,7 +76,7 @@ class Bank implements Stage {
     if (this.#trouble === undefined && step === 'give' && trouble === 'payees killed in give') this.#killForLong(pod)
     if (this.#trouble === undefined && step === 'give' && trouble === 'Kafka away') this.#stopKafka()
     if (this.#trouble === undefined && step === 'between' && trouble === 'shutdown') {
-      this.#beginTrouble()
+      void this.#beginTrouble()
       void this.#replace(pod, 'shutdown')
     }
     if (step === 'block') await sleep(pod.process, orderMs)
