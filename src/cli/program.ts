@@ -21,14 +21,12 @@ import { printableLines } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'
 import { jobFlags } from './run/job-flags.js'
-import type { ClusterFlags } from './session.js'
-import type { CheckTokenFlags } from './subcommands/check-token.js'
+import type { ClusterFlags, OutputFlags, ResultFlags } from './session.js'
 import type { ConsoleFlags } from './subcommands/console.js'
 import type { DeposeFlags } from './subcommands/depose.js'
 import type { DescribeFlags } from './subcommands/describe.js'
 import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
-import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { ExportFlags, ImportFlags } from './subcommands/fleet-backup.js'
 import type { CallFlags } from './subcommands/fleet-call.js'
 import type { RetryFlags } from './subcommands/fleet-commands.js'
@@ -41,7 +39,6 @@ import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
 import type { CheckVectorsFlags, VectorsFlags, VerifyVectorsFlags } from './subcommands/vectors.js'
-import type { WatchFlags } from './subcommands/watch.js'
 
 const clusterFlags: FlagTable<ClusterFlags> = {
   brokers: {
@@ -59,6 +56,8 @@ const output = { ...text('<format>', 'table, json or ndjson (default: table on a
 function timeoutMs(byDefault: number, help = 'how long to wait for the result'): FlagWithDefault<number> {
   return { ...wholeNumber('<ms>', help), byDefault }
 }
+
+const resultFlags: FlagTable<ResultFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
 
 const deleteRetentionMs = wholeNumber(
   '<ms>',
@@ -83,9 +82,7 @@ const describeFlags: FlagTable<DescribeFlags> = {
     '<ms>',
     'wait this long for a renewal that proves a leader alive; one lease is enough (default: 0)',
   ),
-  ...clusterFlags,
-  output,
-  timeoutMs: timeoutMs(15_000),
+  ...resultFlags,
 }
 
 const readFlags: FlagTable<ReadFlags> = {
@@ -100,7 +97,6 @@ const readFlags: FlagTable<ReadFlags> = {
   output: { ...output, help: 'table or ndjson (default: table on a terminal)' },
 }
 
-const fleetFlags: FlagTable<FleetShowFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
 const waitUntilDone = wholeNumber(
   '<ms>',
   'wait this long for the request to take effect, else exit with 4 (default: do not wait)',
@@ -122,8 +118,7 @@ const initFlags: FlagTable<InitFlags> = {
     'new state topics are owned by partition, as defineEntity needs (default: by entity)',
   ),
   minOffset: text('<term>', 'pad the partitions until every later term is above this one'),
-  ...clusterFlags,
-  output,
+  ...resultFlags,
   timeoutMs: timeoutMs(900_000),
 }
 
@@ -233,7 +228,7 @@ export function programOf(
     act: async (_, flags) => (await import('./subcommands/describe.js')).describe([], flags),
   })
 
-  add<WatchFlags>(program, 'watch', {
+  add<OutputFlags>(program, 'watch', {
     summary: 'print each change of holder, state or term',
     description: 'Prints the state of the named roles, or of all of them, and then each change.',
     operands: { '[role...]': 'roles (default: all)' },
@@ -251,11 +246,11 @@ export function programOf(
     act: async ([topic = ''], flags) => (await import('./subcommands/read.js')).read(topic, flags),
   })
 
-  add<CheckTokenFlags>(program, 'check-token', {
+  add<ResultFlags>(program, 'check-token', {
     summary: "check whether a token is a role's current one",
     description: "Exits with 0 if the broker says that the token is the role's newest, else with 3.",
     operands: { '<role>': 'the role', '<token>': 'producer id and epoch, such as 4242:7' },
-    flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
+    flags: resultFlags,
     example: 'mandate check-token orders "$MANDATE_TOKEN" && ./ship',
     act: async ([role = '', token = ''], flags) =>
       (await import('./subcommands/check-token.js')).checkToken(role, token, flags),
@@ -275,7 +270,7 @@ export function programOf(
     summary: "end the term of a role's leader",
     description: "Ends the term of the role's leader: the broker refuses its token at once, and the next member leads.",
     operands: { '<role>': 'the role' },
-    flags: { yes: given('do not ask for confirmation'), ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
+    flags: { yes: given('do not ask for confirmation'), ...resultFlags },
     example: 'mandate depose orders --yes',
     act: async ([role = ''], flags) => (await import('./subcommands/depose.js')).depose(role, flags),
   })
@@ -285,21 +280,21 @@ export function programOf(
     .summary('inspect and call entities, and operate their fleet')
     .description('Shows and operates a fleet without joining it.')
     .addHelpText('after', '\nExample:\n  mandate fleet show tenants')
-  add<FleetShowFlags>(fleet, 'show', {
+  add<ResultFlags>(fleet, 'show', {
     summary: 'show the members, or where an entity is and why',
     description: 'Shows the members, or the owner of an entity. Exits with 3 if no live member serves it.',
     operands: {
       '<fleet>': 'the name of the fleet',
       '[entity]': 'an entity, or /NAME/NUMBER for one partition of a feed() or lead()',
     },
-    flags: fleetFlags,
+    flags: resultFlags,
     example: 'mandate fleet show tenants acme',
     act: async ([name = '', entity], flags) => (await import('./subcommands/fleet.js')).showFleet(name, entity, flags),
   })
-  add<FleetShowFlags>(fleet, 'list', {
+  add<ResultFlags>(fleet, 'list', {
     summary: 'list the fleets, with their members and stuck entities',
     description: 'Lists each fleet that has a member or stored state. Members report their counts every 5 s.',
-    flags: fleetFlags,
+    flags: resultFlags,
     example: 'mandate fleet list',
     act: async (_, flags) => (await import('./subcommands/fleet-list.js')).listFleets(flags),
   })
@@ -314,7 +309,7 @@ export function programOf(
       digest: text('<digest>', 'with --set: the digest of the state that you have read'),
       dryRun: given('with --set: only show the difference'),
       waitMs: waitForOutcome,
-      ...fleetFlags,
+      ...resultFlags,
     },
     example: 'mandate fleet state accounts acme -o json',
     act: async ([name = '', entity], flags) => {
@@ -338,7 +333,7 @@ export function programOf(
       text: given('pass the input as plain text, not as JSON'),
       id: text('<id>', 'an idempotency key; a second call with it gets the result of the first'),
       secretFile: text('<file>', "a file with the members' secret (default: the secret in $MANDATE_SECRET)"),
-      ...fleetFlags,
+      ...resultFlags,
       timeoutMs: timeoutMs(
         15_000,
         'how long to wait for Kafka; if given, it also limits the call, which otherwise waits until its own deadline',
@@ -347,12 +342,12 @@ export function programOf(
     example: 'mandate fleet call accounts carol deposit 25',
     act: async (operands, flags) => (await import('./subcommands/fleet-call.js')).callEntity(operands, flags),
   })
-  add<FleetShowFlags>(fleet, 'messages', {
+  add<ResultFlags>(fleet, 'messages', {
     summary: 'list the pending messages of an entity, or the most overdue of the fleet',
     description:
       'Lists up to 100 pending messages of an entity, the earliest due first. Without an entity it lists the first message of each of the 100 entities that are most overdue. --timeout-ms limits each wait for Kafka.',
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'the entity (default: the whole fleet)' },
-    flags: fleetFlags,
+    flags: resultFlags,
     example: 'mandate fleet messages accounts acme',
     act: async ([name = '', entity], flags) =>
       (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
@@ -362,7 +357,7 @@ export function programOf(
     description:
       "Asks an entity's owner to run its first message now, whether that has failed or was postponed. A poison message (one that crashed a process) stays blocked.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
-    flags: { waitMs: waitForOutcome, ...fleetFlags },
+    flags: { waitMs: waitForOutcome, ...resultFlags },
     example: 'mandate fleet retry webhooks acme',
     act: async ([name = '', entity = ''], flags) =>
       (await import('./subcommands/fleet-commands.js')).retryEntity(name, entity, flags),
@@ -375,7 +370,7 @@ export function programOf(
     flags: {
       all: given('all messages and timers of the entity that are due now'),
       waitMs: waitForOutcome,
-      ...fleetFlags,
+      ...resultFlags,
     },
     example: 'mandate fleet discard accounts acme 7Zk2pQ0aLx9RtB4w',
     act: async ([name = '', entity = '', id], flags) =>
@@ -404,7 +399,7 @@ export function programOf(
       statePartitions: wholeNumber('<count>', 'partitions of a new state topic (default: as in the backup)'),
       replicationFactor: initFlags.replicationFactor,
       deleteRetentionMs,
-      ...fleetFlags,
+      ...resultFlags,
       timeoutMs: timeoutMs(120_000),
     },
     example: 'mandate fleet import accounts-2 --state-partitions 64 < accounts.ndjson',
@@ -415,12 +410,12 @@ export function programOf(
     description:
       "Asks an entity's owner to delete its state, idempotency keys and named timers, and says whether it did. The request expires after a minute.",
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
-    flags: { messages: given('also delete its pending messages'), waitMs: waitForOutcome, ...fleetFlags },
+    flags: { messages: given('also delete its pending messages'), waitMs: waitForOutcome, ...resultFlags },
     example: 'mandate fleet forget accounts acme --messages',
     act: async ([name = '', entity = ''], flags) =>
       (await import('./subcommands/fleet-forget.js')).forgetEntity(name, entity, flags),
   })
-  add<WatchFlags>(fleet, 'watch', {
+  add<OutputFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',
     description: 'Prints the state of the named entities, or of all that have an owner, and then each change.',
     operands: { '<fleet>': 'the name of the fleet', '[entity...]': 'entities (default: all)' },
@@ -438,7 +433,7 @@ export function programOf(
       forGood: given('decommission the member id, even a dead one: it cannot join until fleet prune --bars'),
       keepServing: given('let the member keep serving until another can take its work'),
       waitMs: waitUntilDone,
-      ...fleetFlags,
+      ...resultFlags,
     },
     example: 'mandate fleet drain tenants pod-2 --keep-serving --wait-ms 60000',
     act: async ([name = '', member = ''], flags) =>
@@ -456,7 +451,7 @@ export function programOf(
     flags: {
       force: given('move after 5 s even if your code hangs or fails; unsaved state is lost'),
       waitMs: waitUntilDone,
-      ...fleetFlags,
+      ...resultFlags,
     },
     example: 'mandate fleet move tenants acme pod-3',
     act: async ([name = '', entity = '', to], flags) =>
@@ -466,16 +461,16 @@ export function programOf(
     summary: "change a member's share of the work",
     description: 'Asks a member to use another weight until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },
-    flags: { waitMs: waitUntilDone, ...fleetFlags },
+    flags: { waitMs: waitUntilDone, ...resultFlags },
     example: 'mandate fleet weight tenants pod-2 0.5',
     act: async ([name = '', member = '', weight = ''], flags) =>
       (await import('./subcommands/fleet-requests.js')).setWeight(name, member, weight, flags),
   })
-  add<FleetShowFlags>(fleet, 'plan', {
+  add<ResultFlags>(fleet, 'plan', {
     summary: 'show what the members would move to spread the load',
     description: 'Shows what the members would move now to spread the load. It changes nothing.',
     operands: { '<fleet>': 'the name of the fleet' },
-    flags: fleetFlags,
+    flags: resultFlags,
     example: 'mandate fleet plan tenants',
     act: async ([name = ''], flags) => (await import('./subcommands/fleet.js')).planFleet(name, flags),
   })
@@ -485,7 +480,7 @@ export function programOf(
     description:
       'Lists dead members, their registrations, unowned entities, notes (checkpoints) and decommissioned ids. It changes nothing.',
     operands: { '<fleet>': 'the name of the fleet' },
-    flags: { contains, ...fleetFlags },
+    flags: { contains, ...resultFlags },
     example: 'mandate fleet leftovers tenants',
     act: async ([name = ''], flags) => (await import('./subcommands/fleet-leftovers.js')).showLeftovers(name, flags),
   })
@@ -498,7 +493,7 @@ export function programOf(
       contains,
       notes: given('also remove the notes (checkpoints) of unowned entities'),
       bars: given('also let decommissioned ids join again'),
-      ...fleetFlags,
+      ...resultFlags,
       timeoutMs: timeoutMs(120_000),
     },
     example: 'mandate fleet prune tenants --notes --contains trial-',
@@ -522,8 +517,7 @@ export function programOf(
       prove: given('test fencing on a scratch role and topic, instead of checking settings'),
       scratchPrefix: text('<text>', 'prefix of the scratch role and topic, for prefixed ACLs'),
       scratchTopic: text('<name>', 'an empty topic to use and keep (default: one is created and deleted)'),
-      ...clusterFlags,
-      output,
+      ...resultFlags,
       timeoutMs: timeoutMs(30_000),
     },
     example: 'mandate doctor',

@@ -21,6 +21,15 @@ export interface ClusterFlags extends KafkaFlags {
   readonly logLevel: string
 }
 
+export interface OutputFlags extends ClusterFlags {
+  readonly output?: string
+}
+
+/** The flags of a subcommand that waits for one result, and prints it. */
+export interface ResultFlags extends OutputFlags {
+  readonly timeoutMs: number
+}
+
 export interface Session {
   readonly client: CoordinationClient
   readonly logger: Logger

@@ -11,7 +11,7 @@ import { versioned } from '../output/results.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
 import type { FleetRegistry, ObservedFleet } from './fleet-registry.js'
-import { type Histories, timelineOf } from './histories.js'
+import { type HistoryOf, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
 import type { ConsoleClient, ConsoleObserver } from './observer.js'
 import type { PageFile } from './page-files.js'
@@ -26,7 +26,7 @@ export interface AnswerServices {
   readonly roleJson: (role: string) => object
   readonly observer: ConsoleObserver
   readonly streams: EventStreams
-  readonly histories: Histories
+  readonly historyOf: HistoryOf
   readonly runsOf: (role: string) => Promise<ReadableRuns>
   readonly files: ReadonlyMap<string, PageFile>
   /** Ms since 1970. */
@@ -79,7 +79,7 @@ const fleetAnswers: ReadonlyMap<string, FleetAnswer> = new Map<string, FleetAnsw
 export function answerTo(
   services: AnswerServices,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
-  const { client, allowedHosts, registry, fleets, roleJson, observer, streams, histories, files, startedAt } = services
+  const { client, allowedHosts, registry, fleets, roleJson, observer, streams, historyOf, files, startedAt } = services
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(safety)) response.setHeader(name, value)
@@ -151,7 +151,7 @@ export function answerTo(
     if (registry.view(role) === undefined) await observer.refreshed()
     if (registry.view(role) === undefined)
       return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}; see /api/roles for the names`)
-    const [{ terms, problem }] = await Promise.all([histories.of(role), observer.refreshed()])
+    const [{ terms, problem }] = await Promise.all([historyOf(role), observer.refreshed()])
     const timeline = timelineOf(terms, registry.terms(role))
     const history = { startedAt, ...(problem === undefined ? {} : { problem }), terms: timeline }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))

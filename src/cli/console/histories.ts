@@ -35,55 +35,49 @@ const longestWaitMs = 10_000
 const maxKept = 100
 const maxAtOnce = 2
 
-export class Histories {
-  readonly #client: ConsoleClient
-  readonly #runtime: Runtime
-  readonly #signal: AbortSignal
-  readonly #read = new Map<string, CachedHistory>()
-  #readings = 0
+/** Resolves with the terms of the role in the log, or with a `problem` after 10 s. Never rejects. */
+export type HistoryOf = (role: string) => Promise<History>
 
-  constructor(client: ConsoleClient, runtime: Runtime, signal: AbortSignal) {
-    this.#client = client
-    this.#runtime = runtime
-    this.#signal = signal
-  }
+export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal: AbortSignal): HistoryOf {
+  const cache = new Map<string, CachedHistory>()
+  let readings = 0
 
-  /** The terms of the role in the log, or a `problem` after 10 s. Never rejects. */
-  async of(role: string): Promise<History> {
-    const known = this.#read.get(role)
-    if (known !== undefined && this.#runtime.monotonicNow() < known.goodUntil)
-      return await this.#withinWait(known.history)
-    if (this.#readings >= maxAtOnce)
+  async function historyOf(role: string): Promise<History> {
+    const known = cache.get(role)
+    if (known !== undefined && runtime.monotonicNow() < known.goodUntil) return await withinWait(known.history)
+    if (readings >= maxAtOnce)
       return { terms: [], problem: 'the console is busy reading the history of other roles; try again' }
-    const reading: CachedHistory = { history: this.#readOne(role), goodUntil: Number.POSITIVE_INFINITY }
-    this.#read.delete(role)
-    this.#read.set(role, reading)
-    for (const oldest of this.#read.keys()) {
-      if (this.#read.size <= maxKept) break
-      this.#read.delete(oldest)
+    const reading: CachedHistory = { history: readOne(role), goodUntil: Number.POSITIVE_INFINITY }
+    cache.delete(role)
+    cache.set(role, reading)
+    for (const oldest of cache.keys()) {
+      if (cache.size <= maxKept) break
+      cache.delete(oldest)
     }
     void reading.history.then(({ problem }) => {
-      if (problem === undefined) reading.goodUntil = this.#runtime.monotonicNow() + goodForMs
-      else this.#read.delete(role)
+      if (problem === undefined) reading.goodUntil = runtime.monotonicNow() + goodForMs
+      else cache.delete(role)
     })
-    return await this.#withinWait(reading.history)
+    return await withinWait(reading.history)
   }
 
-  async #withinWait(history: Promise<History>): Promise<History> {
+  async function withinWait(history: Promise<History>): Promise<History> {
     const problem = `reading the history takes more than ${longestWaitMs / 1_000} s; try again`
-    return (await waitAtMost(this.#runtime, longestWaitMs, history)) ?? { terms: [], problem }
+    return (await waitAtMost(runtime, longestWaitMs, history)) ?? { terms: [], problem }
   }
 
-  async #readOne(role: string): Promise<History> {
-    this.#readings += 1
+  async function readOne(role: string): Promise<History> {
+    readings += 1
     try {
-      return { terms: await this.#client.history(role, { signal: this.#signal, timeoutMs: longestReadMs }) }
+      return { terms: await client.history(role, { signal, timeoutMs: longestReadMs }) }
     } catch (error) {
       return { terms: [], problem: thrownMessage(error) }
     } finally {
-      this.#readings -= 1
+      readings -= 1
     }
   }
+
+  return historyOf
 }
 
 /**

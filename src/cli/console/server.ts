@@ -13,7 +13,7 @@ import type { ReadableRuns } from '../readable-runs.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
 import { type DurableFleets, type FleetOf, FleetRegistry } from './fleet-registry.js'
-import { Histories } from './histories.js'
+import { cachedHistories } from './histories.js'
 import { hostName } from './host-check.js'
 import { type ConsoleClient, ConsoleObserver } from './observer.js'
 import { pageFiles } from './page-files.js'
@@ -84,7 +84,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     roleJson: jsonOf,
     observer,
     streams,
-    histories: new Histories(client, runtime, signal),
+    historyOf: cachedHistories(client, runtime, signal),
     runsOf: options.runsOf ?? (async () => ({ runs: [] })),
     files: pageFiles(),
     startedAt: runtime.wallNow(),

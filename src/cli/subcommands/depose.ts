@@ -5,11 +5,9 @@ import { printableLines } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { errorIsTerminal } from '../output/standard-error.js'
 import { statusBlock } from '../output/status-text.js'
-import { type ClusterFlags, withSession } from '../session.js'
+import { type ResultFlags, withSession } from '../session.js'
 
-export interface DeposeFlags extends ClusterFlags {
-  readonly output?: string
-  readonly timeoutMs: number
+export interface DeposeFlags extends ResultFlags {
   readonly yes?: boolean
 }
 

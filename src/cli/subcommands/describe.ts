@@ -11,12 +11,10 @@ import { openOutput } from '../output/results.js'
 import { runsBlock } from '../output/runs-text.js'
 import { rolesTable, statusBlock, unprovenNote } from '../output/status-text.js'
 import { readableRuns } from '../readable-runs.js'
-import { type ClusterFlags, withSession } from '../session.js'
+import { type ResultFlags, withSession } from '../session.js'
 
-export interface DescribeFlags extends ClusterFlags {
+export interface DescribeFlags extends ResultFlags {
   readonly waitMs?: number
-  readonly output?: string
-  readonly timeoutMs: number
 }
 
 type StatusWithRuns = LeadershipStatus & { readonly runs?: readonly PastRun[] }

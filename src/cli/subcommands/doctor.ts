@@ -5,15 +5,13 @@ import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput, tableText } from '../output/results.js'
-import { type ClusterFlags, withSession } from '../session.js'
+import { type ResultFlags, withSession } from '../session.js'
 import { runProofs } from './prove.js'
 
-export interface DoctorFlags extends ClusterFlags {
+export interface DoctorFlags extends ResultFlags {
   readonly prove?: boolean
   readonly scratchPrefix?: string
   readonly scratchTopic?: string
-  readonly output?: string
-  readonly timeoutMs: number
 }
 
 const exitCodeOfSeverity: { readonly [Severity in VerifySeverity]: number } = {

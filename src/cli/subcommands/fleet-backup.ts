@@ -9,7 +9,7 @@ import { printable } from '../output/printable.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
 import { outputWritten, whenOutputLost, writeOutput } from '../output/standard-output.js'
-import { type ClusterFlags, fleetSession, withSession } from '../session.js'
+import { type ClusterFlags, fleetSession, type ResultFlags, withSession } from '../session.js'
 import { keepInput } from '../standard-input.js'
 
 export interface ExportFlags extends ClusterFlags {
@@ -17,13 +17,11 @@ export interface ExportFlags extends ClusterFlags {
   readonly timeoutMs: number
 }
 
-export interface ImportFlags extends ClusterFlags {
+export interface ImportFlags extends ResultFlags {
   readonly placement?: 'entity' | 'partition'
   readonly statePartitions?: number
   readonly replicationFactor?: number
   readonly deleteRetentionMs?: number
-  readonly output?: string
-  readonly timeoutMs: number
 }
 
 /** The limit of `durable.partitions`. */

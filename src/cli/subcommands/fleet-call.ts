@@ -13,11 +13,10 @@ import { CommandError, exitCodes, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { printable, printableJson } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
-import { fleetSession, type TypedTimeout, withSession } from '../session.js'
+import { fleetSession, type ResultFlags, type TypedTimeout, withSession } from '../session.js'
 import { decodeText } from '../text-file.js'
-import type { FleetShowFlags } from './fleet.js'
 
-export interface CallFlags extends FleetShowFlags {
+export interface CallFlags extends ResultFlags {
   readonly text?: boolean
   readonly id?: string
   readonly secretFile?: string

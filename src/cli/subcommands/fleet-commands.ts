@@ -15,11 +15,10 @@ import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { type Output, openOutput } from '../output/results.js'
-import { fleetSession, withSession } from '../session.js'
+import { fleetSession, type ResultFlags, withSession } from '../session.js'
 import { readStateFile } from '../state-file.js'
-import type { FleetShowFlags } from './fleet.js'
 
-export interface RetryFlags extends FleetShowFlags, OutcomeFlags {}
+export interface RetryFlags extends ResultFlags, OutcomeFlags {}
 
 export interface SetFlags extends RetryFlags {
   readonly set?: string

@@ -9,10 +9,9 @@ import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
-import { fleetSession, withSession } from '../session.js'
-import type { FleetShowFlags } from './fleet.js'
+import { fleetSession, type ResultFlags, withSession } from '../session.js'
 
-export interface ForgetFlags extends FleetShowFlags, OutcomeFlags {
+export interface ForgetFlags extends ResultFlags, OutcomeFlags {
   readonly messages?: boolean
 }
 

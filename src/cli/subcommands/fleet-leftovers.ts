@@ -2,9 +2,10 @@
 import type { Leftover } from '../../fleet/index.js'
 import { exitCodes } from '../exit-codes.js'
 import { openOutput, tableText } from '../output/results.js'
-import { type FleetShowFlags, withFleet } from './fleet.js'
+import type { ResultFlags } from '../session.js'
+import { withFleet } from './fleet.js'
 
-export interface LeftoversFlags extends FleetShowFlags {
+export interface LeftoversFlags extends ResultFlags {
   readonly contains?: string
 }
 

@@ -9,10 +9,9 @@ import { exitCodes } from '../exit-codes.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { openOutput, tableText } from '../output/results.js'
-import { fleetSession, withSession } from '../session.js'
-import type { FleetShowFlags } from './fleet.js'
+import { fleetSession, type ResultFlags, withSession } from '../session.js'
 
-export async function listFleets(flags: FleetShowFlags): Promise<number> {
+export async function listFleets(flags: ResultFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   const ask = { timeoutMs: flags.timeoutMs }
   return await withSession(flags, fleetSession, async ({ client }) => {

@@ -17,10 +17,9 @@ import { printable } from '../output/printable.js'
 import { bytesJson } from '../output/record-text.js'
 import { openOutput, type Result, tableText } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
-import { fleetSession, withSession } from '../session.js'
-import type { FleetShowFlags } from './fleet.js'
+import { fleetSession, type ResultFlags, withSession } from '../session.js'
 
-export interface DiscardFlags extends FleetShowFlags, OutcomeFlags {
+export interface DiscardFlags extends ResultFlags, OutcomeFlags {
   readonly all?: boolean
 }
 
@@ -46,7 +45,7 @@ const asideKinds = [
 ] as const
 
 /** Ends with 0 also if no message is pending. */
-export async function listMessages(name: string, typed: string | undefined, flags: FleetShowFlags): Promise<number> {
+export async function listMessages(name: string, typed: string | undefined, flags: ResultFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   const fleet = parseFleetName(name)
   const entity = typed === undefined ? undefined : parseEntityName(fleet, typed)

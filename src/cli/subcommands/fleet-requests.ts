@@ -7,9 +7,10 @@ import { ownedText } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
-import { type FleetShowFlags, withFleet } from './fleet.js'
+import type { ResultFlags } from '../session.js'
+import { withFleet } from './fleet.js'
 
-export interface RequestFlags extends FleetShowFlags {
+export interface RequestFlags extends ResultFlags {
   readonly waitMs?: number
 }
 

@@ -6,15 +6,10 @@ import { entityChangeLine, entityTable, membersTable, planTable } from '../outpu
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
-import { type ClusterFlags, fleetSession, withSession } from '../session.js'
-import type { WatchFlags } from './watch.js'
-
-export interface FleetShowFlags extends WatchFlags {
-  readonly timeoutMs: number
-}
+import { type ClusterFlags, fleetSession, type OutputFlags, type ResultFlags, withSession } from '../session.js'
 
 /** Ends with 3 if the entity has no live owner, or the fleet no live member. */
-export async function showFleet(name: string, entity: string | undefined, flags: FleetShowFlags): Promise<number> {
+export async function showFleet(name: string, entity: string | undefined, flags: ResultFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   const ask = { timeoutMs: flags.timeoutMs }
   return await withFleet(name, flags, async (fleet) => {
@@ -42,7 +37,7 @@ export async function showFleet(name: string, entity: string | undefined, flags:
   })
 }
 
-export async function watchFleet(name: string, entities: readonly string[], flags: WatchFlags): Promise<number> {
+export async function watchFleet(name: string, entities: readonly string[], flags: OutputFlags): Promise<number> {
   const output = openOutput(flags.output, 'ndjson')
   return await withFleet(name, flags, async (fleet) => {
     await streamUntilUnread(
@@ -53,7 +48,7 @@ export async function watchFleet(name: string, entities: readonly string[], flag
   })
 }
 
-export async function planFleet(name: string, flags: FleetShowFlags): Promise<number> {
+export async function planFleet(name: string, flags: ResultFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   return await withFleet(name, flags, async (fleet) => {
     const moves = await fleet.plan({ timeoutMs: flags.timeoutMs })

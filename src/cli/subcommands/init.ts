@@ -2,10 +2,9 @@
 import { exitCodes, usageError } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
-import { type ClusterFlags, withSession } from '../session.js'
+import { type ResultFlags, withSession } from '../session.js'
 
-export interface InitFlags extends ClusterFlags {
-  readonly output?: string
+export interface InitFlags extends ResultFlags {
   readonly minOffset?: string
   readonly partitions?: number
   readonly replicationFactor?: number
@@ -15,7 +14,6 @@ export interface InitFlags extends ClusterFlags {
   readonly durable?: readonly string[]
   readonly statePartitions?: number
   readonly placement?: 'partition'
-  readonly timeoutMs: number
 }
 
 export async function init(flags: InitFlags): Promise<number> {

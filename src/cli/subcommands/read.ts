@@ -5,15 +5,14 @@ import type { StartOfReading } from '../flags.js'
 import { recordJson, recordLine, type TopicRecord } from '../output/record-text.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import { outputWritten } from '../output/standard-output.js'
-import { type ClusterFlags, withSession } from '../session.js'
+import { type OutputFlags, withSession } from '../session.js'
 
-export interface ReadFlags extends ClusterFlags {
+export interface ReadFlags extends OutputFlags {
   /** A number is a time in ms since 1970. */
   readonly from: StartOfReading
   readonly follow?: boolean
   readonly partition?: number
   readonly limit?: number
-  readonly output?: string
 }
 
 /** Ends with 0 when nobody reads its output any more, as under `head`. */

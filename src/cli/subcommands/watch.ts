@@ -2,14 +2,10 @@
 import { exitCodes } from '../exit-codes.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import { changeLine } from '../output/status-text.js'
-import { type ClusterFlags, withSession } from '../session.js'
-
-export interface WatchFlags extends ClusterFlags {
-  readonly output?: string
-}
+import { type OutputFlags, withSession } from '../session.js'
 
 /** Ends with 0 when nobody reads its output any more, as under `head`. */
-export async function watch(roles: readonly string[], flags: WatchFlags): Promise<number> {
+export async function watch(roles: readonly string[], flags: OutputFlags): Promise<number> {
   const output = openOutput(flags.output, 'ndjson')
   return await withSession(flags, { client: { createTopic: false }, roles }, async ({ client }) => {
     await streamUntilUnread(
