@@ -12,7 +12,6 @@ export interface GaugeSource {
 }
 
 interface GaugeDefinition<Item> {
-  readonly name: string
   readonly help: string
   /** Joins the items that share a label, and the workers of prom-client's `AggregatorRegistry`. */
   readonly aggregator: keyof typeof joins
@@ -21,143 +20,122 @@ interface GaugeDefinition<Item> {
 
 const joins = { sum: (a: number, b: number): number => a + b, min: Math.min, max: Math.max }
 
-const ofRoles: readonly GaugeDefinition<RoleStats>[] = [
-  {
-    name: 'mandate_held',
+const ofRoles: Readonly<Record<string, GaugeDefinition<RoleStats>>> = {
+  mandate_held: {
     help: '1 while this process leads the role, 0 while it does not.',
     aggregator: 'sum',
     read: ({ remainingMs = 0 }) => Number(remainingMs > 0),
   },
-  {
-    name: 'mandate_healthy',
+  mandate_healthy: {
     help: '1 while health() finds no problem with the role.',
     aggregator: 'min',
     read: ({ isHealthy }) => Number(isHealthy),
   },
-  {
-    name: 'mandate_term',
+  mandate_term: {
     help: 'The term that this process leads.',
     aggregator: 'max',
     read: ({ term }) => (term === undefined ? undefined : Number(term)),
   },
-  {
-    name: 'mandate_lease_remaining_seconds',
+  mandate_lease_remaining_seconds: {
     help: 'Time for which this process may still act as the leader.',
     aggregator: 'min',
     read: ({ remainingMs }) => (remainingMs === undefined ? undefined : remainingMs / 1_000),
   },
-  {
-    name: 'mandate_run_overdue',
+  mandate_run_overdue: {
     help: '1 while a run of the job has outlasted a minute and one due time, or ten due times.',
     aggregator: 'max',
     read: ({ isOverdue }) => Number(isOverdue),
   },
-]
+}
 
-const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
-  {
-    name: 'mandate_fleet_healthy',
+const ofFleets: Readonly<Record<string, GaugeDefinition<FleetStats>>> = {
+  mandate_fleet_healthy: {
     help: '1 while health() of the fleet finds no problem.',
     aggregator: 'min',
     read: ({ isHealthy }) => Number(isHealthy),
   },
-  {
-    name: 'mandate_fleet_entities',
+  mandate_fleet_entities: {
     help: 'Entities and shards that this process owns. A partition counts as one shard, and its entities do not count.',
     aggregator: 'sum',
     read: ({ entities }) => entities,
   },
-  {
-    name: 'mandate_fleet_partitions',
+  mandate_fleet_partitions: {
     help: 'Partitions of the state topic that this process owns, in a fleet that is owned by partition.',
     aggregator: 'sum',
     read: ({ partitions }) => partitions,
   },
-  {
-    name: 'mandate_fleet_orphaned_entities',
+  mandate_fleet_orphaned_entities: {
     help: 'Entities and shards of the whole fleet that belong to a member whose lease has expired.',
     aggregator: 'max',
     read: ({ orphans }) => orphans,
   },
-  {
-    name: 'mandate_fleet_oldest_unserved_seconds',
+  mandate_fleet_oldest_unserved_seconds: {
     help: 'The longest time for which an entity has waited for this process, or for the eviction of its owner.',
     aggregator: 'max',
     read: ({ unservedMs }) => unservedMs / 1_000,
   },
-  {
-    name: 'mandate_fleet_load',
+  mandate_fleet_load: {
     help: 'The use of the scarcest resource of this process, from 0 to 1.',
     aggregator: 'max',
     read: ({ load }) => load,
   },
-  {
-    name: 'mandate_fleet_saturated',
+  mandate_fleet_saturated: {
     help: '1 while this process has too much load.',
     aggregator: 'sum',
     read: ({ isSaturated = false }) => Number(isSaturated),
   },
-  {
-    name: 'mandate_fleet_stranded',
+  mandate_fleet_stranded: {
     help: '1 while this process is saturated and no other member can take any of its entities.',
     aggregator: 'sum',
     read: ({ isStranded = false }) => Number(isStranded),
   },
-  {
-    name: 'mandate_fleet_indexed_keys',
+  mandate_fleet_indexed_keys: {
     help: 'Keys of the state topic that this process has in its index.',
     aggregator: 'sum',
     read: ({ indexedKeys }) => indexedKeys,
   },
-  {
-    name: 'mandate_fleet_cached_bytes',
+  mandate_fleet_cached_bytes: {
     help: 'Bytes that this process uses to keep stored values in memory.',
     aggregator: 'sum',
     read: ({ cachedBytes }) => cachedBytes,
   },
-  {
-    name: 'mandate_fleet_pending_messages',
+  mandate_fleet_pending_messages: {
     help: 'Messages and timers that are pending in the partitions of this process.',
     aggregator: 'sum',
     read: ({ messages }) => messages?.pending,
   },
-  {
-    name: 'mandate_fleet_oldest_due_message_seconds',
+  mandate_fleet_oldest_due_message_seconds: {
     help: 'The longest time for which a pending message in the partitions of this process has been due.',
     aggregator: 'max',
     read: ({ messages }) => messages && messages.overdueMs / 1_000,
   },
-  {
-    name: 'mandate_fleet_stuck_entities',
+  mandate_fleet_stuck_entities: {
     help: 'Entities of this process whose next message keeps failing.',
     aggregator: 'sum',
     read: ({ messages }) => messages?.stuck,
   },
-  {
-    name: 'mandate_fleet_paused_entities',
+  mandate_fleet_paused_entities: {
     help: 'Entities of this process whose next message is postponed or waits by the retry policy.',
     aggregator: 'sum',
     read: ({ messages }) => messages?.paused,
   },
-  {
-    name: 'mandate_fleet_suspect_entities',
+  mandate_fleet_suspect_entities: {
     help: 'Entities of this process whose next message is suspected of having ended a process.',
     aggregator: 'sum',
     read: ({ messages }) => messages?.suspects,
   },
-  {
-    name: 'mandate_fleet_stopped_messages',
+  mandate_fleet_stopped_messages: {
     help: 'Messages in the partitions of this process that a stale replica has brought back.',
     aggregator: 'sum',
     read: ({ messages }) => messages?.stopped,
   },
-]
+}
 
 export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unknown, GaugeSource>): void {
-  for (const gauge of ofRoles)
+  for (const gauge of Object.entries(ofRoles))
     register(registry, gauge, 'role', () => [...sources.values()].flatMap((source) => source.roles()))
   const fleets: GaugeSource['fleets'] = () => [...sources.values()].flatMap((source) => source.fleets())
-  for (const gauge of ofFleets) register(registry, gauge, 'fleet', fleets)
+  for (const gauge of Object.entries(ofFleets)) register(registry, gauge, 'fleet', fleets)
   registerNames(registry, fleets, {
     name: 'mandate_fleet_stuck_entity',
     help: '1 for each of the first ten entities of this process whose next message keeps failing.',
@@ -198,11 +176,12 @@ function registerNames(
 
 function register<Item>(
   registry: AnyRegistry,
-  { read, ...definition }: GaugeDefinition<Item>,
+  [name, { read, ...definition }]: readonly [string, GaugeDefinition<Item>],
   labelName: string,
   items: () => readonly (readonly [string, Item])[],
 ): void {
   new Gauge({
+    name,
     ...definition,
     labelNames: [labelName],
     registers: [registry as Registry],

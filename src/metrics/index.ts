@@ -4,5 +4,4 @@
  * @module mandate/metrics
  */
 
-export type { MetricsOptions } from './collect.js'
-export { collectMetrics } from './collect.js'
+export { collectMetrics, type MetricsOptions } from './collect.js'

@@ -35,50 +35,43 @@ export interface MessageGaugeOptions {
 }
 
 interface GaugeDefinition {
-  readonly name: string
   readonly description: string
   readonly unit: string
   readonly read: (stats: MessageStats) => number
 }
 
-const gauges: readonly GaugeDefinition[] = [
-  {
-    name: 'mandate.fleet.pending_messages',
+const gauges: Readonly<Record<string, GaugeDefinition>> = {
+  'mandate.fleet.pending_messages': {
     description: 'Messages and timers that are pending in the partitions of this process.',
     unit: '{message}',
     read: ({ pending }) => pending,
   },
-  {
-    name: 'mandate.fleet.oldest_due_message',
+  'mandate.fleet.oldest_due_message': {
     description: 'The longest time for which a pending message in the partitions of this process has been due.',
     unit: 's',
     read: ({ overdueMs }) => overdueMs / 1_000,
   },
-  {
-    name: 'mandate.fleet.stuck_entities',
+  'mandate.fleet.stuck_entities': {
     description: 'Entities of this process whose next message keeps failing.',
     unit: '{entity}',
     read: ({ stuck }) => stuck,
   },
-  {
-    name: 'mandate.fleet.paused_entities',
+  'mandate.fleet.paused_entities': {
     description: 'Entities of this process whose next message is postponed or waits by the retry policy.',
     unit: '{entity}',
     read: ({ paused }) => paused,
   },
-  {
-    name: 'mandate.fleet.suspect_entities',
+  'mandate.fleet.suspect_entities': {
     description: 'Entities of this process whose next message is suspected of having ended a process.',
     unit: '{entity}',
     read: ({ suspects }) => suspects,
   },
-  {
-    name: 'mandate.fleet.stopped_messages',
+  'mandate.fleet.stopped_messages': {
     description: 'Messages in the partitions of this process that a stale replica has brought back.',
     unit: '{message}',
     read: ({ stopped }) => stopped,
   },
-]
+}
 
 const checkOptions = optionChecker<MessageGaugeOptions>('observeMessages', {
   client: aClient,
@@ -102,7 +95,7 @@ export function observeMessages(options: MessageGaugeOptions): void {
   checkOptions(options)
   const { services, closing, fleets } = internalsOf(options.client)
   if (closing.aborted) return
-  for (const { name, read, ...definition } of gauges) {
+  for (const [name, { read, ...definition }] of Object.entries(gauges)) {
     const gauge = options.meter.createObservableGauge(name, definition)
     let reported: readonly string[] = []
     const callback: GaugeCallback = (result) => {

@@ -5,9 +5,6 @@
  * @module mandate/opentelemetry
  */
 
-export type { Tracing, TracingOptions } from './bridge.js'
-export { startTracing } from './bridge.js'
-export type { TracedMessage } from './extract.js'
-export { contextOf, linksTo } from './extract.js'
-export type { GaugeCallback, GaugeMeter, MessageGaugeOptions } from './gauges.js'
-export { observeMessages } from './gauges.js'
+export { startTracing, type Tracing, type TracingOptions } from './bridge.js'
+export { contextOf, linksTo, type TracedMessage } from './extract.js'
+export { type GaugeCallback, type GaugeMeter, type MessageGaugeOptions, observeMessages } from './gauges.js'
