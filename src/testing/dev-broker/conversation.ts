@@ -11,13 +11,13 @@ import type { Socket } from 'node:net'
 import { thrownText } from '../../base/thrown.js'
 import type { Node } from '../../kafka/requests/api-table.js'
 import { MalformedError } from '../../kafka/wire/bytes/reader.js'
+import { code } from '../memory/codes.js'
 import type { ServedName, ServedRequest, ServedResponse, ServingCluster } from '../memory/served.js'
 import { FrameSplitter } from './frame-splitter.js'
 import type { DevBrokerLogger } from './log.js'
 import { answerFrame, apiVersionsKey, type RequestStart, readBody, readStart } from './request-header.js'
 import { servedApis } from './served-apis.js'
 import { NoAnswer, type ServedApi } from './server-codec.js'
-import { wireCode } from './wire-codes.js'
 
 /** The broker that the client is connected to. */
 export interface ConversationSite {
@@ -88,7 +88,7 @@ async function answerTo(frame: Buffer, site: ConversationSite): Promise<Buffer |
  */
 function unknownApiVersions(start: RequestStart): Buffer {
   return answerFrame(start, false, (fields) => {
-    fields.int16(wireCode.unsupportedVersion).array(servedApis, (range, { apiKey, minVersion, maxVersion }) => {
+    fields.int16(code.unsupportedVersion).array(servedApis, (range, { apiKey, minVersion, maxVersion }) => {
       range.int16(apiKey).int16(minVersion).int16(maxVersion)
     })
   })
@@ -112,7 +112,7 @@ function drained(socket: Socket): Promise<void> {
 function reasonOf(error: unknown): string | undefined {
   if (error instanceof NoAnswer) return error.reason
   if (error instanceof MalformedError) return `malformed: ${error.message}`
-  const code: unknown = error instanceof Error && 'code' in error ? error.code : undefined
-  if (code === 'ECONNRESET' || code === 'EPIPE' || code === 'ERR_STREAM_PREMATURE_CLOSE') return undefined
+  const errno: unknown = error instanceof Error && 'code' in error ? error.code : undefined
+  if (errno === 'ECONNRESET' || errno === 'EPIPE' || errno === 'ERR_STREAM_PREMATURE_CLOSE') return undefined
   return thrownText(error)
 }

@@ -16,8 +16,8 @@ import {
 } from '../../kafka/wire/bytes/decompression.js'
 import { MalformedError, Reader } from '../../kafka/wire/bytes/reader.js'
 import { readBytes } from '../../kafka/wire/bytes/record-reading.js'
+import { code } from '../memory/codes.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
-import { wireCode } from './wire-codes.js'
 
 /** A batch, or the error code and the reason for which it is refused. */
 export type BatchOrRefusal = { readonly batch: ProducedBatch } | { readonly errorCode: number; readonly reason: string }
@@ -41,7 +41,7 @@ export function decodeProduced(bytes: Buffer | null, decompressed: Decompressed 
   const magic = bytes.readInt8(batchLayout.magicAt)
   if (magic === 0 || magic === 1) {
     const reason = `the records are in message format ${magic}; only format 2 is taken`
-    return { errorCode: wireCode.unsupportedForMessageFormat, reason }
+    return { errorCode: code.unsupportedForMessageFormat, reason }
   }
   if (magic !== batchLayout.magic) return corrupt(`the record batch says it is of magic ${magic}`)
   const end = batchLayout.offsetAndLength + bytes.readInt32BE(batchLayout.lengthAt)
@@ -73,7 +73,7 @@ function readBatch(bytes: Buffer, decompressed: Decompressed): BatchOrRefusal {
   const { name, decompress } = codecs[compression] ?? { name: `codec ${compression}` }
   if (decompress === undefined) {
     const reason = `the record batch is compressed with ${name}, which this broker cannot read; take gzip`
-    return { errorCode: wireCode.unsupportedCompressionType, reason }
+    return { errorCode: code.unsupportedCompressionType, reason }
   }
   if (compression !== 0 && decompressed.bytes >= maxDecompressed) {
     return invalid(
@@ -120,9 +120,9 @@ function readRecord(reader: Reader, index: number, baseTimestamp: bigint, countE
 }
 
 function corrupt(reason: string): BatchOrRefusal {
-  return { errorCode: wireCode.corruptMessage, reason }
+  return { errorCode: code.corruptMessage, reason }
 }
 
 function invalid(reason: string): BatchOrRefusal {
-  return { errorCode: wireCode.invalidRecord, reason }
+  return { errorCode: code.invalidRecord, reason }
 }

@@ -48,6 +48,9 @@ export interface ServerCodec<Request, Response> extends Range {
   readonly encodeResponse: (fields: FieldWriter, response: Response, version: number) => void
 }
 
+/** The codec of an API whose request goes to the cluster as it is. */
+export type RelayedCodec<A extends ServedName> = Omit<ServerCodec<ServedRequest<A>, ServedResponse<A>>, 'serve'>
+
 /** A codec without its type parameters, so that all codecs fit into one list. */
 export interface ServedApi extends Range {
   /**
@@ -58,20 +61,30 @@ export interface ServedApi extends Range {
 }
 
 export function servedApi<Request, Response>(codec: ServerCodec<Request, Response>): ServedApi {
-  const { name, apiKey, minVersion, maxVersion, flexibleFrom } = codec
+  const { decodeRequest, serve, encodeResponse, ...range } = codec
   return {
-    name,
-    apiKey,
-    minVersion,
-    maxVersion,
-    flexibleFrom,
+    ...range,
     async handle(fields, site) {
-      const request = codec.decodeRequest(fields, site.version)
+      const request = decodeRequest(fields, site.version)
       fields.expectEnd()
-      const response = await codec.serve(request, site)
-      return (writer) => codec.encodeResponse(writer, response, site.version)
+      const response = await serve(request, site)
+      return (writer) => encodeResponse(writer, response, site.version)
     },
   }
+}
+
+export function relayedApi<A extends ServedName>(codec: RelayedCodec<A>): ServedApi {
+  return servedApi({ ...codec, serve: (request, { ask }) => ask<A>(request) })
+}
+
+/** Serves the parts of a request one after the other. */
+export async function inTurn<Part, Answer>(
+  parts: readonly Part[],
+  serve: (part: Part) => Promise<Answer>,
+): Promise<Answer[]> {
+  const answers: Answer[] = []
+  for (const part of parts) answers.push(await serve(part))
+  return answers
 }
 
 /** The delay that the broker asks of a client, in ms: always 0, because there are no quotas. */

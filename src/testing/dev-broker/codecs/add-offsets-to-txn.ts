@@ -1,9 +1,8 @@
 /** AddOffsetsToTxn 0 to 3: enlists a group's offsets in a transaction. */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTransactionIdentity } from './transaction-identity.js'
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
+import { readTransactionIdentity } from './shared-fields.js'
 
-export const addOffsetsToTxn: ServerCodec<ServedRequest<'AddOffsetsToTxn'>, ServedResponse<'AddOffsetsToTxn'>> = {
+export const addOffsetsToTxn: RelayedCodec<'AddOffsetsToTxn'> = {
   name: 'AddOffsetsToTxn',
   apiKey: 25,
   minVersion: 0,
@@ -15,7 +14,6 @@ export const addOffsetsToTxn: ServerCodec<ServedRequest<'AddOffsetsToTxn'>, Serv
     fields.end()
     return { api: 'AddOffsetsToTxn', ...identity, groupId }
   },
-  serve: async (request, { ask }) => await ask<'AddOffsetsToTxn'>(request),
   encodeResponse: (fields, { errorCode }) => {
     fields.int32(noThrottle).int16(errorCode).end()
   },

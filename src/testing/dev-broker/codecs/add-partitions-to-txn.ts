@@ -1,13 +1,8 @@
 /** AddPartitionsToTxn 0 to 3: enlists partitions in a transaction. The later versions are those of brokers among themselves. */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTopicPartitions, writeTopicErrors } from './topic-partitions.js'
-import { readTransactionIdentity } from './transaction-identity.js'
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
+import { readTopicPartitions, readTransactionIdentity, writeTopicErrors } from './shared-fields.js'
 
-export const addPartitionsToTxn: ServerCodec<
-  ServedRequest<'AddPartitionsToTxn'>,
-  ServedResponse<'AddPartitionsToTxn'>
-> = {
+export const addPartitionsToTxn: RelayedCodec<'AddPartitionsToTxn'> = {
   name: 'AddPartitionsToTxn',
   apiKey: 24,
   minVersion: 0,
@@ -19,7 +14,6 @@ export const addPartitionsToTxn: ServerCodec<
     fields.end()
     return { api: 'AddPartitionsToTxn', ...identity, topics }
   },
-  serve: async (request, { ask }) => await ask<'AddPartitionsToTxn'>(request),
   encodeResponse: (fields, { topics }) => {
     fields.int32(noThrottle)
     writeTopicErrors(fields, topics)

@@ -1,7 +1,7 @@
 /** AlterConfigs 0 to 2, of topics. The settings of a broker are refused, as Kafka refuses those that cannot change while it runs. */
+import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { type Ask, noThrottle, type ServerCodec } from '../server-codec.js'
-import { wireCode } from '../wire-codes.js'
+import { type Ask, inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface AlteredResource {
   readonly type: number
@@ -42,11 +42,8 @@ export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfi
     fields.end()
     return { resources, validateOnly }
   },
-  async serve({ resources, validateOnly }, { ask }) {
-    const answers: AlterConfigsAnswer[] = []
-    for (const resource of resources) answers.push({ resource, ...(await alter(resource, validateOnly, ask)) })
-    return answers
-  },
+  serve: ({ resources, validateOnly }, { ask }) =>
+    inTurn(resources, async (resource) => ({ resource, ...(await alter(resource, validateOnly, ask)) })),
   encodeResponse: (fields, answers) => {
     fields.int32(noThrottle).array(answers, (writer, { resource: { type, name }, errorCode, errorMessage }) => {
       writer.int16(errorCode).string(errorMessage).int8(type).string(name).end()
@@ -62,11 +59,11 @@ async function alter(
 ): Promise<ServedResponse<'AlterConfigs'>> {
   if (type !== topicResource) {
     const errorMessage = `the dev broker alters topics, not type ${type} of name '${name}'`
-    return { errorCode: wireCode.invalidRequest, errorMessage }
+    return { errorCode: code.invalidRequest, errorMessage }
   }
   const configs = new Map(settings.flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])))
   if (configs.size < settings.length) {
-    return { errorCode: wireCode.invalidRequest, errorMessage: 'a setting has no value, or is given twice' }
+    return { errorCode: code.invalidRequest, errorMessage: 'a setting has no value, or is given twice' }
   }
   return await ask({ api: 'AlterConfigs', topic: name, configs, validateOnly })
 }

@@ -1,7 +1,7 @@
 /** CreatePartitions 0 to 3. Requests that assign replicas or only validate are refused. */
+import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { wireCode } from '../wire-codes.js'
+import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface CreatePartitionsQuestion {
   readonly validateOnly: boolean
@@ -34,16 +34,14 @@ export const createPartitions: ServerCodec<CreatePartitionsQuestion, readonly Gr
     fields.end()
     return { topics, validateOnly }
   },
-  async serve({ topics, validateOnly }, { ask }) {
-    const grown: GrownTopic[] = []
-    for (const { topic, count, hasAssignments } of topics) {
+  serve: ({ topics, validateOnly }, { ask }) =>
+    inTurn(topics, async ({ topic, count, hasAssignments }) => {
       if (validateOnly || hasAssignments) {
         const errorMessage = `the dev broker does not ${validateOnly ? 'validate only' : 'take assignments of replicas'}`
-        grown.push({ topic, errorCode: wireCode.invalidRequest, errorMessage })
-      } else grown.push({ topic, ...(await ask({ api: 'CreatePartitions', topic, count })) })
-    }
-    return grown
-  },
+        return { topic, errorCode: code.invalidRequest, errorMessage }
+      }
+      return { topic, ...(await ask({ api: 'CreatePartitions', topic, count })) }
+    }),
   encodeResponse: (fields, grown) => {
     fields.int32(noThrottle).array(grown, (writer, { topic, errorCode, errorMessage }) => {
       writer.string(topic).int16(errorCode).string(errorMessage).end()

@@ -1,8 +1,8 @@
 /** CreateTopics 2 to 5. Requests that assign replicas or only validate are refused. */
+import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
 import type { NewTopic } from '../../memory/topics.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { wireCode } from '../wire-codes.js'
+import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface CreateTopicsQuestion {
   readonly timeoutMs: number
@@ -48,19 +48,15 @@ export const createTopics: ServerCodec<CreateTopicsQuestion, readonly CreatedTop
     fields.end()
     return { topics, timeoutMs, validateOnly }
   },
-  async serve({ topics, timeoutMs, validateOnly }, { ask }) {
-    const created: CreatedTopic[] = []
-    for (const { topic, partitions, replicationFactor, hasAssignments, configs } of topics) {
+  serve: ({ topics, timeoutMs, validateOnly }, { ask }) =>
+    inTurn(topics, async ({ topic, partitions, replicationFactor, hasAssignments, configs }) => {
       if (validateOnly || hasAssignments) {
         const errorMessage = `the dev broker does not ${validateOnly ? 'validate only' : 'take assignments of replicas'}`
-        created.push({ topic, errorCode: wireCode.invalidRequest, errorMessage })
-      } else {
-        const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
-        created.push({ topic, ...(await ask<'CreateTopics'>(request)) })
+        return { topic, errorCode: code.invalidRequest, errorMessage }
       }
-    }
-    return created
-  },
+      const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
+      return { topic, ...(await ask<'CreateTopics'>(request)) }
+    }),
   encodeResponse: (fields, created, version) => {
     fields.int32(noThrottle).array(created, (writer, { topic, errorCode, errorMessage }) => {
       writer.string(topic).int16(errorCode).string(errorMessage)

@@ -1,5 +1,5 @@
 /** DeleteGroups 0 to 2: groups with the offsets that they committed. */
-import { noThrottle, type ServerCodec } from '../server-codec.js'
+import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface DeletedGroup {
   readonly groupId: string
@@ -17,11 +17,8 @@ export const deleteGroups: ServerCodec<readonly string[], readonly DeletedGroup[
     fields.end()
     return groupIds
   },
-  async serve(groupIds, { ask }) {
-    const deleted: DeletedGroup[] = []
-    for (const groupId of groupIds) deleted.push({ groupId, ...(await ask({ api: 'DeleteGroups', groupId })) })
-    return deleted
-  },
+  serve: (groupIds, { ask }) =>
+    inTurn(groupIds, async (groupId) => ({ groupId, ...(await ask({ api: 'DeleteGroups', groupId })) })),
   encodeResponse: (fields, deleted) => {
     fields.int32(noThrottle).array(deleted, (writer, { groupId, errorCode }) => {
       writer.string(groupId).int16(errorCode).end()

@@ -1,7 +1,7 @@
 /** DeleteRecords 0 to 2: deletes the records of partitions below an offset. */
 import type { ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTopics, writeTopics } from './topic-partitions.js'
+import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { readTopics, writeTopics } from './shared-fields.js'
 
 export interface CutTopic {
   readonly topic: string
@@ -30,17 +30,14 @@ export const deleteRecords: ServerCodec<readonly CutTopic[], readonly ShortenedT
     fields.end()
     return topics
   },
-  async serve(topics, { ask }) {
-    const shortened: ShortenedTopic[] = []
-    for (const { topic, partitions } of topics) {
-      const answers: ShortenedTopic['partitions'][number][] = []
-      for (const { partition, offset } of partitions) {
-        answers.push({ partition, ...(await ask({ api: 'DeleteRecords', topic, partition, offset })) })
-      }
-      shortened.push({ topic, partitions: answers })
-    }
-    return shortened
-  },
+  serve: (topics, { ask }) =>
+    inTurn(topics, async ({ topic, partitions }) => ({
+      topic,
+      partitions: await inTurn(partitions, async ({ partition, offset }) => ({
+        partition,
+        ...(await ask({ api: 'DeleteRecords', topic, partition, offset })),
+      })),
+    })),
   encodeResponse: (fields, shortened) => {
     writeTopics(fields.int32(noThrottle), shortened, (writer, { partition, lowWatermark, errorCode }) => {
       writer.int32(partition).int64(lowWatermark).int16(errorCode).end()

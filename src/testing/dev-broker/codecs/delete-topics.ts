@@ -1,5 +1,5 @@
 /** DeleteTopics 1 to 5: topics by their names. */
-import { noThrottle, type ServerCodec } from '../server-codec.js'
+import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface DeletedTopic {
   readonly topic: string
@@ -18,11 +18,8 @@ export const deleteTopics: ServerCodec<readonly string[], readonly DeletedTopic[
     fields.end()
     return topics
   },
-  async serve(topics, { ask }) {
-    const deleted: DeletedTopic[] = []
-    for (const topic of topics) deleted.push({ topic, ...(await ask({ api: 'DeleteTopics', topic })) })
-    return deleted
-  },
+  serve: (topics, { ask }) =>
+    inTurn(topics, async (topic) => ({ topic, ...(await ask({ api: 'DeleteTopics', topic })) })),
   encodeResponse: (fields, deleted, version) => {
     fields.int32(noThrottle).array(deleted, (writer, { topic, errorCode }) => {
       writer.string(topic).int16(errorCode)

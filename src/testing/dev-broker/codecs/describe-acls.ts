@@ -1,7 +1,7 @@
 /** DescribeAcls 1 and 2, for topics. Any other request is answered as by a cluster without an authorizer. */
 import type { AclBinding } from '../../../kafka/requests/api-table.js'
+import { code } from '../../memory/codes.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { wireCode } from '../wire-codes.js'
 
 export interface AclFilter {
   readonly resourceType: number
@@ -41,7 +41,7 @@ export const describeAcls: ServerCodec<AclFilter, AclAnswer> = {
   async serve({ resourceType, resourceName }, { ask }) {
     if (resourceType !== topicResource || resourceName === null) {
       const errorMessage = 'the dev broker has no authorizer'
-      return { resourceName: '', errorCode: wireCode.securityDisabled, errorMessage, bindings: [] }
+      return { resourceName: '', errorCode: code.securityDisabled, errorMessage, bindings: [] }
     }
     return { resourceName, ...(await ask({ api: 'DescribeAcls', topic: resourceName })) }
   },

@@ -1,7 +1,7 @@
 /** DescribeConfigs 1 to 4: the configuration of topics, and of the broker that is asked. */
+import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { type Ask, noThrottle, type ServerCodec } from '../server-codec.js'
-import { wireCode } from '../wire-codes.js'
+import { type Ask, inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface ConfigResource {
   readonly type: number
@@ -39,11 +39,8 @@ export const describeConfigs: ServerCodec<readonly ConfigResource[], readonly De
     fields.end()
     return resources
   },
-  async serve(resources, { ask }) {
-    const described: DescribedResource[] = []
-    for (const resource of resources) described.push({ resource, ...(await describe(resource, ask)) })
-    return described
-  },
+  serve: (resources, { ask }) =>
+    inTurn(resources, async (resource) => ({ resource, ...(await describe(resource, ask)) })),
   encodeResponse: (fields, described, version) => {
     fields.int32(noThrottle).array(described, (writer, { resource, errorCode, errorMessage, configs }) => {
       const { type, name, keys } = resource
@@ -69,5 +66,5 @@ async function describe({ type, name }: ConfigResource, ask: Ask): Promise<Serve
     return await ask({ api: 'DescribeBrokerConfigs', broker: Number(name) })
   }
   const errorMessage = `the dev broker describes topics and brokers, not type ${type} of name '${name}'`
-  return { errorCode: wireCode.invalidRequest, errorMessage, configs: new Map() }
+  return { errorCode: code.invalidRequest, errorMessage, configs: new Map() }
 }

@@ -1,8 +1,8 @@
 /** DescribeProducers 0: the producers that a leader knows of its partitions (KIP-664). */
 import type { TopicPartitions } from '../../../kafka/requests/api-table.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTopicPartitions, writeTopics } from './topic-partitions.js'
+import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { readTopicPartitions, writeTopics } from './shared-fields.js'
 
 export interface ProducersOfTopic {
   readonly topic: string
@@ -22,13 +22,11 @@ export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly
     fields.end()
     return topics
   },
-  async serve(topics, { ask }) {
-    const answers: ProducersOfTopic[] = []
-    for (const { topic, partitions } of topics) {
-      answers.push({ topic, ...(await ask({ api: 'DescribeProducers', topic, partitions })) })
-    }
-    return answers
-  },
+  serve: (topics, { ask }) =>
+    inTurn(topics, async ({ topic, partitions }) => ({
+      topic,
+      ...(await ask({ api: 'DescribeProducers', topic, partitions })),
+    })),
   encodeResponse: (fields, topics) => {
     writeTopics(fields.int32(noThrottle), topics, (partitionFields, { partition, errorCode, producers }) => {
       partitionFields.int32(partition).int16(errorCode).string(null) // No message.

@@ -1,12 +1,8 @@
 /** DescribeTransactions 0: what the coordinator knows of transactional ids (KIP-664). */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { writeTopics } from './topic-partitions.js'
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
+import { writeTopics } from './shared-fields.js'
 
-export const describeTransactions: ServerCodec<
-  ServedRequest<'DescribeTransactions'>,
-  ServedResponse<'DescribeTransactions'>
-> = {
+export const describeTransactions: RelayedCodec<'DescribeTransactions'> = {
   name: 'DescribeTransactions',
   apiKey: 65,
   minVersion: 0,
@@ -17,7 +13,6 @@ export const describeTransactions: ServerCodec<
     fields.end()
     return { api: 'DescribeTransactions', transactionalIds }
   },
-  serve: async (request, { ask }) => await ask<'DescribeTransactions'>(request),
   encodeResponse: (fields, { transactions }) => {
     fields.int32(noThrottle).array(transactions, (writer, transaction) => {
       writer.int16(transaction.errorCode).string(transaction.transactionalId).string(transaction.state)

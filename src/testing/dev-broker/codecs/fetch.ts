@@ -6,11 +6,11 @@
  */
 
 import type { FieldWriter, TaggedField } from '../../../kafka/wire/bytes/fields.js'
+import { code } from '../../memory/codes.js'
 import type { FetchedPartition, ServedRequest, ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { encodeStored } from '../stored-batch.js'
-import { wireCode } from '../wire-codes.js'
-import { readTopicPartitions, readTopics, writeTopics } from './topic-partitions.js'
+import { readTopicPartitions, readTopics, writeTopics } from './shared-fields.js'
 
 type AskedFetch = Omit<ServedRequest<'Fetch'>, 'api'>
 
@@ -65,7 +65,7 @@ export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
   },
   async serve({ sessionId, ...asked }, { ask }) {
     const { isolation, maxBytes } = asked
-    if (sessionId !== noSession) return { isolation, errorCode: wireCode.fetchSessionIdNotFound, topics: [] }
+    if (sessionId !== noSession) return { isolation, errorCode: code.fetchSessionIdNotFound, topics: [] }
     const { errorCode, topics } = await ask({ api: 'Fetch', ...asked })
     return { isolation, errorCode, topics: encodedWithin(topics, maxBytes, partitionLimits(asked)) }
   },

@@ -1,7 +1,7 @@
 /** JoinGroup 2 to 4: the versions before static members (KIP-345). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readKeptBytes } from './group-member.js'
+import { readKeptBytes } from './shared-fields.js'
 
 export const joinGroup: ServerCodec<Omit<ServedRequest<'JoinGroup'>, 'clientId'>, ServedResponse<'JoinGroup'>> = {
   name: 'JoinGroup',

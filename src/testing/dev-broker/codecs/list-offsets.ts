@@ -1,7 +1,7 @@
 /** ListOffsets 1 to 8: the first offset of a partition, its end, or the first one at or after a timestamp. */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTopics, writeTopics } from './topic-partitions.js'
+import type { ServedRequest } from '../../memory/served.js'
+import { NoAnswer, noThrottle, type RelayedCodec } from '../server-codec.js'
+import { readTopics, writeTopics } from './shared-fields.js'
 
 type Position = ServedRequest<'ListOffsets'>['topics'][number]['partitions'][number]['at']
 
@@ -10,7 +10,7 @@ const earliest = -2n
 const earliestLocal = -4n
 const noLeaderEpoch = -1
 
-export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedResponse<'ListOffsets'>> = {
+export const listOffsets: RelayedCodec<'ListOffsets'> = {
   name: 'ListOffsets',
   apiKey: 2,
   minVersion: 1,
@@ -29,7 +29,6 @@ export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedRespon
     fields.end()
     return { api: 'ListOffsets', isolation, topics }
   },
-  serve: async (request, { ask }) => await ask<'ListOffsets'>(request),
   encodeResponse: (fields, { topics }, version) => {
     if (version >= 2) fields.int32(noThrottle)
     writeTopics(fields, topics, (partitionFields, answer) => {

@@ -1,11 +1,8 @@
 /** OffsetCommit 2 to 6: the versions before static members (KIP-345). Offsets are kept for good, whatever retention is asked for. */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readGroupMember } from './group-member.js'
-import { readOffsetsToCommit } from './offsets-to-commit.js'
-import { writeTopicErrors } from './topic-partitions.js'
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
+import { readGroupMember, readOffsetsToCommit, writeTopicErrors } from './shared-fields.js'
 
-export const offsetCommit: ServerCodec<ServedRequest<'OffsetCommit'>, ServedResponse<'OffsetCommit'>> = {
+export const offsetCommit: RelayedCodec<'OffsetCommit'> = {
   name: 'OffsetCommit',
   apiKey: 8,
   minVersion: 2,
@@ -16,7 +13,6 @@ export const offsetCommit: ServerCodec<ServedRequest<'OffsetCommit'>, ServedResp
     if (version <= 4) fields.int64() // Retention.
     return { api: 'OffsetCommit', ...member, topics: readOffsetsToCommit(fields, version >= 6) }
   },
-  serve: async (request, { ask }) => await ask<'OffsetCommit'>(request),
   encodeResponse: (fields, { topics }, version) => {
     if (version >= 3) fields.int32(noThrottle)
     writeTopicErrors(fields, topics)

@@ -3,7 +3,7 @@ import type { ApiResponse, TopicPartitions } from '../../../kafka/requests/api-t
 import { offsetsOfPartitions } from '../../memory/group-offsets.js'
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { writeTopics } from './topic-partitions.js'
+import { writeTopics } from './shared-fields.js'
 
 export interface OffsetFetchQuestion {
   readonly groupId: string

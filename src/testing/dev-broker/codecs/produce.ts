@@ -4,11 +4,11 @@
  * A batch with bad bytes is refused here, and the cluster gets the other batches. With `acks` 0 there is no answer, so an error ends the
  * connection: the client has no other way to notice it.
  */
+import { code } from '../../memory/codes.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { decodeProduced } from '../produced-batch.js'
 import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
-import { wireCode } from '../wire-codes.js'
-import { readTopics, writeTopics } from './topic-partitions.js'
+import { readTopics, writeTopics } from './shared-fields.js'
 
 export interface ProduceQuestion {
   readonly transactionalId: string | null
@@ -49,7 +49,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
   async serve(question, { ask }) {
     const { acks } = question
     if (acks !== -1 && acks !== 0 && acks !== 1) {
-      return answered(question, () => refused(wireCode.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
+      return answered(question, () => refused(code.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
     }
     const refusals = new Map<string, ProduceRefusal>()
     const topics: AskedTopic[] = []

@@ -1,9 +1,8 @@
 /** SyncGroup 1 to 2: the versions before static members (KIP-345). */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readGroupMember, readKeptBytes } from './group-member.js'
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
+import { readGroupMember, readKeptBytes } from './shared-fields.js'
 
-export const syncGroup: ServerCodec<ServedRequest<'SyncGroup'>, ServedResponse<'SyncGroup'>> = {
+export const syncGroup: RelayedCodec<'SyncGroup'> = {
   name: 'SyncGroup',
   apiKey: 14,
   minVersion: 1,
@@ -17,7 +16,6 @@ export const syncGroup: ServerCodec<ServedRequest<'SyncGroup'>, ServedResponse<'
       assignment: readKeptBytes(one),
     })),
   }),
-  serve: async (request, { ask }) => await ask<'SyncGroup'>(request),
   encodeResponse: (fields, { errorCode, assignment }) => {
     fields.int32(noThrottle).int16(errorCode).bytes(assignment)
   },

@@ -1,10 +1,8 @@
 /** TxnOffsetCommit 0 to 3: commits a group's offsets in a transaction. */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { readOffsetsToCommit } from './offsets-to-commit.js'
-import { writeTopicErrors } from './topic-partitions.js'
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
+import { readOffsetsToCommit, writeTopicErrors } from './shared-fields.js'
 
-export const txnOffsetCommit: ServerCodec<ServedRequest<'TxnOffsetCommit'>, ServedResponse<'TxnOffsetCommit'>> = {
+export const txnOffsetCommit: RelayedCodec<'TxnOffsetCommit'> = {
   name: 'TxnOffsetCommit',
   apiKey: 28,
   minVersion: 0,
@@ -21,7 +19,6 @@ export const txnOffsetCommit: ServerCodec<ServedRequest<'TxnOffsetCommit'>, Serv
     fields.end()
     return { api: 'TxnOffsetCommit', transactionalId, groupId, producerId, producerEpoch, ...member, topics }
   },
-  serve: async (request, { ask }) => await ask<'TxnOffsetCommit'>(request),
   encodeResponse: (fields, { topics }) => {
     fields.int32(noThrottle)
     writeTopicErrors(fields, topics)
