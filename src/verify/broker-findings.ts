@@ -74,23 +74,21 @@ function judgeVersions(
   { apis }: ApiResponse<'ApiVersions'>,
   sent: readonly SentVersions[],
 ): readonly Judgement[] {
-  return sent.flatMap((versions): readonly Judgement[] => {
+  return sent.flatMap((versions): Judgement | [] => {
     const { api, apiKey, isOptional } = versions
     const range = apis.find((candidate) => candidate.apiKey === apiKey)
     if (commonVersion(versions, range) !== undefined) return []
     const served = range === undefined ? 'not supported' : `supported in ${describeVersions(range)}`
-    return [
-      {
-        code: 'api-unsupported',
-        severity: isOptional ? 'info' : 'error',
-        found: `${api} is ${served}`,
-        wanted: `${api} in ${describeVersions(versions)}`,
-        remedy: isOptional
-          ? 'nothing: only some checks need it; see docs/operations/cluster.md#missing-requests'
-          : versionRemedy(versions, range),
-        broker: node.id,
-      },
-    ]
+    return {
+      code: 'api-unsupported',
+      severity: isOptional ? 'info' : 'error',
+      found: `${api} is ${served}`,
+      wanted: `${api} in ${describeVersions(versions)}`,
+      remedy: isOptional
+        ? 'nothing: only some checks need it; see docs/operations/cluster.md#missing-requests'
+        : versionRemedy(versions, range),
+      broker: node.id,
+    }
   })
 }
 

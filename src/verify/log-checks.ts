@@ -3,6 +3,8 @@
  *
  * It scans the topics itself, because the client's log refuses a topic with wrong settings.
  */
+import { isCoordinationError } from '../base/errors.js'
+import { decodeFleetKey } from '../format/fleet/key.js'
 import type { MetadataTopic, Node } from '../kafka/requests/api-table.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { type Asked, byLeader, mayRead, type Survey } from '../kafka/requests/survey.js'
@@ -49,9 +51,16 @@ export async function fleetFindings(
   const clashes = new StampClashes(roles)
   const reports = new MessageReports()
   const take = (_: number, records: readonly SettledRecord[]): void => {
-    members.take(records)
-    clashes.take(records)
-    reports.take(records)
+    for (const { key: bytes, value, transactional } of records) {
+      if (!transactional) continue
+      try {
+        const key = decodeFleetKey(bytes ?? new Uint8Array(0))
+        // `clashes` decodes no value, so it goes first: it must also see a row whose value is unreadable.
+        for (const judge of [clashes, members, reports]) judge.take(key, value)
+      } catch (error) {
+        if (!isCoordinationError(error, 'FORMAT')) throw error
+      }
+    }
   }
   const scans = await scanTopic(services, asked.value, brokers, take, deadline)
   // A part of a log names members that have left since.

@@ -1,13 +1,11 @@
 /** Judges the rows of the members of fleets: their addresses, and their ways of owning. Pure: `log-checks.ts` reads the topic. */
 
 import { endpointOf } from '../format/fleet/address.js'
-import { decodeFleetKey } from '../format/fleet/key.js'
+import type { FleetKey, UnknownFleetKey } from '../format/fleet/key.js'
 import { decodeMemberRow, type MemberRow } from '../format/fleet/member.js'
 import { partitionSet } from '../format/fleet/names.js'
 import { isTombstone } from '../format/tombstone.js'
-import type { SettledRecord } from '../topics/read/markers.js'
 import type { Judgement } from './finding.js'
-import { takeReadableRows } from './readable-rows.js'
 
 /** Host names as `URL` normalises them. */
 const loopback = /^(127(\.\d+){3}|\[::1\]|\[::ffff:7f[\da-f]{2}:[\da-f]+\]|(.+\.)?localhost\.?)$/
@@ -19,17 +17,14 @@ export class MemberRows {
   readonly #fleets = new Map<string, Map<string, MemberRow>>()
 
   /** All rows of a member are written under one transactional id, so they settle in the order of their offsets. */
-  take(records: readonly SettledRecord[]): void {
-    takeReadableRows(records, ({ key: bytes, value }) => {
-      const key = decodeFleetKey(bytes ?? new Uint8Array(0))
-      if (key.kind !== 'member') return
-      const members = this.#fleets.get(key.fleet) ?? new Map<string, MemberRow>()
-      this.#fleets.set(key.fleet, members)
-      members.delete(key.member)
-      if (isTombstone(value)) return
-      const row = decodeMemberRow(value)
-      if (!row.isGone) members.set(key.member, row)
-    })
+  take(key: FleetKey | UnknownFleetKey, value: Uint8Array | null): void {
+    if (key.kind !== 'member') return
+    const members = this.#fleets.get(key.fleet) ?? new Map<string, MemberRow>()
+    this.#fleets.set(key.fleet, members)
+    members.delete(key.member)
+    if (isTombstone(value)) return
+    const row = decodeMemberRow(value)
+    if (!row.isGone) members.set(key.member, row)
   }
 
   findings(topic: string): readonly Judgement[] {

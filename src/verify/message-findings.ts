@@ -1,12 +1,10 @@
 /** Judges what the members of fleets have published about their messages. Pure: `log-checks.ts` reads the topic. */
 import { staleReplicaRunbook } from '../base/retention.js'
-import { decodeFleetKey } from '../format/fleet/key.js'
+import type { FleetKey, UnknownFleetKey } from '../format/fleet/key.js'
 import { decodeLoadRow } from '../format/fleet/load.js'
 import { type MessageReport, stoppedText, stuckText } from '../format/fleet/message-report.js'
 import { isTombstone } from '../format/tombstone.js'
-import type { SettledRecord } from '../topics/read/markers.js'
 import type { Judgement } from './finding.js'
-import { takeReadableRows } from './readable-rows.js'
 
 interface Reported {
   readonly fleet: string
@@ -18,16 +16,13 @@ interface Reported {
 export class MessageReports {
   readonly #reports = new Map<string, Reported>()
 
-  take(records: readonly SettledRecord[]): void {
-    takeReadableRows(records, ({ key: bytes, value }) => {
-      const key = decodeFleetKey(bytes ?? new Uint8Array(0))
-      if (key.kind !== 'load') return
-      const { fleet, member } = key
-      this.#reports.delete(`${fleet}/${member}`)
-      const report = isTombstone(value) ? undefined : decodeLoadRow(value).messages
-      if (report !== undefined && report.stuck + report.stopped > 0)
-        this.#reports.set(`${fleet}/${member}`, { fleet, member, report })
-    })
+  take(key: FleetKey | UnknownFleetKey, value: Uint8Array | null): void {
+    if (key.kind !== 'load') return
+    const { fleet, member } = key
+    this.#reports.delete(`${fleet}/${member}`)
+    const report = isTombstone(value) ? undefined : decodeLoadRow(value).messages
+    if (report !== undefined && report.stuck + report.stopped > 0)
+      this.#reports.set(`${fleet}/${member}`, { fleet, member, report })
   }
 
   findings(): readonly Judgement[] {

@@ -103,10 +103,10 @@ export async function prove(
   const deadline = { ...within(options.timeoutMs), unknownTopicMs: options.timeoutMs, signal }
   const topic = new ScratchTopic(cluster, scratch.topic, options.scratchTopic !== undefined)
   const role = new ScratchRole(cluster, scratch.role, scratch.topic, deadline)
-  const staging = new Staging(runtime, role, topic, deadline)
   const leftovers: ScratchLeftover[] = []
+  let proofs: readonly Proof[]
   try {
-    await staging.run()
+    proofs = await stageProofs(runtime, role, topic, deadline)
   } finally {
     // The transaction goes first: its marker needs the topic.
     await role.abortTransaction(within(cleanUpMs)).catch((error: unknown) => {
@@ -118,98 +118,83 @@ export async function prove(
       leftovers.push({ leftover: 'topic', name: topic.name, ...obstacleOf(error), remedy })
     })
   }
-  return { scratch, proofs: staging.proofs(), leftovers }
+  return { scratch, proofs, leftovers }
 }
 
-class Staging {
-  readonly #runtime: Runtime
-  readonly #role: ScratchRole
-  readonly #topic: ScratchTopic
-  readonly #deadline: Deadline
-  readonly #verdicts = new Map<ProofCode, Verdict>()
+async function stageProofs(
+  runtime: Runtime,
+  role: ScratchRole,
+  topic: ScratchTopic,
+  deadline: Deadline,
+): Promise<readonly Proof[]> {
+  const verdicts = new Map<ProofCode, Verdict>()
+  const all = Object.keys(claims) as ProofCode[]
+  await attempt(all, async () => {
+    const { pair } = await role.must(role.mint())
+    const needTopic = all.filter((code) => code !== 'conditional-mint')
+    await attempt(needTopic, () => stageTakeover(pair))
+    await judge('conditional-mint', () => conditionalMint())
+  })
+  return all.map((code) => ({
+    code,
+    claim: claims[code],
+    ...(verdicts.get(code) ?? { verdict: 'untried', found: 'the test ended before this step' }),
+  }))
 
-  constructor(runtime: Runtime, role: ScratchRole, topic: ScratchTopic, deadline: Deadline) {
-    this.#runtime = runtime
-    this.#role = role
-    this.#topic = topic
-    this.#deadline = deadline
-  }
-
-  async run(): Promise<void> {
-    const role = this.#role
-    const all = Object.keys(claims) as ProofCode[]
-    await this.#attempt(all, async () => {
-      const { pair } = await role.must(role.mint())
-      const needTopic = all.filter((code) => code !== 'conditional-mint')
-      await this.#attempt(needTopic, () => this.#stageTakeover(pair))
-      await this.#judge('conditional-mint', () => this.#conditionalMint())
-    })
-  }
-
-  proofs(): readonly Proof[] {
-    return (Object.keys(claims) as ProofCode[]).map((code) => ({
-      code,
-      claim: claims[code],
-      ...(this.#verdicts.get(code) ?? { verdict: 'untried', found: 'the test ended before this step' }),
-    }))
-  }
-
-  async #stageTakeover(old: ProducerPair): Promise<void> {
-    const role = this.#role
-    await this.#topic.open(this.#deadline)
+  async function stageTakeover(old: ProducerPair): Promise<void> {
+    await topic.open(deadline)
     // A broker that refuses or hides everything must not pass.
     await role.must(role.addPartition(old))
     const { offset: first } = await role.must(role.produce(old, 0, 'committed'))
     await role.must(role.commit(old))
-    await this.#judge('append-time', () => this.#appendTime(first))
-    await this.#judge('aborted-unseen', () => this.#outwaitEarlierRun(first))
+    await judge('append-time', () => appendTime(first))
+    await judge('aborted-unseen', () => outwaitEarlierRun(first))
 
     await role.must(role.addPartition(old))
     const { offset: open } = await role.must(role.produce(old, 1, 'open'))
-    await this.#judge('aborted-unseen', async () => leak(await this.#readPast(first, first), 'while it was open'))
+    await judge('aborted-unseen', async () => leak(await readPast(first, first), 'while it was open'))
 
     const { pair: successor } = await role.must(role.mint())
     // Until the successor writes, only the abort marker can have told the partition of the new epoch.
-    await this.#judge('fenced-produce', async () => {
-      const verdict = await this.#staleProduce(old)
+    await judge('fenced-produce', async () => {
+      const verdict = await staleProduce(old)
       return verdict.verdict === 'passed' ? undefined : verdict
     })
-    await this.#judge('aborted-unseen', async () => {
-      const view = await this.#readPast(first, open, true)
+    await judge('aborted-unseen', async () => {
+      const view = await readPast(first, open, true)
       if (view.lastStableOffset > open) return leak(view, 'after the takeover')
       return failed(`it still held back readers ${markerPatienceMs / 1_000} s after the takeover`)
     })
 
     // Without an open transaction, a broker that ignores epochs would refuse these requests too.
     await role.must(role.addPartition(successor))
-    await this.#judge('fenced-produce', () => this.#staleProduce(old))
-    await this.#judge('fenced-add-partitions', async () => this.#fenced(await role.addPartition(old)))
+    await judge('fenced-produce', () => staleProduce(old))
+    await judge('fenced-add-partitions', async () => fenced(await role.addPartition(old)))
     const { offset: last } = await role.must(role.produce(successor, 0, 'successor'))
-    await this.#judge('fenced-commit', async () => this.#fenced(await role.commit(old)))
+    await judge('fenced-commit', async () => fenced(await role.commit(old)))
     await role.must(role.commit(successor))
-    await this.#judge('aborted-unseen', async () => {
-      const view = await this.#readPast(first, last)
+    await judge('aborted-unseen', async () => {
+      const view = await readPast(first, last)
       if (!view.seen.has('committed') || !view.seen.has('successor')) return failed('a committed record was not read')
       return leak(view, "after the successor's commit") ?? passed('only the committed records were read')
     })
   }
 
-  async #staleProduce(old: ProducerPair): Promise<Verdict> {
-    const reply = await this.#role.produce(old, 2, 'stale')
+  async function staleProduce(old: ProducerPair): Promise<Verdict> {
+    const reply = await role.produce(old, 2, 'stale')
     // A broker that ignores the epoch may still begin the sequence anew at the abort marker.
-    return this.#fenced(isOutOfSequence(reply.errorCode) ? await this.#role.produce(old, 0, 'stale') : reply)
+    return fenced(isOutOfSequence(reply.errorCode) ? await role.produce(old, 0, 'stale') : reply)
   }
 
-  #fenced(reply: Reply): Verdict {
+  function fenced(reply: Reply): Verdict {
     const disposition = dispositionOf(reply.api, reply.errorCode)
     if (disposition === 'ok') return failed(`${reply.api} was accepted under the old epoch`)
-    if (disposition !== 'fenced' && disposition !== 'check-fence') throw this.#role.refusal(reply)
+    if (disposition !== 'fenced' && disposition !== 'check-fence') throw role.refusal(reply)
     return passed(`${reply.api} answered ${kafkaErrorName(reply.errorCode)}`)
   }
 
   /** No transaction is open here: over an open one the broker does not compare the pair (I3). */
-  async #conditionalMint(): Promise<Verdict> {
-    const role = this.#role
+  async function conditionalMint(): Promise<Verdict> {
     const mint = async (expected: ProducerPair): Promise<ProducerPair | undefined> => {
       const reply = await role.mint(expected)
       if (dispositionOf(reply.api, reply.errorCode) === 'fenced') return undefined
@@ -228,60 +213,60 @@ class Staging {
     return passed('the current epoch was raised once, and an old one was refused')
   }
 
-  async #appendTime(offset: bigint): Promise<Verdict> {
-    const { logAppendTime, maxTimestamp } = await this.#role.batchAt(offset)
-    if (logAppendTime && maxTimestamp > 0n && maxTimestamp !== this.#role.sentTime) {
+  async function appendTime(offset: bigint): Promise<Verdict> {
+    const { logAppendTime, maxTimestamp } = await role.batchAt(offset)
+    if (logAppendTime && maxTimestamp > 0n && maxTimestamp !== role.sentTime) {
       return passed("a record has the broker's time in place of the producer's")
     }
     const setting = 'message.timestamp.type=LogAppendTime'
-    if (logAppendTime || (await this.#topic.wantsAppendTime(this.#deadline))) {
+    if (logAppendTime || (await topic.wantsAppendTime(deadline))) {
       return failed(`a record has no broker timestamp, despite ${setting}`)
     }
-    throw new OperatingFailure(`topic '${this.#topic.name}' is not known to have ${setting}`)
+    throw new OperatingFailure(`topic '${topic.name}' is not known to have ${setting}`)
   }
 
   /** A killed run may have left a transaction open on a lent topic. The later proofs keep some of the time. */
-  async #outwaitEarlierRun(first: bigint): Promise<undefined> {
-    const abortedAt = this.#runtime.monotonicNow() + scratchTransactionTimeoutMs + abortIntervalMs
-    const patience = { expiresAt: Math.min(abortedAt, this.#deadline.expiresAt - markerPatienceMs) }
-    while (!isPast(this.#runtime, patience) && (await this.#role.readCommitted(first)).lastStableOffset < first) {
-      await pause(this.#runtime, rereadMs, this.#deadline)
+  async function outwaitEarlierRun(first: bigint): Promise<undefined> {
+    const abortedAt = runtime.monotonicNow() + scratchTransactionTimeoutMs + abortIntervalMs
+    const patience = { expiresAt: Math.min(abortedAt, deadline.expiresAt - markerPatienceMs) }
+    while (!isPast(runtime, patience) && (await role.readCommitted(first)).lastStableOffset < first) {
+      await pause(runtime, rereadMs, deadline)
     }
   }
 
   /** Reads until `offset` is stable. If `mayStay`, also returns a view that is held back at exactly that offset. */
-  async #readPast(from: bigint, offset: bigint, mayStay = false): Promise<CommittedView> {
-    const patience = { expiresAt: this.#runtime.monotonicNow() + markerPatienceMs }
+  async function readPast(from: bigint, offset: bigint, mayStay = false): Promise<CommittedView> {
+    const patience = { expiresAt: runtime.monotonicNow() + markerPatienceMs }
     for (;;) {
-      const isLast = isPast(this.#runtime, patience)
-      const view = await this.#role.readCommitted(from)
+      const isLast = isPast(runtime, patience)
+      const view = await role.readCommitted(from)
       if (view.lastStableOffset > offset || (isLast && mayStay && view.lastStableOffset === offset)) return view
       if (isLast)
         throw new OperatingFailure(`an open transaction holds back readers at offset ${view.lastStableOffset}`)
-      await pause(this.#runtime, rereadMs, this.#deadline)
+      await pause(runtime, rereadMs, deadline)
     }
   }
 
   /** Takes the next step of a proof that has no verdict yet. A step without a verdict leaves it to a later one. */
-  async #judge(code: ProofCode, step: () => Promise<Verdict | undefined>): Promise<void> {
-    if (this.#verdicts.has(code)) return
-    await this.#attempt([code], async () => {
+  async function judge(code: ProofCode, step: () => Promise<Verdict | undefined>): Promise<void> {
+    if (verdicts.has(code)) return
+    await attempt([code], async () => {
       const verdict = await step()
-      if (verdict !== undefined) this.#verdicts.set(code, verdict)
+      if (verdict !== undefined) verdicts.set(code, verdict)
     })
   }
 
-  async #attempt(codes: readonly ProofCode[], step: () => Promise<void>): Promise<void> {
+  async function attempt(codes: readonly ProofCode[], step: () => Promise<void>): Promise<void> {
     try {
       await step()
     } catch (error) {
-      const { signal } = this.#deadline
+      const { signal } = deadline
       if (!isOperatingFailure(error) && !(signal?.aborted && error === signal.reason)) throw error
       if (isCoordinationError(error, 'CONFIG') && error.option !== 'transactionTimeoutMs') throw error
       const isLogInRefused = isCoordinationError(error, 'UNAUTHORIZED') && error.kafkaCode === undefined
-      if (isLogInRefused && !this.#role.wasAnswered) throw error
+      if (isLogInRefused && !role.wasAnswered) throw error
       for (const code of codes) {
-        if (!this.#verdicts.has(code)) this.#verdicts.set(code, { verdict: 'untried', ...obstacleOf(error) })
+        if (!verdicts.has(code)) verdicts.set(code, { verdict: 'untried', ...obstacleOf(error) })
       }
     }
   }

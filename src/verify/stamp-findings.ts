@@ -1,12 +1,10 @@
 /** Finds roles whose records have the same stamp as those of an entity. Pure: `log-checks.ts` reads the topics. */
 
-import { decodeFleetKey } from '../format/fleet/key.js'
+import type { FleetKey, UnknownFleetKey } from '../format/fleet/key.js'
 import { entityRole, memberRole } from '../format/fleet/names.js'
 import type { Role } from '../format/names.js'
 import { isTombstone } from '../format/tombstone.js'
-import type { SettledRecord } from '../topics/read/markers.js'
 import type { Judgement } from './finding.js'
-import { takeReadableRows } from './readable-rows.js'
 
 export class StampClashes {
   readonly #roles: ReadonlySet<string>
@@ -19,16 +17,13 @@ export class StampClashes {
     this.#roles = roles
   }
 
-  /** Takes the next records of the fleet topic. */
-  take(records: readonly SettledRecord[]): void {
-    takeReadableRows(records, ({ key: bytes, value }) => {
-      const key = decodeFleetKey(bytes ?? new Uint8Array(0))
-      if (key.kind === 'member') this.#memberRoles.add(memberRole(key.fleet, key.member))
-      if (key.kind !== 'entity') return
-      const role = entityRole(key.fleet, key.entity)
-      if (isTombstone(value)) this.#entities.delete(role)
-      else if (this.#roles.has(role)) this.#entities.set(role, `the entity '${key.entity}' of the fleet '${key.fleet}'`)
-    })
+  /** Takes the next row of the fleet topic. */
+  take(key: FleetKey | UnknownFleetKey, value: Uint8Array | null): void {
+    if (key.kind === 'member') this.#memberRoles.add(memberRole(key.fleet, key.member))
+    if (key.kind !== 'entity') return
+    const role = entityRole(key.fleet, key.entity)
+    if (isTombstone(value)) this.#entities.delete(role)
+    else if (this.#roles.has(role)) this.#entities.set(role, `the entity '${key.entity}' of the fleet '${key.fleet}'`)
   }
 
   findings(): readonly Judgement[] {

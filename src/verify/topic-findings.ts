@@ -35,7 +35,7 @@ const largestBatchBytes = 950_000
 const wantedReplication = 'replication 3'
 
 export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Judgement[] {
-  const { name, topic, settings } = check
+  const { name, topic } = check
   if (topic.kind === 'absent') return [missing(name, wanted)]
   if (topic.kind === 'forbidden') return [forbiddenTopic(name, topic.reason)]
   if (topic.kind !== 'answered') return [notChecked('the coordination topic', topic, { topic: name })]
@@ -52,10 +52,7 @@ export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Jud
     })
   }
   findings.push(...judgeReplication(check, topic.value, 'topic-replication'))
-  if (settings.kind !== 'answered') {
-    return [...findings, notChecked("the coordination topic's settings", settings, { topic: name })]
-  }
-  return [...findings, ...judgeTopicSettings(name, settings.value, topicRules)]
+  return [...findings, ...judgeSettings(check, topicRules, "the coordination topic's settings")]
 }
 
 const optionalTopics = {
@@ -66,7 +63,7 @@ const optionalTopics = {
 /** The fleet topic or the notes topic. A cluster without them has none, and no finding about it. */
 export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): readonly Judgement[] {
   const { count, users, flag } = optionalTopics[of]
-  const { name, topic, settings } = check
+  const { name, topic } = check
   if (topic.kind !== 'answered') return []
   const { partitions } = topic.value
   const findings: Judgement[] = []
@@ -81,18 +78,13 @@ export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): r
     })
   }
   findings.push(...judgeReplication(check, topic.value, 'topic-replication'))
-  if (settings.kind !== 'answered') {
-    return [
-      ...findings,
-      notChecked(`the settings of the ${of === 'fleets' ? 'fleet' : of} topic`, settings, { topic: name }),
-    ]
-  }
-  return [...findings, ...judgeTopicSettings(name, settings.value, optionalTopicRules)]
+  const what = `the settings of the ${of === 'fleets' ? 'fleet' : of} topic`
+  return [...findings, ...judgeSettings(check, optionalTopicRules, what)]
 }
 
 /** A state topic. Unlike the other topics, members refuse it if they cannot read its settings. */
 export function judgeStateTopic(check: TopicCheck): readonly Judgement[] {
-  const { name, topic, settings, brokerCount } = check
+  const { name, topic, brokerCount } = check
   if (topic.kind === 'absent') return []
   if (topic.kind !== 'answered') return [notChecked('a state topic', topic, { topic: name })]
   // A smaller cluster has this warning for the coordination topic already.
@@ -102,13 +94,13 @@ export function judgeStateTopic(check: TopicCheck): readonly Judgement[] {
       "raise it: Kafka 4.3 and 4.4 lose a transaction's marker in an offline partition, and with it a part of what an entity has committed"
     return brokerCount < 3 ? [] : [{ ...finding, remedy }]
   })
-  return [...replication, ...judgeStateSettings(name, settings)]
+  return [...replication, ...judgeStateSettings(check)]
 }
 
-function judgeStateSettings(topic: string, settings: Asked<Configs>): readonly Judgement[] {
-  if (settings.kind === 'answered') return judgeTopicSettings(topic, settings.value, stateTopicRules)
-  if (settings.kind === 'unanswered' || settings.kind === 'absent') {
-    return [notChecked('the settings of a state topic', settings, { topic })]
+function judgeStateSettings(check: TopicCheck): readonly Judgement[] {
+  const { name: topic, settings } = check
+  if (settings.kind === 'answered' || settings.kind === 'unanswered' || settings.kind === 'absent') {
+    return judgeSettings(check, stateTopicRules, 'the settings of a state topic')
   }
   const found = `the settings cannot be read: ${settings.reason}`
   if (settings.kind === 'forbidden') {
@@ -215,20 +207,20 @@ const stateTopicRules: readonly SettingRule[] = optionalTopicRules.map((rule) =>
     : rule,
 )
 
-function judgeTopicSettings(topic: string, settings: Configs, rules: readonly SettingRule[]): readonly Judgement[] {
-  return rules.flatMap(({ setting, isFine, severity, wanted, because }): readonly Judgement[] => {
-    const value = settings.get(setting)
+function judgeSettings(check: TopicCheck, rules: readonly SettingRule[], what: string): readonly Judgement[] {
+  const { name: topic, settings } = check
+  if (settings.kind !== 'answered') return [notChecked(what, settings, { topic })]
+  return rules.flatMap(({ setting, isFine, severity, wanted, because }): Judgement | [] => {
+    const value = settings.value.get(setting)
     if (value === undefined || value === null || isFine(value)) return []
-    return [
-      {
-        code: 'topic-setting',
-        severity,
-        found: `${setting} = ${value}`,
-        wanted: `${setting} = ${wanted}`,
-        remedy: `change the setting${severity === 'info' ? ', where the cluster allows it' : ''}: ${because}`,
-        topic,
-      },
-    ]
+    return {
+      code: 'topic-setting',
+      severity,
+      found: `${setting} = ${value}`,
+      wanted: `${setting} = ${wanted}`,
+      remedy: `change the setting${severity === 'info' ? ', where the cluster allows it' : ''}: ${because}`,
+      topic,
+    }
   })
 }
 
@@ -328,21 +320,19 @@ function judgeAvailability(
   minimum: number | undefined,
   remedyOf: (partition: Partition) => string,
 ): readonly Judgement[] {
-  return partitions.flatMap((one): readonly Judgement[] => {
+  return partitions.flatMap((one): Judgement | [] => {
     const { partition, leaderId, replicas, inSyncReplicas } = one
     const inSync = `${inSyncReplicas.length} of ${replicas.length} replicas in sync`
     const cannotWrite = leaderId < 0 || (minimum !== undefined && inSyncReplicas.length < minimum)
     if (!cannotWrite && inSyncReplicas.length >= replicas.length) return []
-    return [
-      {
-        code: 'partition-unavailable',
-        severity: cannotWrite ? 'error' : 'warning',
-        found: leaderId < 0 ? `no leader, ${inSync}` : inSync,
-        wanted: 'a leader and every replica in sync',
-        remedy: remedyOf(one),
-        topic,
-        partition,
-      },
-    ]
+    return {
+      code: 'partition-unavailable',
+      severity: cannotWrite ? 'error' : 'warning',
+      found: leaderId < 0 ? `no leader, ${inSync}` : inSync,
+      wanted: 'a leader and every replica in sync',
+      remedy: remedyOf(one),
+      topic,
+      partition,
+    }
   })
 }
