@@ -23,11 +23,11 @@ export function compileAvro(
   references: readonly unknown[] = [],
   given: AvroOptions = {},
 ): CompiledAvro {
-  const hook = new TypeHook(avsc, given)
+  const names = new AvroNames()
   // avsc adds each named type to `registry`, and would refuse the next version of the same name.
-  const options: AvroOptions = { ...given, registry: { ...given.registry }, typeHook: (...all) => hook.typeOf(...all) }
+  const options: AvroOptions = { ...given, registry: { ...given.registry }, typeHook: typeHookOf(avsc, given, names) }
   for (const reference of references) avsc.forSchema(reference, options)
-  return { type: avsc.forSchema(schema, options), names: hook.names }
+  return { type: avsc.forSchema(schema, options), names }
 }
 
 /** Stands for the type of a field with a default. avsc asks for the type first, and reads `field.default` after it. */
@@ -37,57 +37,47 @@ interface DefaultedType {
   readonly json: unknown
 }
 
-class TypeHook {
-  readonly names = new AvroNames()
-  readonly #avsc: Avsc
-  readonly #given: AvroOptions
-  readonly #long: AvroType
-  readonly #longBesideNumbers: AvroType
-  readonly #besideNumbers = new WeakSet<object>()
-  readonly #defaulted = new Set<unknown>()
-  readonly #prepared = new WeakSet<object>()
-  readonly #logical = new WeakSet<object>()
-
-  constructor(avsc: Avsc, given: AvroOptions) {
-    this.#avsc = avsc
-    this.#given = given
-    const plain = avsc.forSchema('long')
-    const large = given.registry?.long?.typeName === 'abstract:long' ? given.registry.long : undefined
-    // An unwrapped union gives a bigint only to an abstract type. But only a plain long makes avsc wrap [int, long].
-    this.#long = numberLong(plain, large, large?.typeName ?? 'long')
-    this.#longBesideNumbers = numberLong(plain, large, 'long')
-  }
+function typeHookOf(avsc: Avsc, given: AvroOptions, names: AvroNames): NonNullable<AvroOptions['typeHook']> {
+  const plain = avsc.forSchema('long')
+  const large = given.registry?.long?.typeName === 'abstract:long' ? given.registry.long : undefined
+  // An unwrapped union gives a bigint only to an abstract type. But only a plain long makes avsc wrap [int, long].
+  const long = numberLong(plain, large, large?.typeName ?? 'long')
+  const longBesideNumbers = numberLong(plain, large, 'long')
+  const besideNumbers = new WeakSet<object>()
+  const defaulted = new Set<unknown>()
+  const prepared = new WeakSet<object>()
+  const logical = new WeakSet<object>()
 
   /** Undefined leaves the schema to avsc. */
-  typeOf(schema: unknown, options: AvroOptions): AvroType | undefined {
-    if (this.#defaulted.has(schema)) return this.#withDefault(schema as DefaultedType, options)
-    if (isObject(schema) && this.#prepared.has(schema)) return undefined
-    const ofUser = this.#given.typeHook?.(schema, options)
+  function typeOf(schema: unknown, options: AvroOptions): AvroType | undefined {
+    if (defaulted.has(schema)) return withDefault(schema as DefaultedType, options)
+    if (isObject(schema) && prepared.has(schema)) return undefined
+    const ofUser = given.typeHook?.(schema, options)
     if (ofUser) return ofUser
-    if (typeof schema === 'string') return this.#named(schema, options)
-    if (Array.isArray(schema)) this.#noteNumbers(schema, options)
+    if (typeof schema === 'string') return namedType(schema, options)
+    if (Array.isArray(schema)) noteNumbers(schema, options)
     if (!isObject(schema)) return undefined
     // A logical type asks again with the same schema, for its underlying type.
-    if (isLogical(schema, options) && !this.#logical.has(schema)) return void this.#logical.add(schema)
-    if (schema.type === 'long') return this.#besideNumbers.has(schema) ? this.#longBesideNumbers : this.#long
-    if (schema.type === 'map') return this.#map(schema, options)
-    if (namedKinds.has(schema.type)) return this.#avsc.forSchema(this.#prepare(schema), options)
+    if (isLogical(schema, options) && !logical.has(schema)) return void logical.add(schema)
+    if (schema.type === 'long') return besideNumbers.has(schema) ? longBesideNumbers : long
+    if (schema.type === 'map') return mapType(schema, options)
+    if (namedKinds.has(schema.type)) return avsc.forSchema(prepare(schema), options)
     // Java also takes `{ "type": "Name" }` for a type that has been defined.
     const isName = typeof schema.type === 'string' && !unnamedKinds.has(schema.type)
-    return isName ? this.#avsc.forSchema(schema.type, options) : undefined
+    return isName ? avsc.forSchema(schema.type, options) : undefined
   }
 
-  #map(schema: AvroDefinition, options: AvroOptions): AvroType {
+  function mapType(schema: AvroDefinition, options: AvroOptions): AvroType {
     const copy = { ...schema }
-    this.#prepared.add(copy)
-    const map = this.#avsc.forSchema(copy, options)
+    prepared.add(copy)
+    const map = avsc.forSchema(copy, options)
     const { valuesType } = map
     return valuesType ? variantOf(map, { _read: (tap) => readMap(tap, () => valuesType._read(tap)) }) : map
   }
 
-  #named(name: string, options: AvroOptions): AvroType | undefined {
-    const escaped = this.names.escapeDotted(name)
-    if (escaped !== name) return this.#avsc.forSchema(escaped, options)
+  function namedType(name: string, options: AvroOptions): AvroType | undefined {
+    const escaped = names.escapeDotted(name)
+    if (escaped !== name) return avsc.forSchema(escaped, options)
     // Java also looks for a short name among the types without a namespace.
     const { registry = {}, namespace } = options
     return Object.hasOwn(registry, name) && !name.includes('.')
@@ -95,41 +85,43 @@ class TypeHook {
       : undefined
   }
 
-  #noteNumbers(branches: readonly unknown[], options: AvroOptions): void {
+  function noteNumbers(branches: readonly unknown[], options: AvroOptions): void {
     const kinds = branches.map((branch) => (isObject(branch) && !isLogical(branch, options) ? branch.type : branch))
     if (!kinds.some((kind) => kind === 'int' || kind === 'float' || kind === 'double')) return
-    for (const branch of branches) if (isObject(branch)) this.#besideNumbers.add(branch)
+    for (const branch of branches) if (isObject(branch)) besideNumbers.add(branch)
   }
 
-  #prepare(schema: AvroDefinition): AvroDefinition {
+  function prepare(schema: AvroDefinition): AvroDefinition {
     const copy = {
       ...schema,
-      ...spelled(schema, ['name', 'namespace', 'aliases'], this.names.escapeDotted),
-      ...spelled(schema, ['symbols', 'default'], this.names.escape),
-      ...(Array.isArray(schema.fields) && { fields: schema.fields.map((field) => this.#prepareField(field)) }),
+      ...spelled(schema, ['name', 'namespace', 'aliases'], names.escapeDotted),
+      ...spelled(schema, ['symbols', 'default'], names.escape),
+      ...(Array.isArray(schema.fields) && { fields: schema.fields.map((field) => prepareField(field)) }),
     }
-    this.#prepared.add(copy)
+    prepared.add(copy)
     return copy
   }
 
-  #prepareField(given: AvroDefinition): AvroDefinition {
+  function prepareField(definition: AvroDefinition): AvroDefinition {
     const field = {
-      ...given,
-      ...spelled(given, ['name', 'aliases'], this.names.escape),
-      ...spelled(given, ['order'], (order) => order.toLowerCase()),
+      ...definition,
+      ...spelled(definition, ['name', 'aliases'], names.escape),
+      ...spelled(definition, ['order'], (order) => order.toLowerCase()),
     }
-    if (given.default === undefined) return field
-    field.type = { field, schema: given.type, json: given.default } satisfies DefaultedType
-    this.#defaulted.add(field.type)
+    if (definition.default === undefined) return field
+    field.type = { field, schema: definition.type, json: definition.default } satisfies DefaultedType
+    defaulted.add(field.type)
     return field
   }
 
-  #withDefault({ field, schema, json }: DefaultedType, options: AvroOptions): AvroType {
-    const type = this.#avsc.forSchema(schema, options)
+  function withDefault({ field, schema, json }: DefaultedType, options: AvroOptions): AvroType {
+    const type = avsc.forSchema(schema, options)
     field.default = usableDefault(type, json)
     // With `wrap: 2` avsc asks to convert a default, and this one is converted already.
     return variantOf(type, { _copy: (value, how) => (how?.wrap === 2 ? value : type._copy(value, how)) })
   }
+
+  return typeOf
 }
 
 function isLogical({ logicalType }: AvroDefinition, { logicalTypes }: AvroOptions): boolean {

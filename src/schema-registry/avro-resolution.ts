@@ -4,6 +4,7 @@
  * avsc's own resolver refuses a pair of schemas if any value could fail. This one fails only at such a value. The
  * reader's avsc types still build each value, so it has the same shape as one that needs no resolution.
  */
+import { entryOf } from '../base/maps.js'
 import { AvroAliases } from './avro-aliases.js'
 import { readArray, readMap } from './avro-blocks.js'
 import { exactLong } from './avro-longs.js'
@@ -30,64 +31,59 @@ const promotions: Readonly<Record<string, readonly string[]>> = {
 
 /** The result believes the lengths in its input, so `checkLengths` comes first. */
 export function resolution(writer: AvroType, reader: AvroType): Read {
-  return new Planner(reader).plan(writer, reader).read
+  return plannerOf(new AvroAliases(reader))(writer, reader).read
 }
 
-class Planner {
-  readonly #aliases: AvroAliases
+function plannerOf(aliases: AvroAliases): (writer: AvroType, reader: AvroType) => ResolutionPlan {
   /** By the fields of writer and reader, which a variant of a type shares with the type. */
-  readonly #records = new Map<unknown, Map<unknown, ResolutionPlan>>()
+  const records = new Map<unknown, Map<unknown, ResolutionPlan>>()
 
-  constructor(reader: AvroType) {
-    this.#aliases = new AvroAliases(reader)
-  }
-
-  plan(writer: AvroType, reader: AvroType): ResolutionPlan {
+  function planOf(writer: AvroType, reader: AvroType): ResolutionPlan {
     const written = storedType(writer)
-    if (written.types) return this.#fromUnion(written, written.types, reader)
-    if (reader.underlyingType) return conversion(writer, reader) ?? this.#intoLogical(writer, reader)
-    if (reader.types) return this.#intoBranch(writer, reader, this.#branchFor(writer, reader.types))
+    if (written.types) return fromUnion(written, written.types, reader)
+    if (reader.underlyingType) return conversion(writer, reader) ?? intoLogical(writer, reader)
+    if (reader.types) return intoBranch(writer, reader, branchFor(writer, reader.types))
     if (avroKind(written) !== avroKind(reader)) return promotion(written, reader)
-    if (reader.fields) return this.#record(written, reader)
-    if (written.itemsType && reader.itemsType) return array(this.plan(written.itemsType, reader.itemsType))
-    if (written.valuesType && reader.valuesType) return map(this.plan(written.valuesType, reader.valuesType))
-    if (!this.#aliases.haveSameShortName(written, reader) || written.size !== reader.size) {
+    if (reader.fields) return record(written, reader)
+    if (written.itemsType && reader.itemsType) return array(planOf(written.itemsType, reader.itemsType))
+    if (written.valuesType && reader.valuesType) return map(planOf(written.valuesType, reader.valuesType))
+    if (!aliases.haveSameShortName(written, reader) || written.size !== reader.size) {
       return mismatch(written, reader)
     }
     return reader.symbols ? enumeration(written, reader) : { read: (tap) => reader._read(tap) }
   }
 
-  #fromUnion(writer: AvroType, branches: readonly AvroType[], reader: AvroType): ResolutionPlan {
-    const counterparts = this.#aliases.areAlike(writer, reader) ? reader.types : undefined
+  function fromUnion(writer: AvroType, branches: readonly AvroType[], reader: AvroType): ResolutionPlan {
+    const counterparts = aliases.areAlike(writer, reader) ? reader.types : undefined
     const plans = branches.map((branch, index) =>
-      counterparts ? this.#intoBranch(branch, reader, counterparts[index]) : this.plan(branch, reader),
+      counterparts ? intoBranch(branch, reader, counterparts[index]) : planOf(branch, reader),
     )
     return { read: (tap) => plans[tap.readLong()]?.read(tap) }
   }
 
-  #intoLogical(writer: AvroType, reader: AvroType): ResolutionPlan {
-    const stored = this.plan(writer, reader.underlyingType ?? reader)
+  function intoLogical(writer: AvroType, reader: AvroType): ResolutionPlan {
+    const stored = planOf(writer, reader.underlyingType ?? reader)
     return { ...stored, read: (tap) => reader._fromValue(stored.read(tap)) }
   }
 
-  #intoBranch(writer: AvroType, union: AvroType, branch: AvroType | undefined): ResolutionPlan {
+  function intoBranch(writer: AvroType, union: AvroType, branch: AvroType | undefined): ResolutionPlan {
     if (branch === undefined) return mismatch(writer, union)
-    const plan = this.plan(writer, branch)
+    const plan = planOf(writer, branch)
     return { read: isWrapped(union) ? (tap) => branch.wrap(plan.read(tap)) : (tap) => plan.read(tap) }
   }
 
   /** The same type wins, then a record whose fields fit, then a promotion, then a conversion of the user's. */
-  #branchFor(writer: AvroType, branches: readonly AvroType[]): AvroType | undefined {
+  function branchFor(writer: AvroType, branches: readonly AvroType[]): AvroType | undefined {
     const kind = avroKind(writer)
     const ofKind = branches.filter((branch) => avroKind(branch) === kind)
-    const same = ofKind.find((branch) => (storedType(branch).name ?? '') === this.#aliases.nameOf(writer))
+    const same = ofKind.find((branch) => (storedType(branch).name ?? '') === aliases.nameOf(writer))
     if (same) return same
     const fitting = (kind === 'record' ? ofKind : []).filter((branch) => {
-      const { fails, hasFailingField } = this.plan(writer, branch)
+      const { fails, hasFailingField } = planOf(writer, branch)
       return !fails && !hasFailingField
     })
     return (
-      fitting.filter((branch) => this.#aliases.haveSameShortName(writer, branch)).at(-1) ??
+      fitting.filter((branch) => aliases.haveSameShortName(writer, branch)).at(-1) ??
       fitting[0] ??
       branches.find((branch) => promotions[kind]?.includes(avroKind(branch))) ??
       branches.find((branch) => branch.underlyingType && conversion(writer, branch)?.fails === false)
@@ -95,12 +91,11 @@ class Planner {
   }
 
   /** Java does not compare the names of two records. */
-  #record(writer: AvroType, reader: AvroType): ResolutionPlan {
-    const byReader = this.#records.get(writer.fields) ?? new Map<unknown, ResolutionPlan>()
-    this.#records.set(writer.fields, byReader)
+  function record(writer: AvroType, reader: AvroType): ResolutionPlan {
+    const byReader = entryOf(records, writer.fields, () => new Map())
     const known = byReader.get(reader.fields)
     if (known) return known
-    const names = this.#aliases.fieldNamesOf(writer)
+    const names = aliases.fieldNamesOf(writer)
     const steps = (writer.fields ?? []).map(({ name, type }) => ({ name, type, targets: [] as ReaderField[] }))
     const sources = []
     for (const [index, field] of (reader.fields ?? []).entries()) {
@@ -116,12 +111,14 @@ class Planner {
     // Known before its fields are planned, because a field may be of this type.
     byReader.set(reader.fields, plan)
     for (const { step, index, field } of sources) {
-      const { read, fails } = this.plan(step.type, field.type)
+      const { read, fails } = planOf(step.type, field.type)
       step.targets.push({ index, name: field.name, read })
       if (fails) plan.hasFailingField = true
     }
     return plan
   }
+
+  return planOf
 }
 
 /** A field of the reader. */

@@ -7,6 +7,5 @@
 
 export type { CodecOptions, SchemaRegistryOptions } from './options.js'
 export type { ProtobufOptions, ProtobufType } from './protobuf-types.js'
-export type { RegistryCodec } from './registry.js'
-export { SchemaRegistry } from './registry.js'
+export { type RegistryCodec, SchemaRegistry } from './registry.js'
 export type { RecordSource } from './values.js'

@@ -22,7 +22,7 @@ import { checkNoNote, type SendOptions } from '../producer/call.js'
 import type { Sendable } from '../producer/codec.js'
 import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
-import { FakeStorage, fakeStateTopic } from './fake-storage.js'
+import { fakeStateTopic, fakeStorage } from './fake-storage.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import type { CommittedGroupOffsets } from './recorded-connection.js'
 
@@ -89,7 +89,7 @@ export function fakeEntity<State = undefined, Stored = never>(
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const { alert: warn } = diagnosticsTo(undefined)
   const context = settings && cellContext({ runtime: systemRuntime, settings, warn }, leadership.remainingMs())
-  const updates = context && new Cell(context, new FakeStorage(fleet, name, leadership))
+  const updates = context && new Cell(context, fakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }

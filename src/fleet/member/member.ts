@@ -25,7 +25,7 @@ import { outcomeOf } from '../../topics/read/outcome.js'
 import { Claims, Withdrawn } from '../../topics/table/claims.js'
 import { Ageing, defaultForgetAfterMs } from '../cleanup/ageing.js'
 import { Evictions } from '../cleanup/evictions.js'
-import { HangingTransactions } from '../cleanup/hanging-transactions.js'
+import { watchHangingTransactions } from '../cleanup/hanging-transactions.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type EntityOwner, sessionOf } from '../log/fleet-view.js'
 import { isBarLiftable, isBarred } from '../log/requests.js'
@@ -63,7 +63,7 @@ export class Member implements Membership {
   readonly #changes: EntityChanges
   readonly #evictions: Evictions
   readonly #ageing: Ageing
-  readonly #hanging: HangingTransactions
+  readonly #stopHangingWatch: () => void
   readonly #listeners = new Set<MembershipListener>()
   readonly #unlisten: () => void
   readonly #row: OwnRow
@@ -139,7 +139,7 @@ export class Member implements Membership {
       rows: this.#rows,
       commit: (rows) => this.commitRows(rows),
     })
-    this.#hanging = new HangingTransactions(client.services, log)
+    this.#stopHangingWatch = watchHangingTransactions(client.services, log)
     this.sharedAddress = new SharedAddress(client.services, this, facts.address)
     this.#evictions = new Evictions({
       services: client.services,
@@ -438,7 +438,7 @@ export class Member implements Membership {
   #end(reason: unknown): void {
     this.#isOver = true
     this.#unlisten()
-    this.#hanging.stop()
+    this.#stopHangingWatch()
     this.#ageing.stop()
     void this.#evictions.stop()
     if (isCoordinationError(reason)) this.#lastEnd = reason

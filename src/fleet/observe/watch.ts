@@ -4,6 +4,7 @@
  * grows.
  */
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { entryOf } from '../../base/maps.js'
 import { Notifier } from '../../base/notifier.js'
 import { sleep } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
@@ -124,9 +125,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     const names = new Map<EntityName, EntityName[]>()
     for (const entity of this.#named ?? []) {
       const row = rowNameOf(view, entity)
-      if (row === entity) continue
-      if (!names.has(row)) names.set(row, [])
-      names.get(row)?.push(entity)
+      if (row !== entity) entryOf(names, row, () => []).push(entity)
     }
     this.#partitioned = { count: view.partitions, names }
     return true

@@ -32,11 +32,13 @@ export interface MemoryClusterParts {
   readonly transactionVersion: number
 }
 
-type RequestHandler<A extends ServedName> = (
+export type RequestHandler<A extends ServedName> = (
   nodeId: number,
   request: ServedRequest<A>,
   version: number,
 ) => ServedResponse<A> | Promise<ServedResponse<A>>
+
+export type RequestHandlers = { readonly [A in ServedName]: RequestHandler<A> }
 
 /** Every operation on a topic, as a bit set: without an authorizer each client may do all of them. */
 const everyTopicOperation = 3_576
@@ -47,79 +49,62 @@ const brokerConfigs: ReadonlyMap<string, string> = new Map([
   ['transactional.id.expiration.ms', String(transactionalIdExpiryMs)],
 ])
 
-export class BrokerRequests {
-  readonly #parts: MemoryClusterParts
+/** Deletes a topic and the consumer offsets committed for it. Returns Kafka's error code. */
+export function deleteTopic(parts: Pick<MemoryClusterParts, 'topics' | 'groupOffsets'>, topic: string): number {
+  const errorCode = parts.topics.delete(topic)
+  if (errorCode === code.none) parts.groupOffsets.forgetTopic(topic)
+  return errorCode
+}
 
-  constructor(parts: MemoryClusterParts) {
-    this.#parts = parts
-  }
-
-  async answer<A extends ServedName>(
-    nodeId: number,
-    request: ServedRequest<A>,
-    version: number,
-  ): Promise<ServedResponse<A>> {
-    const handle = this.#handlers[request.api] as RequestHandler<A>
-    return await handle(nodeId, request, version)
-  }
-
-  /** Deletes a topic and the consumer offsets committed for it. Returns Kafka's error code. */
-  deleteTopic(topic: string): number {
-    const errorCode = this.#parts.topics.delete(topic)
-    if (errorCode === code.none) this.#parts.groupOffsets.forgetTopic(topic)
-    return errorCode
-  }
-
-  readonly #handlers: { readonly [A in ServedName]: RequestHandler<A> } = {
+export function requestHandlers(parts: MemoryClusterParts): RequestHandlers {
+  const { coordinators, groups, groupOffsets, transactionVersion } = parts
+  return {
     ApiVersions: () => ({
       errorCode: code.none,
       apis: Object.values(seamVersions).map(({ apiKey, version }) => ({ apiKey, minVersion: 0, maxVersion: version })),
-      features:
-        this.#parts.transactionVersion > 0
-          ? new Map([['transaction.version', this.#parts.transactionVersion]])
-          : new Map(),
+      features: transactionVersion > 0 ? new Map([['transaction.version', transactionVersion]]) : new Map(),
     }),
-    Metadata: (_, request) => this.#metadata(request),
-    FindCoordinator: (_, { keyType, key }) => ({ errorMessage: '', ...this.#coordinatorOf(keyType, key) }),
+    Metadata: (_, request) => metadata(parts, request),
+    FindCoordinator: (_, { keyType, key }) => ({ errorMessage: '', ...coordinatorOf(parts, keyType, key) }),
     FindCoordinators: (_, { keyType, keys }) => ({
-      coordinators: keys.map((key) => ({ key, ...this.#coordinatorOf(keyType, key) })),
+      coordinators: keys.map((key) => ({ key, ...coordinatorOf(parts, keyType, key) })),
     }),
-    InitProducerId: (nodeId, request, version) => this.#parts.coordinators.initProducerId(nodeId, request, version),
-    AddPartitionsToTxn: (nodeId, request, version) => this.#addPartitions(nodeId, request, version),
+    InitProducerId: (nodeId, request, version) => coordinators.initProducerId(nodeId, request, version),
+    AddPartitionsToTxn: (nodeId, request, version) => addPartitions(parts, nodeId, request, version),
     AddOffsetsToTxn: async (nodeId, request, version) => {
-      const { partition } = this.#parts.groups.partitionOf(request.groupId)
+      const { partition } = groups.partitionOf(request.groupId)
       const added = [{ topic: consumerOffsetsTopic, partition }]
-      return { errorCode: await this.#parts.coordinators.addPartitions(nodeId, request, added, version) }
+      return { errorCode: await coordinators.addPartitions(nodeId, request, added, version) }
     },
-    TxnOffsetCommit: (nodeId, request) => this.#parts.groups.commit(nodeId, request),
-    EndTxn: (nodeId, request, version) => this.#parts.coordinators.endTransaction(nodeId, request, version),
-    Produce: (nodeId, request, version) => produce(this.#parts, nodeId, request, version),
-    Fetch: (nodeId, request) => fetch(this.#parts, nodeId, request),
-    ListOffsets: (nodeId, request, version) => listOffsets(this.#parts, nodeId, request, version),
-    DescribeProducers: (nodeId, request) => describeProducers(this.#parts, nodeId, request),
+    TxnOffsetCommit: (nodeId, request) => groups.commit(nodeId, request),
+    EndTxn: (nodeId, request, version) => coordinators.endTransaction(nodeId, request, version),
+    Produce: (nodeId, request, version) => produce(parts, nodeId, request, version),
+    Fetch: (nodeId, request) => fetch(parts, nodeId, request),
+    ListOffsets: (nodeId, request, version) => listOffsets(parts, nodeId, request, version),
+    DescribeProducers: (nodeId, request) => describeProducers(parts, nodeId, request),
     DescribeTransactions: (nodeId, { transactionalIds }) => ({
-      transactions: transactionalIds.map((id) => this.#parts.coordinators.describe(nodeId, id)),
+      transactions: transactionalIds.map((id) => coordinators.describe(nodeId, id)),
     }),
-    ListTransactions: (nodeId, request) => this.#parts.coordinators.list(nodeId, request),
+    ListTransactions: (nodeId, request) => coordinators.list(nodeId, request),
     DescribeAcls: () => ({
       errorCode: code.securityDisabled,
       errorMessage: 'No Authorizer is configured.',
       bindings: [],
     }),
     CreateTopics: (_, request) => {
-      const answer = this.#parts.topics.create(request)
-      if (answer.errorCode === code.none) this.#parts.brokers.place(request.topic)
+      const answer = parts.topics.create(request)
+      if (answer.errorCode === code.none) parts.brokers.place(request.topic)
       return answer
     },
-    DeleteTopics: (_, { topic }) => ({ errorCode: this.deleteTopic(topic) }),
+    DeleteTopics: (_, { topic }) => ({ errorCode: deleteTopic(parts, topic) }),
     CreatePartitions: (_, { topic, count }) => {
-      const answer = this.#parts.topics.grow(topic, count)
-      if (answer.errorCode === code.none) this.#parts.brokers.place(topic)
+      const answer = parts.topics.grow(topic, count)
+      if (answer.errorCode === code.none) parts.brokers.place(topic)
       return answer
     },
-    DeleteRecords: (nodeId, request) => this.#deleteRecords(nodeId, request),
+    DeleteRecords: (nodeId, request) => deleteRecords(parts, nodeId, request),
     DescribeConfigs: (_, { topic }) => {
-      const configs = this.#parts.topics.find(topic)?.configs
+      const configs = parts.topics.find(topic)?.configs
       return configs === undefined
         ? { errorCode: absenceOf(topic), errorMessage: `There is no topic '${topic}'.`, configs: new Map() }
         : { errorCode: code.none, errorMessage: '', configs }
@@ -132,91 +117,95 @@ export class BrokerRequests {
             errorMessage: `Broker ${nodeId} was asked for the configuration of broker ${broker}.`,
             configs: new Map(),
           },
-    AlterConfigs: (_, { topic, configs, validateOnly }) => this.#parts.topics.alter(topic, configs, validateOnly),
-    JoinGroup: (nodeId, request, version) => this.#parts.groups.join(nodeId, request, version),
-    SyncGroup: (nodeId, request) => this.#parts.groups.sync(nodeId, request),
-    Heartbeat: (nodeId, request) => ({ errorCode: this.#parts.groups.heartbeat(nodeId, request) }),
-    LeaveGroup: (nodeId, request) => ({ errorCode: this.#parts.groups.leave(nodeId, request) }),
-    OffsetCommit: (nodeId, request) => this.#parts.groups.commit(nodeId, request),
-    DescribeGroups: (nodeId, request) => this.#parts.groups.describe(nodeId, request),
-    ConsumerGroupDescribe: (nodeId, request) => this.#parts.groups.describeNewerProtocol(nodeId, request),
-    StreamsGroupDescribe: (nodeId, request) => this.#parts.groups.describeNewerProtocol(nodeId, request),
-    ListGroups: (nodeId) => this.#parts.groups.list(nodeId),
-    DeleteGroups: (nodeId, { groupId }) => ({ errorCode: this.#parts.groups.delete(nodeId, groupId) }),
+    AlterConfigs: (_, { topic, configs, validateOnly }) => parts.topics.alter(topic, configs, validateOnly),
+    JoinGroup: (nodeId, request, version) => groups.join(nodeId, request, version),
+    SyncGroup: (nodeId, request) => groups.sync(nodeId, request),
+    Heartbeat: (nodeId, request) => ({ errorCode: groups.heartbeat(nodeId, request) }),
+    LeaveGroup: (nodeId, request) => ({ errorCode: groups.leave(nodeId, request) }),
+    OffsetCommit: (nodeId, request) => groups.commit(nodeId, request),
+    DescribeGroups: (nodeId, request) => groups.describe(nodeId, request),
+    ConsumerGroupDescribe: (nodeId, request) => groups.describeNewerProtocol(nodeId, request),
+    StreamsGroupDescribe: (nodeId, request) => groups.describeNewerProtocol(nodeId, request),
+    ListGroups: (nodeId) => groups.list(nodeId),
+    DeleteGroups: (nodeId, { groupId }) => ({ errorCode: groups.delete(nodeId, groupId) }),
     OffsetFetch: (_, { groupId }) => ({
       errorCode: code.none,
-      offsets: this.#parts.groupOffsets.of(groupId),
-      undecided: this.#parts.groupOffsets.pendingOf(groupId),
+      offsets: groupOffsets.of(groupId),
+      undecided: groupOffsets.pendingOf(groupId),
     }),
   }
+}
 
-  #metadata({
-    topics,
-    withAllTopics,
-    withAuthorizedOperations,
-  }: ServedRequest<'Metadata'>): ServedResponse<'Metadata'> {
-    const alive = this.#parts.brokers.alive
-    const names = topics === null || withAllTopics === true ? this.#parts.topics.all.map(({ name }) => name) : topics
-    const operations = withAuthorizedOperations === true ? { authorizedOperations: everyTopicOperation } : {}
-    return {
-      brokers: this.#parts.nodes.filter(({ id }) => alive.includes(id)),
-      clusterId: 'in-memory',
-      controllerId: alive[0] ?? -1,
-      topics: names.map((name) => {
-        const topic = this.#parts.topics.find(name)
-        return topic === undefined
-          ? { errorCode: absenceOf(name), topic: name, partitions: [] }
-          : { errorCode: code.none, topic: name, ...describedTopic(topic), ...operations }
-      }),
-    }
+function metadata(
+  parts: MemoryClusterParts,
+  { topics, withAllTopics, withAuthorizedOperations }: ServedRequest<'Metadata'>,
+): ServedResponse<'Metadata'> {
+  const alive = parts.brokers.alive
+  const names = topics === null || withAllTopics === true ? parts.topics.all.map(({ name }) => name) : topics
+  const operations = withAuthorizedOperations === true ? { authorizedOperations: everyTopicOperation } : {}
+  return {
+    brokers: parts.nodes.filter(({ id }) => alive.includes(id)),
+    clusterId: 'in-memory',
+    controllerId: alive[0] ?? -1,
+    topics: names.map((name) => {
+      const topic = parts.topics.find(name)
+      return topic === undefined
+        ? { errorCode: absenceOf(name), topic: name, partitions: [] }
+        : { errorCode: code.none, topic: name, ...describedTopic(topic), ...operations }
+    }),
   }
+}
 
-  #coordinatorOf(keyType: 'group' | 'transaction', key: string): { readonly errorCode: number; readonly node: Node } {
-    const partition =
-      keyType === 'group' ? this.#parts.groups.partitionOf(key) : this.#parts.coordinators.partitionOf(key)
-    const node = this.#parts.nodes.find(({ id }) => id === partition.leaderId)
-    return node === undefined
-      ? { errorCode: code.coordinatorNotAvailable, node: { id: noLeader, host: '', port: -1 } }
-      : { errorCode: code.none, node }
-  }
+function coordinatorOf(
+  parts: MemoryClusterParts,
+  keyType: 'group' | 'transaction',
+  key: string,
+): { readonly errorCode: number; readonly node: Node } {
+  const partition = keyType === 'group' ? parts.groups.partitionOf(key) : parts.coordinators.partitionOf(key)
+  const node = parts.nodes.find(({ id }) => id === partition.leaderId)
+  return node === undefined
+    ? { errorCode: code.coordinatorNotAvailable, node: { id: noLeader, host: '', port: -1 } }
+    : { errorCode: code.none, node }
+}
 
-  async #addPartitions(
-    nodeId: number,
-    request: ServedRequest<'AddPartitionsToTxn'>,
-    version: number,
-  ): Promise<ServedResponse<'AddPartitionsToTxn'>> {
-    if (request.transactionalId === '') return refusalOf(request, code.invalidRequest)
-    const absence = (topic: string, partition: number): number => {
-      if (isInternal(topic)) return code.topicAuthorizationFailed
-      return this.#parts.topics.partition(topic, partition) === undefined ? code.unknownTopicOrPartition : code.none
-    }
-    const wanted = request.topics.flatMap(({ topic, partitions }) =>
-      partitions.map((partition) => ({ topic, partition })),
-    )
-    const isWhole = wanted.every(({ topic, partition }) => absence(topic, partition) === code.none)
-    const errorCode = isWhole
-      ? await this.#parts.coordinators.addPartitions(nodeId, request, wanted, version)
-      : code.operationNotAttempted
-    return {
-      topics: ofEachPartition(request.topics, (partition, topic) => ({
-        partition,
-        errorCode: absence(topic, partition) || errorCode,
-      })),
-    }
+async function addPartitions(
+  parts: MemoryClusterParts,
+  nodeId: number,
+  request: ServedRequest<'AddPartitionsToTxn'>,
+  version: number,
+): Promise<ServedResponse<'AddPartitionsToTxn'>> {
+  if (request.transactionalId === '') return refusalOf(request, code.invalidRequest)
+  const absence = (topic: string, partition: number): number => {
+    if (isInternal(topic)) return code.topicAuthorizationFailed
+    return parts.topics.partition(topic, partition) === undefined ? code.unknownTopicOrPartition : code.none
   }
+  const wanted = request.topics.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  )
+  const isWhole = wanted.every(({ topic, partition }) => absence(topic, partition) === code.none)
+  const errorCode = isWhole
+    ? await parts.coordinators.addPartitions(nodeId, request, wanted, version)
+    : code.operationNotAttempted
+  return {
+    topics: ofEachPartition(request.topics, (partition, topic) => ({
+      partition,
+      errorCode: absence(topic, partition) || errorCode,
+    })),
+  }
+}
 
-  #deleteRecords(
-    nodeId: number,
-    { topic, partition, offset }: ServedRequest<'DeleteRecords'>,
-  ): ServedResponse<'DeleteRecords'> {
-    const found = this.#parts.topics.partition(topic, partition)
-    if (found === undefined) return { errorCode: code.unknownTopicOrPartition, lowWatermark: -1n }
-    if (found.leaderId !== nodeId) return { errorCode: code.notLeaderOrFollower, lowWatermark: -1n }
-    const below = offset < 0n ? found.highWatermark : offset
-    if (below > found.highWatermark) return { errorCode: code.offsetOutOfRange, lowWatermark: -1n }
-    found.log.deleteBelow(below)
-    return { errorCode: code.none, lowWatermark: found.log.startOffset }
-  }
+function deleteRecords(
+  parts: MemoryClusterParts,
+  nodeId: number,
+  { topic, partition, offset }: ServedRequest<'DeleteRecords'>,
+): ServedResponse<'DeleteRecords'> {
+  const found = parts.topics.partition(topic, partition)
+  if (found === undefined) return { errorCode: code.unknownTopicOrPartition, lowWatermark: -1n }
+  if (found.leaderId !== nodeId) return { errorCode: code.notLeaderOrFollower, lowWatermark: -1n }
+  const below = offset < 0n ? found.highWatermark : offset
+  if (below > found.highWatermark) return { errorCode: code.offsetOutOfRange, lowWatermark: -1n }
+  found.log.deleteBelow(below)
+  return { errorCode: code.none, lowWatermark: found.log.startOffset }
 }
 
 function describedTopic({ topicId, partitions }: MemoryTopic): {

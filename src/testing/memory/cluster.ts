@@ -21,7 +21,7 @@ import { backgroundRuntime, type Runtime } from '../../base/runtime.js'
 import type { Node } from '../../kafka/requests/api-table.js'
 import type { ClusterConnection } from '../../kafka/requests/connection.js'
 import type { ProducedBatch } from '../../kafka/requests/record-types.js'
-import { BrokerRequests } from './broker-requests.js'
+import { deleteTopic, type RequestHandler, type RequestHandlers, requestHandlers } from './broker-requests.js'
 import { Brokers } from './brokers.js'
 import { code } from './codes.js'
 import { type CommittedRecord, committedRecord } from './committed-record.js'
@@ -110,7 +110,7 @@ export class MemoryCluster implements ServingCluster {
   readonly #topics: MemoryTopics
   readonly #brokers: Brokers
   readonly #coordinators: TransactionCoordinators
-  readonly #requests: BrokerRequests
+  readonly #handlers: RequestHandlers
   readonly #producerIds = new ProducerIds()
   readonly #groupOffsets = new GroupOffsetStore()
   readonly #faultRules = new FaultRules()
@@ -159,7 +159,7 @@ export class MemoryCluster implements ServingCluster {
         if (partition.topic === consumerOffsetsTopic) groups.leaderChanged(partition)
       },
     })
-    this.#requests = new BrokerRequests({
+    this.#handlers = requestHandlers({
       runtime,
       nodes: this.nodes,
       topics: this.#topics,
@@ -347,7 +347,8 @@ export class MemoryCluster implements ServingCluster {
 
   /** Deletes a topic. Throws if it does not exist. */
   deleteTopic(topic: string): void {
-    if (this.#requests.deleteTopic(topic) !== code.none) throw new Error(`There is no topic '${topic}' to delete`)
+    const errorCode = deleteTopic({ topics: this.#topics, groupOffsets: this.#groupOffsets }, topic)
+    if (errorCode !== code.none) throw new Error(`There is no topic '${topic}' to delete`)
   }
 
   /** Appends a batch without any check, so that a test can forge records; returns its base offset. */
@@ -453,12 +454,16 @@ export class MemoryCluster implements ServingCluster {
     if (fault?.do === 'delay') await this.#after(fault.ms)
     if (this.#brokers.paused(nodeId) !== undefined) await this.#untilResumed(nodeId)
     if (!this.accepts(nodeId)) return { kind: 'close' }
-    const response = await this.#requests.answer(nodeId, request, version)
+    const response = await this.#answer(nodeId, request, version)
     if (fault?.do === 'dropAnswer') return { kind: 'silence' }
     if (fault?.do === 'cutAnswer') return { kind: 'close' }
     if (fault?.do === 'delayAnswer') await this.#after(fault.ms)
     if (this.#brokers.paused(nodeId) !== undefined) await this.#untilResumed(nodeId)
     return answer(response)
+  }
+
+  async #answer<A extends ServedName>(nodeId: number, request: ServedRequest<A>, version: number) {
+    return await (this.#handlers[request.api] as RequestHandler<A>)(nodeId, request, version)
   }
 
   #partition(topic: string, partition: number): Partition {

@@ -36,6 +36,8 @@ export interface NewTopic {
   readonly configs: ReadonlyMap<string, string>
 }
 
+type TopicAnswer = { readonly errorCode: number; readonly errorMessage: string | null }
+
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const byDefault = -1
 /** A request of a few bytes may ask for two billion. */
@@ -98,7 +100,7 @@ export class MemoryTopics {
   }
 
   /** Creates a topic; -1 = the broker's default for partitions and replication. Returns Kafka's error code. */
-  create(wanted: NewTopic): { readonly errorCode: number; readonly errorMessage: string | null } {
+  create(wanted: NewTopic): TopicAnswer {
     const brokers = this.#options.brokers.length
     const { topic, configs } = wanted
     const partitions = wanted.partitions === byDefault ? 1 : wanted.partitions
@@ -132,7 +134,7 @@ export class MemoryTopics {
   }
 
   /** Adds partitions until there are `count`. Returns Kafka's error code. */
-  grow(name: string, count: number): { readonly errorCode: number; readonly errorMessage: string | null } {
+  grow(name: string, count: number): TopicAnswer {
     const topic = this.#topics.get(name)
     if (topic === undefined) return refused(code.unknownTopicOrPartition, `There is no topic '${name}'.`)
     const present = topic.partitions.length
@@ -147,11 +149,7 @@ export class MemoryTopics {
   }
 
   /** Gives a topic these settings, and all other settings their defaults. Returns Kafka's error code. */
-  alter(
-    name: string,
-    configs: ReadonlyMap<string, string>,
-    validateOnly: boolean,
-  ): { readonly errorCode: number; readonly errorMessage: string | null } {
+  alter(name: string, configs: ReadonlyMap<string, string>, validateOnly: boolean): TopicAnswer {
     const topic = this.#topics.get(name)
     if (topic === undefined) return refused(absenceOf(name), `There is no topic '${name}'.`)
     const problem = problemOfConfigs(configs)
@@ -200,6 +198,6 @@ function metricName(topic: string): string {
   return topic.replaceAll('.', '_')
 }
 
-function refused(errorCode: number, errorMessage: string): { errorCode: number; errorMessage: string } {
+function refused(errorCode: number, errorMessage: string): TopicAnswer {
   return { errorCode, errorMessage }
 }
