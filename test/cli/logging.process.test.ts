@@ -1,3 +1,4 @@
+/** Not a quick test, because those share their modules, and this one replaces a module. */
 import { expect, test, vi } from 'vitest'
 import { openLogger } from '../../src/cli/logging.js'
 import { writeError } from '../../src/cli/output/standard-error.js'
