@@ -125,7 +125,7 @@ export class Caller {
       signal?.throwIfAborted()
       this.#client.closing.throwIfAborted()
       const isRead = method !== null && this.#behaviour?.reads.has(method) === true
-      inner = run?.innerCall(this.#fleet, entity, method, input, isRead)
+      inner = run?.innerCall(this.#fleet, entity, method, input ?? '', isRead)
       const place = this.#client.refusesCalls ? undefined : this.#places.take({ entity, input })
       if (place === undefined) {
         if (inner !== undefined) run?.release(inner)
@@ -361,19 +361,16 @@ export class Caller {
   /** Ends an inner call with its method's time. Until then, it probes the owner: often at first and last, and rarely between. */
   #watch(call: WaitingCall, { run, inner, endsAt }: NonNullable<WaitingCall['outer']>): () => void {
     const { runtime } = this.#client.services
-    const { beganAt } = call
-    const marginMs = marginOf(Math.min(endsAt - beganAt, this.#waiting.limitMs))
+    const marginMs = marginOf(Math.min(endsAt - call.beganAt, this.#waiting.limitMs))
     let flight: Flight | undefined
     const probe = (): void => {
       if (!run.control.isOpen) return
       flight?.cancel?.()
       flight = this.#probe(call, inner)
       const now = runtime.monotonicNow()
-      const leftMs = Math.min(endsAt, beganAt + this.#waiting.limitMs) - now
-      timer =
-        leftMs > marginMs
-          ? runtime.setTimer(Math.min(now - beganAt, leftMs / 2), probe)
-          : runtime.setTimer(endsAt - now, end)
+      const leftMs = Math.min(endsAt, call.beganAt + this.#waiting.limitMs) - now
+      if (leftMs > marginMs) timer = runtime.setTimer(Math.min(now - call.beganAt, leftMs / 2), probe)
+      else timer = runtime.setTimer(endsAt - now, end)
     }
     const end = (): void => {
       if (run.control.isOpen) this.#timeOut(call, 'the method that made it has no time left')
@@ -413,8 +410,11 @@ export class Caller {
     if (!this.#waiting.delete(call)) return undefined
     this.#places.release(call, call.place)
     cancelAttempts(call.attempt)
-    if (call.outer !== undefined && !call.isRead && !hasReturned && !call.state.hasCalled && !mayHaveEffect(call))
-      call.outer.run.release(call.outer.inner)
+    if (call.outer !== undefined && !call.isRead) {
+      const { run, inner } = call.outer
+      if (!hasReturned && !call.state.hasCalled && !mayHaveEffect(call)) run.release(inner)
+      else run.idMs = Math.min(run.idMs, this.#behaviour?.settings.idMs ?? 2 * this.#waiting.limitMs)
+    }
     if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
     if (this.#waiting.size > 0) return call
     this.#client.busyCallers.delete(this)

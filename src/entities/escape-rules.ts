@@ -23,16 +23,15 @@ export interface InnerCall {
   failure?: { readonly error: unknown; readonly begun: number }
 }
 
-type CallTest = (call: InnerCall) => boolean
-const isCommitted: CallTest = ({ effect }) => effect === 'committed'
+type Filter = (call: InnerCall) => boolean | undefined
 
 /** Undefined if no inner call has failed with this error of the library. */
 export function sequelOf(calls: readonly InnerCall[], error: unknown): Sequel | undefined {
   const failed = calls.find(({ failure }) => failure?.error === error)
-  if (failed?.failure === undefined || !isCoordinationError(error)) return undefined
+  if (failed === undefined || !isCoordinationError(error)) return undefined
   const obstacle = obstacleOf(failed)
   const usesAttempt = obstacle === 'slow' || (obstacle === 'other' && !isOfOutage(error))
-  if (undoes(calls, failed.failure.begun)) return { usesAttempt, hasNewIds: true, repeatsCall: false }
+  if (hasCompensated(calls, error)) return { usesAttempt, hasNewIds: true, repeatsCall: false }
   if (obstacle === 'slow') return { usesAttempt, hasNewIds: false, repeatsCall: false }
   if (obstacle === 'outage') return { usesAttempt, hasNewIds: false, repeatsCall: !mayHaveUndone(calls) }
   return { usesAttempt, hasNewIds: usesAttempt, repeatsCall: false }
@@ -45,22 +44,31 @@ function obstacleOf({ findings, isProbing, hasTimedOut, failure }: InnerCall): O
   return isProbing || findings.includes('outage') ? 'outage' : (findings.at(-1) ?? 'other')
 }
 
-/** Whether a call from `begun` on changes an entity that an earlier call has changed, and repeats no failed call. */
-export function undoes(calls: readonly InnerCall[], begun: number, changes: CallTest = isCommitted): boolean {
-  const before = calls.slice(0, begun)
-  const changed = new Set(before.map((one) => changes(one) && one.target))
-  const failed = new Set(before.map(({ failure, digest }) => failure && digest))
-  return calls.slice(begun).some((one) => changes(one) && changed.has(one.target) && !failed.has(one.digest))
+/** Whether a run has undone a call. If the library's error has ended it, a quick failure that it has got over does not count. */
+export function hasCompensated(calls: readonly InnerCall[], error: unknown): boolean {
+  const isLast: Filter = (one) => one.failure?.error === error || one.hasTimedOut || obstacleOf(one) === 'outage'
+  return undoes(calls, isCoordinationError(error) ? isLast : () => true, ({ effect }) => effect === 'committed')
 }
 
 /** Whether this run, or a method that it has called, may have undone a call. A repeat would skip that call. */
 function mayHaveUndone(calls: readonly InnerCall[]): boolean {
-  const committed = new Set(calls.map(({ effect, digest }) => effect === 'committed' && digest))
-  const failures = new Set(calls.map(({ failure, digest }) => (committed.has(digest) ? undefined : failure?.begun)))
-  const hasReachedOwner = (one: InnerCall): boolean =>
-    (one.failure !== undefined || one.findings.length > 0) && obstacleOf(one) !== 'outage'
-  return (
-    calls.some((one) => one.effect === 'possible' && hasReachedOwner(one)) ||
-    [...failures].some((begun) => begun !== undefined && undoes(calls, begun, ({ effect }) => effect !== 'none'))
-  )
+  const hasReachedOwner: Filter = (one) => (one.failure || one.findings.length > 0) && obstacleOf(one) !== 'outage'
+  const changes: Filter = ({ effect }) => effect !== 'none'
+  return calls.some((one) => one.effect === 'possible' && hasReachedOwner(one)) || undoes(calls, () => true, changes)
+}
+
+/** Whether the run changes one entity both before and after a failure that `counts`, and that no retry has mended. */
+function undoes(calls: readonly InnerCall[], counts: Filter, changes: Filter): boolean {
+  const commits = new Map(calls.map(({ effect, digest }, at) => [effect === 'committed' && digest, at]))
+  const standing = calls.filter((one) => (commits.get(one.digest) ?? -1) < (one.failure?.begun ?? -1) && counts(one))
+  const starts = new Set(standing.map(({ failure }) => failure?.begun))
+  const [firstChanges, failed] = [new Map<string, number>(), new Set<string>()]
+  let start = 0
+  return calls.some((one, at) => {
+    if (starts.has(at)) start = at
+    if ((firstChanges.get(one.target) ?? at) < start && !failed.has(one.digest)) return changes(one)
+    if (one.failure !== undefined) failed.add(one.digest)
+    if (changes(one) && !firstChanges.has(one.target)) firstChanges.set(one.target, at)
+    return false
+  })
 }

@@ -26,18 +26,22 @@ const alertEveryMs = 60_000
 export class Invoker {
   readonly #services: Services
   readonly #fleet: string
+  readonly #callMs: number
   readonly #alertedAt = new Map<string | null, number>()
   #hasWarnedOfOptions = false
 
-  constructor(services: Services, fleet: string) {
+  constructor(services: Services, fleet: string, callMs: number) {
     this.#services = services
     this.#fleet = fleet
+    this.#callMs = callMs
   }
 
   method(request: CallRequest, method: Method, state: unknown, run: MethodRun): unknown {
     if (method.length < 2 && request.input?.startsWith('{"id":') === true) this.#warnOfOptions(request)
     const threw = (error: unknown): never => {
-      if (run.sequel?.repeatsCall === true) throw new Ended({ outcome: 'retry', why: thrownMessage(error) })
+      // An entity that forgets its ids before the last repeat would be changed twice.
+      if (run.sequel?.repeatsCall && run.idMs >= this.#callMs)
+        throw new Ended({ outcome: 'retry', why: thrownMessage(error) })
       // A method that was given up passes the reason of its signal on.
       throw run.control.isGivenUp ? error : this.#thrown(request, error)
     }

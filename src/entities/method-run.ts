@@ -16,7 +16,7 @@ import type { CallRequest } from '../format/fleet/call.js'
 import { checkIsData, instructionIn } from '../format/fleet/method-body.js'
 import { fingerprintDigest } from '../format/fleet/state.js'
 import type { Behaviour, Method } from './behaviour.js'
-import { type InnerCall, sequelOf, undoes } from './escape-rules.js'
+import { hasCompensated, type InnerCall, sequelOf } from './escape-rules.js'
 import { keepEntity, resetEntity } from './forgetting.js'
 
 /** The context that the runs of one served definition share. */
@@ -36,6 +36,8 @@ export class MethodRun implements MethodHooks {
   sequel: Sequel | undefined
   /** The inner calls, in the order in which they began. */
   calls: InnerCall[] | undefined
+  /** The shortest `idMs` of the entities that it may have changed. */
+  idMs: number = Number.POSITIVE_INFINITY
   readonly #host: RunHost
   readonly #request: CallRequest | undefined
   /** How often each inner call was made. */
@@ -70,8 +72,8 @@ export class MethodRun implements MethodHooks {
     return this.#request === undefined || this.#request.isInDoubt || this.#request.origin !== undefined
   }
 
-  get hasCompensated(): boolean {
-    return this.calls?.some(({ failure }, _at, calls) => failure && undoes(calls, failure.begun)) === true
+  hasCompensated(error: unknown): boolean {
+    return hasCompensated(this.calls ?? [], error)
   }
 
   /** Returns a promise only if the method does. */
@@ -100,15 +102,9 @@ export class MethodRun implements MethodHooks {
   }
 
   /** Notes a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */
-  innerCall(
-    fleet: string,
-    entity: string,
-    method: string | null,
-    input: string | undefined,
-    isRead: boolean,
-  ): InnerCall {
+  innerCall(fleet: string, entity: string, method: string | null, input: string, isRead: boolean): InnerCall {
     if (this.control.isGivenUp) throw this.givenUpError()
-    const digest = fingerprintDigest(JSON.stringify([this.origin, fleet, entity, method]) + (input ?? ''))
+    const digest = fingerprintDigest(JSON.stringify([this.origin, fleet, entity, method]) + input)
     this.#counts ??= new Map()
     const count = this.#counts.get(digest) ?? 0
     const unusedAt = this.#unused?.findIndex((one) => one.startsWith(digest)) ?? -1

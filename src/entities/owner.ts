@@ -77,7 +77,7 @@ export class Owner {
     this.#services = services
     this.#host = host
     this.#participation = participation
-    this.#invoker = new Invoker(services, host.behaviour.fleet)
+    this.#invoker = new Invoker(services, host.behaviour.fleet, this.callMs)
     this.#places = new Places((entity) => router.partitionOf(entity as EntityName))
     this.#deadlines = new Deadlines(services.runtime, (work) => this.#expire(work))
     this.#blocks = new BlockWatch(services.runtime, leaseMs, () => this.#places.taken > 0)

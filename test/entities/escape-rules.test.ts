@@ -1,7 +1,7 @@
 /** The table of what follows when an inner call's error escapes its method. */
 import { expect, test } from 'vitest'
 import { coordinationError, overloadError, retriableError } from '../../src/base/errors.js'
-import { type InnerCall, type Obstacle, sequelOf } from '../../src/entities/escape-rules.js'
+import { hasCompensated, type InnerCall, type Obstacle, sequelOf } from '../../src/entities/escape-rules.js'
 
 const [late, overload] = [retriableError('late'), overloadError('full')]
 const [closed, refused] = [
@@ -23,6 +23,12 @@ test.each<[string, InnerCall, InnerCall[], string]>([
   ['a refund after a slow call', timedOut('slow', 'slow'), [call('x+')], 'usesAttempt hasNewIds'],
   ['a refund after overload', failed(overload), [call('x+')], 'hasNewIds'],
   ['a refund in doubt', outage, [call('x+', { effect: 'possible' })], ''],
+  [
+    'a refund that is retried',
+    outage,
+    [{ ...timedOut('other'), digest: 'x+', target: 'x', failure: { error: overload, begun: 3 } }, call('x+')],
+    'hasNewIds',
+  ],
   ['a slow call', timedOut('slow', 'slow'), [], 'usesAttempt'],
   ['an outage', outage, [], 'repeatsCall'],
   ['an owner that has just come', timedOut('outage', 'slow'), [], 'repeatsCall'],
@@ -50,4 +56,26 @@ test("a wrapped error and an inner method's own error are not in the table", () 
     undefined,
     undefined,
   ])
+})
+
+test.each<[string, InnerCall[], Error, boolean]>([
+  ['a refund after a timeout', [outage, call('x+')], closed, true],
+  ['a refund before an error of its own', [failed(overload), call('x+')], new Error('No'), true],
+  ['a further change after a refusal', [failed(new Error('No')), call('x+')], closed, false],
+  ['a further change after a retry', [outage, call('y+'), call('x+')], closed, false],
+])('whether a run that is cut off has compensated: %s', (_, later, error, wanted) => {
+  expect(hasCompensated([call('x-'), ...later], error)).toBe(wanted)
+})
+
+test('the work for a run with many failures grows linearly', () => {
+  let looks = 0
+  const calls = Array.from({ length: 2_000 }, (_, at) => ({
+    ...failed(overload, { digest: `z${at}`, failure: { error: overload, begun: at + 1 } }),
+    get effect() {
+      looks += 1
+      return 'none' as const
+    },
+  }))
+  expect(sequelOf([...calls, { ...outage, failure: { error: late, begun: 2_001 } }], late)?.repeatsCall).toBe(true)
+  expect(looks).toBeLessThan(20 * calls.length)
 })

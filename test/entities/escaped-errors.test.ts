@@ -195,6 +195,7 @@ describe('a message', () => {
     ['tells another entity of the failure', payOr((turn) => turn.of(Middle).get('log').deposit(1))],
     ['retries the failed call', payOr(async () => undefined, thrice)],
     ['retries, and then refunds', payOr(refund, thrice)],
+    ['refunds, and then fails in another call', payOr((turn) => refund(turn).then(() => y(turn).echo(1)))],
     ['refunds, and then times out', payOr((turn) => refund(turn).then(hang))],
     ['calls at once', (turn) => Promise.all([x(turn).deposit(-4), y(turn).deposit(10), x(turn).deposit(-6)])],
     [
@@ -322,6 +323,19 @@ describe('a call', () => {
     await world.downFor(40_000)
     expect(await failure(world.start('call', bodyOf()))).toMatchObject({ innerCallsStand: true })
     expect([await world.balancesAfter(20_000), runs.length]).toEqual([[balance, 0], 1])
+  })
+
+  test('is not repeated if an entity that it has changed would forget its id', async () => {
+    const world = await bank()
+    const Brief = defineAccount({ name: 'brief', idMs: 24_000 })
+    const brief = await served(processOf('brief'), {}, Brief)
+    await world.downFor(65_000)
+    const call = world.start('call', async (turn) => {
+      await turn.of(Brief).get('x').deposit(-10)
+      await y(turn).deposit(10)
+    })
+    const outcome = await clock.settle(ending(call))
+    expect([await clock.settle(brief.get('x').balance()), outcome]).toEqual([-10, 'TRANSPORT'])
   })
 
   test('whose inner call hangs rejects after one run', async () => {

@@ -31,7 +31,7 @@ export interface Sequel {
 /** The definition's side of one run of a method. */
 export interface MethodHooks {
   readonly sequel: Sequel | undefined
-  readonly hasCompensated: boolean
+  hasCompensated(error: unknown): boolean
   /** @throws `CONFIG` for a body that the entity could not receive */
   checkTimerBody(body: unknown): void
   of(definition: unknown): unknown

@@ -95,7 +95,7 @@ export class Batch implements Delivery {
         for (const { id } of this.#messages.slice(0, result.received)) this.#context.attempts.forget(id)
         const [last, message] = [this.#last, this.#messages[this.#calls - 1]]
         // A mailbox that a handover has closed stores no failure, but the next owner needs the new inner ids.
-        if (this.#owner.isClosed && message && last?.fault && last.method?.hasCompensated)
+        if (this.#owner.isClosed && message && last?.fault && last.method?.hasCompensated(last.fault.error))
           this.#context.attempts.renewIds(message, last.fault.error)
         handle.end('its messages are processed')
         resolve(result)

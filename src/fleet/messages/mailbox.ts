@@ -216,7 +216,7 @@ export class Mailbox implements BatchOwner {
     if (failed[0] === undefined) return undefined
     const [message, error] = failed[0]
     const before = this.#failure?.id === message.id ? this.#failure.attempts : noAttempts
-    const after = withPolicy(retry, before, afterFailure(before, error, false), membership.brokerNow())
+    const after = withPolicy(retry, before, afterFailure(before, error, false, false), membership.brokerNow())
     return this.#pauseAfter(message, after, error)
   }
 
