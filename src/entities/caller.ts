@@ -342,12 +342,7 @@ export class Caller {
   #add(call: WaitingCall, signal: AbortSignal | undefined): void {
     const unlink = signal && whenAborted(signal, () => this.#abort(call, signal))
     if (unlink !== undefined) whenEnded(call, unlink)
-    if (call.outer !== undefined) {
-      const { run } = call.outer
-      whenEnded(call, this.#watch(call, call.outer))
-      const unlinkRun = whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError()))
-      whenEnded(call, unlinkRun)
-    }
+    if (call.outer !== undefined) whenEnded(call, this.#watch(call, call.outer))
     this.#client.busyCallers.add(this)
     this.#waiting.add(call)
     if (this.#waiting.size === 1) this.#unlinkClosing = whenAborted(this.#client.closing, this.#failAll)
@@ -358,7 +353,7 @@ export class Caller {
     for (const call of this.#waiting.all()) this.#fail(call, this.#client.closing.reason)
   }
 
-  /** Ends an inner call with its method's time. Until then, it probes the owner: often at first and last, and rarely between. */
+  /** Ends an inner call with its method's time or abort. Until then, it probes the owner: often at first and last, and rarely between. */
   #watch(call: WaitingCall, { run, inner, endsAt }: NonNullable<WaitingCall['outer']>): () => void {
     const { runtime } = this.#client.services
     const marginMs = marginOf(Math.min(endsAt - call.beganAt, this.#waiting.limitMs))
@@ -376,8 +371,10 @@ export class Caller {
       if (run.control.isOpen) this.#timeOut(call, 'the method that made it has no time left')
     }
     let timer = runtime.setTimer(marginMs, probe)
+    const unlink = whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError()))
     return () => {
       inner.isOpen = false
+      unlink()
       timer.cancel()
       flight?.cancel?.()
     }
