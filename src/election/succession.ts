@@ -10,7 +10,7 @@ import type { FencingToken } from '../format/token.js'
 import { headStartMs } from './head-start.js'
 import { type CountedLease, expiryOf } from './lease-entry.js'
 import type { LeasePolicy } from './policy.js'
-import { type Receipt, seenAt } from './receipt.js'
+import { ageIsProven, type Receipt, seenAt } from './receipt.js'
 import { type RegistrationEntry, type RoleState, registrationOf } from './role-state.js'
 
 export interface Self {
@@ -101,6 +101,17 @@ export function slots(state: RoleState, ownRegistration: Receipt | undefined, po
     before = slot
     return { ...entry, slot }
   })
+}
+
+/**
+ * Whether a standby of the last term is ahead of this registration. False if a record cannot be dated: that record looks new
+ * to each new process, so its turn would never seem to pass.
+ */
+export function hasStandbyAhead(state: RoleState, own: Receipt | undefined): boolean {
+  const { lease } = state
+  if (own === undefined || lease === undefined || lease.kind === 'unreadable' || !ageIsProven(lease, own)) return false
+  const ahead = roster(state).filter(({ offset }) => offset < own.offset)
+  return ahead.some(({ offset }) => offset < lease.offset) && ahead.every((one) => ageIsProven(one.registration, own))
 }
 
 /** What member `self` does at monotonic instant `now`. An undefined `state` is one that is being read again. */

@@ -11,7 +11,7 @@ import { expiryOf, wallExpiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { ageIsProven, type Receipt } from '../../election/receipt.js'
 import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
-import { type Evaluation, evaluate, type Self } from '../../election/succession.js'
+import { type Evaluation, evaluate, hasStandbyAhead, type Self } from '../../election/succession.js'
 import { maxInt64 } from '../../format/bytes.js'
 import { compareIncarnations } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
@@ -90,7 +90,7 @@ export class Campaign {
   }
 
   /**
-   * Campaigns until the role is won. With `onePass`, gives undefined as soon as another member is known to lead. Whoever
+   * Campaigns until the role is won. With `onePass`, gives undefined as soon as another member is known to lead or be next. Whoever
    * else is in its way may be dead, so it waits for them as any campaign does.
    *
    * @throws the signal's reason; a permanent error; with `onePass` any failure of the cluster.
@@ -172,7 +172,7 @@ export class Campaign {
         return await this.#watched(this.#join())
       case 'hold':
       case 'wait': {
-        if (this.#isOnePass && state !== undefined && this.#isKnownToBeLed(state)) return undefined
+        if (this.#isOnePass && state !== undefined && this.#isTaken(state)) return undefined
         if (state === undefined) this.#throwIfOverdue('the coordination topic is being reloaded')
         else this.#health.waits()
         if (this.#isLeaseLive()) this.#outage.clear()
@@ -313,12 +313,12 @@ export class Campaign {
   }
 
   /**
-   * A lease that is unreadable, or from before a change of the partition's leader, looks new to each new process. If it has
-   * expired by the wall clocks, only a renewal proves that the holder lives.
+   * Whether another member leads, or is next. A lease that is unreadable, or from before a change of the partition's leader,
+   * looks new to each new process. If it has expired by the wall clocks, only a renewal proves that the holder lives.
    */
-  #isKnownToBeLed({ lease }: RoleState): boolean {
-    if (lease === undefined || lease.kind === 'tombstone' || !this.#isLeaseLive()) return false
-    const own = this.#me().ownRegistration
+  #isTaken(state: RoleState): boolean {
+    const [{ lease }, own] = [state, this.#me().ownRegistration]
+    if (lease === undefined || lease.kind === 'tombstone' || !this.#isLeaseLive()) return hasStandbyAhead(state, own)
     if (wallExpiryOf(lease, this.#policy.leaseMs) > wallNow(this.#services.runtime)) return true
     return (lease.kind === 'lease' && ageIsProven(lease, own)) || (own !== undefined && lease.offset > own.offset)
   }

@@ -206,3 +206,20 @@ test('leaves a fresh unreadable lease alone, and has the role once nobody has re
   // The dead holder's registration is in the queue, and costs a stagger.
   expect(late.ms).toBeLessThan(36_000)
 })
+
+test.each([
+  { isDated: true, results: [false, true] },
+  { isDated: false, results: [true, true] },
+])('leaves a standby its turn, but only once if it is dead: %o', async ({ isDated, results }) => {
+  const leadership = await clock.settle(newClient().acquire(role))
+  const standby = startProcess('standby')
+  void standby.client.acquire(role).catch(() => undefined)
+  await clock.advance(1_000)
+  killProcess(standby)
+  if (!isDated) changeLeaderEpoch()
+  await clock.settle(leadership.resign())
+  const [first] = await attempt()
+  await clock.advance(6_000)
+  const [second] = await attempt()
+  expect([first, second]).toEqual(results)
+})
