@@ -31,6 +31,12 @@ export function hideCredentials(kind: string, ...values: readonly unknown[]): vo
   longestFirst = [...credentials.values()].flat().sort((one, next) => next.length - one.length)
 }
 
+/** For test files that share a process. */
+export function forgetCredentials(): void {
+  credentials.clear()
+  longestFirst = []
+}
+
 /** Never throws. */
 export function describeThrown(thrown: unknown): Failure {
   const errors = [...errorsIn(thrown, new Set())]

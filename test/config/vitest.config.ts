@@ -36,7 +36,7 @@ const projects: readonly TestProjectInlineConfiguration['test'][] = [
     name: 'quick',
     include: ['test/**/*.test.ts', 'examples/**/*.test.mjs'],
     exclude: [slowFiles, measures, '**/node_modules/**'],
-    setupFiles,
+    setupFiles: [...setupFiles, 'test/config/fresh-credentials.ts'],
     // Loading the sources anew for each file would take half of the time.
     isolate: false,
     maxWorkers: availableParallelism(),

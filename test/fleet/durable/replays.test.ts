@@ -48,5 +48,5 @@ test('a callback that throws or rejects only warns, with its error', async () =>
   const rejects = (): unknown => Promise.reject(new Error('later'))
   const calls = [throws, throws, rejects].map((onReplay) => acme.update(debit(1), { id: '1', onReplay }))
   expect(await outcomes(calls)).toEqual([99, 99, 99])
-  expect(warnings.join()).toMatch(/onReplay.*( headers were sent){2}.*onReplay.*later later/)
+  expect(warnings.join()).toMatch(/^onReplay[^,]*( headers were sent[^,]*){2},onReplay[^,]*( later[^,]*){2}$/)
 })
