@@ -30,7 +30,7 @@ export interface ProgramRun {
 
 /** What the model needs of the project: folders, and files at their top. */
 const parts = [
-  ...['src/base/errors.ts', 'src/election', 'src/format', 'src/topics/read/markers.ts'],
+  ...['src/base', 'src/election', 'src/format', 'src/topics/read/markers.ts'],
   ...['src/topics/table/judge.ts', 'src/topics/table/rows.ts', 'src/fleet/log/fleet-view.ts', 'test/system/model'],
 ]
 /** Above what its searches allow themselves. */
