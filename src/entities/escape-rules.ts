@@ -1,4 +1,4 @@
-/** What follows when the library's error of an inner call escapes its method. Pure. */
+/** Decides about attempts, ids and retries when the library's error of an inner call escapes its method. Pure. */
 import { isCoordinationError } from '../base/errors.js'
 import type { Sequel } from '../fleet/durable/methods.js'
 import { isOfOutage } from '../fleet/messages/attempt-rules.js'
@@ -37,7 +37,7 @@ export function sequelOf(calls: readonly InnerCall[], error: unknown): Sequel | 
   return { usesAttempt, hasNewIds: usesAttempt, repeatsCall: false }
 }
 
-/** An owner that has come since the last probe but one has had no time to be slow. */
+/** An outage in either of the last two probes counts, because an owner that has just taken over has had no time to be slow. */
 function obstacleOf({ findings, isProbing, hasTimedOut, failure }: InnerCall): Obstacle {
   if ([failure?.error, Object(failure?.error).cause].some((one) => isCoordinationError(one, 'CLOSED'))) return 'outage'
   if (failure !== undefined && !hasTimedOut) return 'other'

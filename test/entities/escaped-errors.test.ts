@@ -1,4 +1,4 @@
-/** What follows when the library's error of an inner call escapes its method. `x` pays `y`, whose owner is another process. */
+/** Attempts, ids and retries after the library's error of an inner call escapes its method. `x` pays `y`, whose owner is another process. */
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { MethodTurn } from '../../src/entities/types.js'

@@ -21,7 +21,7 @@ export interface MethodCall {
   dequeue: ((error: Error) => void) | undefined
 }
 
-/** What follows a run that has passed on the error of an inner call. The first two fields are for a message. */
+/** The next step after a run has passed on the error of an inner call. The first two fields are for a message. */
 export interface Sequel {
   readonly usesAttempt: boolean
   readonly hasNewIds: boolean

@@ -96,7 +96,7 @@ export function errorTextOf(message: string): string {
   return [...message.slice(0, 2 * maxErrorCharacters)].slice(0, maxErrorCharacters).join('')
 }
 
-/** What a record holds of a thrown value. */
+/** The text of a thrown value, as a record of attempts stores it. */
 export function storedFailureOf(thrown: unknown): Failure {
   const failure = describeThrown(thrown)
   return { error: errorTextOf(failure.error), ...reasonIn(failure) }

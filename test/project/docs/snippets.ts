@@ -28,7 +28,7 @@ export function examplesOf(page: string, text: string): readonly Block[] {
     })
 }
 
-/** What the text around the snippets introduces. A snippet that declares one of these names itself hides it. */
+/** The names that the text around the snippets introduces. A snippet that declares one of these names itself hides it. */
 const introduced = `
 declare const client: import('mandate').CoordinationClient
 declare const leadership: import('mandate').Leadership

@@ -3,7 +3,7 @@ import ts from 'typescript'
 import { ownerOf } from './promise-line.js'
 import type { DeclaredLine } from './types.js'
 
-/** What a program does, by the declarations that the compiler finds for it. */
+/** A program's uses of the API, by the declarations that the compiler finds for it. */
 export interface Uses {
   /** The exports that it names. */
   readonly named: ReadonlySet<ts.Node>
@@ -88,7 +88,7 @@ export function usesOf(file: ts.SourceFile, checker: ts.TypeChecker): Uses {
   return { named, read, results, supplied, words }
 }
 
-/** What the program has yet to do to use the promise `name`, or nothing. `lines` are the promises of the release's types. */
+/** Lists the uses of the promise `name` that the program lacks. `lines` are the promises of the release's types. */
 export function missingUse(name: string, lines: readonly DeclaredLine[], uses: Uses): string | undefined {
   if (!name.startsWith('mandate')) {
     // No compiler knows a flag, a route or a JSON field. The first words only say of which kind the promise is.

@@ -1,4 +1,4 @@
-/** That a waiver is refused unless its program uses the promise and passes under both builds. */
+/** A waiver is refused unless its program uses the promise and passes under both builds. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'

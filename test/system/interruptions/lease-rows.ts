@@ -23,7 +23,7 @@ async function untilAcquired(store: LeaseStore, partition: number, owner: string
   }
 }
 
-/** What another process sees. */
+/** The lease store, as another process sees it. */
 async function seen(start: Start): Promise<{ owners: readonly string[]; nodes: readonly string[] }> {
   const store = storeOf(start('judge'))
   const owners = (await store.owners('group')).map(({ partition, owner }) => `${partition} ${owner}`)

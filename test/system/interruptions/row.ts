@@ -1,4 +1,4 @@
-/** What a row of the table consists of. `harness.ts` runs it. */
+/** The parts of a row in the table of interruptions. `harness.ts` runs the row. */
 import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
 import type { MemoryLink } from '../../../src/testing/index.js'
 import type { ClusterSetup } from '../../support/memory.js'

@@ -28,7 +28,7 @@ export interface Definitions {
   readonly payees: EntityDefinition<Account, Record<'give', Method> & Record<'block', Action>, Record<never, never>>
 }
 
-/** What the methods need of their story. */
+/** The parts of a story of payments that its methods use. */
 export interface Stage {
   readonly world: FleetWorld
   readonly history: PaymentHistory

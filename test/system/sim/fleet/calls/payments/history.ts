@@ -1,4 +1,4 @@
-/** What the methods of a story of payments have seen, and what the raw log says has taken effect. */
+/** The history of a story of payments: the runs of its methods, and the effects in the raw log. */
 import { committedIn, textOf } from '../../ledger.js'
 import { effectsTopic } from '../../names.js'
 import type { FleetWorld, Host } from '../../world.js'
