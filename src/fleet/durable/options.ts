@@ -97,6 +97,11 @@ export interface DurableOptions<Stored, Body = unknown> {
    */
   readonly timeoutMs?: number | undefined
   /**
+   * The most messages and timers of this fleet that run at once in one member, slow ones included. Calls and reads do
+   * not count. Waiting uses up neither `timeoutMs` nor an attempt. Default: 512, not counting those that have run for a second.
+   */
+  readonly concurrency?: number | undefined
+  /**
    * The number of partitions with which the state topic is created. Default 32, or 16 in a fleet that is owned by
    * entity, which a definition's never is.
    */
@@ -248,6 +253,7 @@ export interface DurableSettings extends MigrationSettings {
   readonly idMs: number
   readonly maxIds: number
   readonly timeoutMs: number
+  readonly concurrency: number
   readonly partitions: number | undefined
   readonly cacheBytes: number
   readonly isByPartition: boolean
@@ -275,6 +281,7 @@ export const durableTable: OptionTable<DurableOptions<unknown>> = {
   idMs: someMs,
   maxIds: wholeNumber(1, 5_000_000),
   timeoutMs: someMs,
+  concurrency: wholeNumber(1, 1_000_000),
   partitions: wholeNumber(1, 10_000),
   cacheBytes: wholeNumber(0, Number.MAX_SAFE_INTEGER),
 }
@@ -326,6 +333,7 @@ export function durableSettingsOf<Stored, Body>(
     idMs,
     maxIds,
     timeoutMs,
+    concurrency: options.concurrency ?? Number.POSITIVE_INFINITY,
     partitions,
     cacheBytes,
     isByPartition,

@@ -15,6 +15,7 @@ import { UpdateTurn } from '../durable/turn.js'
 import type { Delivery, Update } from '../durable/update.js'
 import type { Handle } from '../entities/handle.js'
 import { isOfOutage, isOfRecords } from './attempt-rules.js'
+import type { MessageHealth } from './message-health.js'
 import type { LoadedMessage, LoadingContext } from './message-loading.js'
 import { isExhausted } from './retry-policy.js'
 import type { Trial } from './search.js'
@@ -25,6 +26,7 @@ export interface BatchContext extends LoadingContext {
   readonly receive: DurableSettings['receive']
   readonly retry: DurableSettings['retry']
   readonly slots: Slots
+  readonly health: MessageHealth
 }
 
 export interface BatchOwner extends SlotHolder {
@@ -71,7 +73,8 @@ export class Batch implements Delivery {
   #calls = 0
   #last: Update | undefined
   #returns = 0
-  #endsAt = Number.POSITIVE_INFINITY
+  #beganAt = 0
+  #firstMs = 0
   #firstRejected: { readonly index: number; readonly error: unknown } | undefined
 
   constructor(context: BatchContext, owner: BatchOwner, messages: readonly LoadedMessage[], before: Attempts) {
@@ -97,6 +100,9 @@ export class Batch implements Delivery {
         // A mailbox that a handover has closed stores no failure, but the next owner needs the new inner ids.
         if (this.#owner.isClosed && message && last?.fault && last.method?.hasCompensated(last.fault.error))
           this.#context.attempts.renewIds(message, last.fault.error)
+        if (last?.fault && last.signal.aborted) this.#context.health.noteTimeout()
+        // A method that has timed out never returns, and its failure has yet to be stored.
+        this.#context.slots.noteWriting(this.#owner, this.#firstMs)
         handle.end('its messages are processed')
         resolve(result)
       }
@@ -114,16 +120,16 @@ export class Batch implements Delivery {
   }
 
   returned(): void {
-    if (++this.#returns === this.#messages.length) this.#context.slots.noteWriting(this.#owner)
+    if (this.#returns === 0 && this.#calls > 0) this.#firstMs = this.#context.runtime.monotonicNow() - this.#beganAt
+    if (++this.#returns === this.#messages.length) this.#context.slots.noteWriting(this.#owner, this.#firstMs)
   }
 
   #mayReceive(index: number): boolean {
     if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
     if (this.#last?.holdsMessages === true) return false
-    if (this.#messages.length === 1) return true
     const now = this.#context.runtime.monotonicNow()
-    this.#endsAt = Math.min(this.#endsAt, now + batchMs)
-    return now < this.#endsAt
+    if (index === 0) this.#beganAt = now
+    return now < this.#beganAt + batchMs
   }
 
   /** The result of `receive` is passed on, because an update warns of a returned state. */

@@ -21,7 +21,7 @@ import { afterFailure, afterPostponement, isSuspect, mayShareAttempt } from './a
 import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './batch.js'
 import { type CommandContext, carryOutCommands } from './commands.js'
 import { discardMessage, nextDiscards } from './discarding.js'
-import type { MessageFailure, MessageHealth } from './message-health.js'
+import type { MessageFailure } from './message-health.js'
 import { type LoadedMessage, loadMessages, methodOfMessage } from './message-loading.js'
 import { isPausing, withPolicy } from './retry-policy.js'
 import type { Search, Trial } from './search.js'
@@ -30,7 +30,6 @@ import type { SlotQueue } from './slots.js'
 /** The context that the mailboxes of one partition share during one term. */
 export interface MailboxContext extends BatchContext, CommandContext, AnnouncingContext {
   readonly search: Search
-  readonly health: MessageHealth
   emptied(mailbox: Mailbox): void
   /** The mailbox does nothing until `retry` or `resume` is called. */
   paused(mailbox: Mailbox, until: number): void
@@ -67,7 +66,6 @@ const nextMicrotask = Promise.resolve()
 export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
-  isWriting = false
   isClosed = false
   lastRun = 0
   lastRunId: string | undefined
@@ -124,8 +122,8 @@ export class Mailbox implements BatchOwner {
   }
 
   /** Queues for a slot, whatever the mailbox waits for. */
-  admit(): void {
-    if (!this.#isRunning) this.#context.slots.admit(this)
+  admit(isCommand = this.#hasCommands): void {
+    if (!this.#isRunning) this.#context.slots.admit(this, isCommand)
   }
 
   /** Call it when a planned pause is over. Thousands may end at once, so they leave the queue `retry` free. */
@@ -151,6 +149,7 @@ export class Mailbox implements BatchOwner {
     this.#wait?.cancel()
     this.#wait = this.#retryAt = undefined
     slots.take(this)
+    if (!this.#hasCommands && due.discards === undefined) slots.claim(this)
     // The messages that fall due in this tick then share a batch.
     await nextMicrotask
     let wait = this.#hasCommands && !this.isClosed ? await this.#obey() : undefined
@@ -165,6 +164,7 @@ export class Mailbox implements BatchOwner {
     }
     this.#isRunning = false
     if (this.isClosed) return
+    if (wait !== nextTurn) slots.leaveQueue(this)
     if (wait === undefined || (wait.pauseMs ?? wait.until) !== undefined) this.#endTrial()
     if (wait === undefined && !this.#hasCommands) return emptied(this)
     slots.release(this)
@@ -180,6 +180,7 @@ export class Mailbox implements BatchOwner {
     const state = this.trial?.state
     if (pauseMs !== undefined) this.#wait = clock.setTimer(pauseMs, () => this.#beginWait({ queue }))
     else if (state === 'alone') this.resume()
+    else if (state === undefined && this.#hasCommands) this.admit()
     else if (state !== 'waiting') slots.enqueue(this, state === 'shared' ? 'suspect' : queue)
   }
 
@@ -222,9 +223,9 @@ export class Mailbox implements BatchOwner {
 
   /** Makes one attempt. It awaits nothing but the commit if the messages and the state are in memory. */
   async #receiveNext(): Promise<Wait | undefined> {
-    const { slots, inbox, attempts: log, membership } = this.#context
-    if (this.#mustStandBack) return nextTurn
-    const size = this.#failure === undefined ? Math.min(this.#batchSize, slots.batchLimit) : 1
+    const { slots, search, inbox, attempts: log, membership } = this.#context
+    if (search.stopsOthers && this.trial?.state !== 'alone') return nextTurn
+    const size = this.#failure === undefined ? Math.min(this.#batchSize, slots.batchLimitOf(this)) : 1
     const { erasures } = inbox
     let left = this.#due.lend(size)
     this.#borrowedAt = membership.brokerNow()
@@ -246,7 +247,7 @@ export class Mailbox implements BatchOwner {
         if (inbox.erasures !== erasures || this.isClosed) return undefined
         if (this.#failure?.attempts !== before) this.#setFailure(undefined)
       } else if (before.postponed !== undefined) await log.storeAgain(next[0])
-      const wait = this.#waitBefore(next[0], before)
+      const wait = this.isClosed ? nextTurn : this.#waitBefore(next[0], before)
       if (wait !== undefined) return wait
       const batch = this.#sharingAttempt(next, before)
       const attempt = (): Promise<BatchResult> => this.#attempt(new Batch(this.#context, this, batch, before), erasures)
@@ -257,7 +258,8 @@ export class Mailbox implements BatchOwner {
       if (failure !== undefined) return await this.#afterFailure(left[0], failure, batch.length)
       if (postponedUntil !== undefined) return await this.#postpone(left[0], postponedUntil)
       this.#endTrial()
-      this.#batchSize = Math.max(1, 2 * received)
+      // One that has caught up begins as a new one does, because its next round may be long.
+      this.#batchSize = Math.max(2 * received, received === loaded.length && received < size ? firstBatchSize : 1)
       return undefined
     } catch (error) {
       const failure = { error, isOfFirst: false, isCaused: false }
@@ -270,27 +272,22 @@ export class Mailbox implements BatchOwner {
 
   /** Undefined if the attempt of the next message may begin now. */
   #waitBefore(message: MessageKey, attempts: Attempts): Wait | undefined {
-    const { id } = message
-    const { membership, search, health } = this.#context
-    if ((attempts.failures > 0 || attempts.postponed !== undefined) && this.#failure?.id !== id)
+    const { membership, search, health, slots } = this.#context
+    if ((attempts.failures > 0 || attempts.postponed !== undefined) && this.#failure?.id !== message.id)
       this.#setFailure(failureOf(message, attempts))
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - membership.brokerNow()
     if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
     const until = pauseEndOf(attempts)
     if (until !== undefined && until > membership.brokerNow()) return { queue: 'retry', until }
-    if (this.#suspect?.id !== id || !isSuspect(attempts)) this.#endTrial()
+    if (this.#suspect?.id !== message.id || !isSuspect(attempts)) this.#endTrial()
     if (isSuspect(attempts) && this.#suspect === undefined) {
       const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait(nextTurn))
-      this.#suspect = { id, trial: search.join(attempts, admitted) }
+      this.#suspect = { id: message.id, trial: search.join(attempts, admitted) }
       health.suspects += 1
     }
-    if (this.trial?.state === 'waiting' || this.#mustStandBack) return nextTurn
+    if (this.trial?.state === 'waiting' || !slots.claim(this, this.trial?.state === 'alone')) return nextTurn
     if (this.trial !== undefined) health.reportSearch()
     return undefined
-  }
-
-  get #mustStandBack(): boolean {
-    return this.#context.search.stopsOthers && this.trial?.state !== 'alone'
   }
 
   #endTrial(): void {
@@ -359,18 +356,15 @@ export class Mailbox implements BatchOwner {
 
   /** Without its record, a pause would not survive a move, and would not end when its timer is cancelled. */
   #ifStored(message: MessageKey, wait: Wait): Wait {
-    return wait.until !== undefined && this.#context.attempts.isUnstored(message)
-      ? { queue: 'stuck', pauseMs: pauses.firstMs }
-      : wait
+    if (wait.until === undefined || !this.#context.attempts.isUnstored(message)) return wait
+    return { queue: 'stuck', pauseMs: pauses.firstMs }
   }
 
   /** Keeps a step of the wall clock out of a pause. It waits for at most a lease. */
   async #awaitBrokerTime(): Promise<void> {
     const { membership, runtime } = this.#context
-    for (let looks = 0; looks < clockLooksPerLease && !this.isClosed; looks++) {
-      if (!isBrokerTimeInDoubt(membership)) return
+    for (let looks = 0; looks < clockLooksPerLease && !this.isClosed && isBrokerTimeInDoubt(membership); looks++)
       await sleep(runtime, membership.leaseMs / clockLooksPerLease)
-    }
   }
 
   #pauseAfter(message: MessageKey, attempts: Attempts, error: unknown): Wait {

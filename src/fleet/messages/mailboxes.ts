@@ -89,10 +89,10 @@ export class Mailboxes {
   /** Passes on the requests to discard a message, the commands, and the records of attempts that have outlasted their messages. */
   passRequests(): void {
     for (const message of this.inbox.takeDiscards()) this.#of(message.entity).discard(message).resume()
-    while (this.#context.slots.takesNew) {
+    while (this.#context.slots.takesCommand) {
       const [commanded, gone] = [this.inbox.commands.takeFresh(), this.inbox.takeGone()]
       if (commanded !== undefined) this.#of(commanded).noteCommand().admit()
-      if (gone !== undefined) this.#of(gone.entity).discard(gone).admit()
+      if (gone !== undefined) this.#of(gone.entity).discard(gone).admit(true)
       else if (commanded === undefined) return
     }
   }

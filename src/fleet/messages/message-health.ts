@@ -26,6 +26,7 @@ export interface MessageHealthOptions extends Pick<PartitionTerm, 'membership' |
   readonly diagnostics: Pick<Diagnostics, 'warn' | 'alert'>
   readonly receive: DurableSettings['receive']
   readonly retry: DurableSettings['retry']
+  readonly settings: Pick<DurableSettings, 'timeoutMs'>
   /** The number of due messages at which feeds pause. */
   maxDue(): number
 }
@@ -59,6 +60,7 @@ export class MessageHealth {
   readonly #stuck = new Map<object, MessageFailure>()
   #nextSearchWarningAt = Number.NEGATIVE_INFINITY
   #hasReportedStopped = false
+  #timeouts = { count: 0, until: Number.NEGATIVE_INFINITY }
 
   constructor(options: MessageHealthOptions, indexed: () => readonly IndexedPartition[]) {
     this.#options = options
@@ -146,6 +148,16 @@ export class MessageHealth {
     const isNews = deaths > 0 || (Number.isInteger(Math.log2(failures)) && this.#failing.size <= maxNamed)
     if (!isNews) return
     diagnostics[failures === 1 && deaths === 0 ? 'warn' : 'alert'](fields, this.#explain(failure))
+  }
+
+  /** Warns of many timeouts, at most once within `timeoutMs`. */
+  noteTimeout(): void {
+    const { diagnostics, membership, runtime, settings } = this.#options
+    const now = runtime.monotonicNow()
+    if (now >= this.#timeouts.until) this.#timeouts = { count: 0, until: now + settings.timeoutMs }
+    if (++this.#timeouts.count !== maxNamed) return
+    const message = `${maxNamed} messages or timers of '${membership.fleet}' have timed out within ${settings.timeoutMs} ms. If they wait for something that they share, such as a connection pool, set or lower the option concurrency`
+    diagnostics.alert({ fleet: membership.fleet }, message)
   }
 
   reportStopped(): void {

@@ -35,10 +35,10 @@ export class Scheduler {
   #isRoundQueued = false
 
   constructor(options: SchedulerOptions) {
-    const { runtime, budget, search } = options
+    const { runtime, budget, search, settings } = options
     this.health = new MessageHealth(options, () => this.#indexed)
     this.#options = options
-    this.#slots = new Slots({ runtime, search, budget, freed: () => this.wake() })
+    this.#slots = new Slots({ runtime, search, budget, concurrency: settings.concurrency, freed: () => this.wake() })
     const newName = (): string => Buffer.from(runtime.randomBytes(8)).toString('hex')
     const named = { name: newName(), rename: () => void Object.assign(named, { name: newName() }) }
     this.#process = named

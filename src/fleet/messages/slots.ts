@@ -3,6 +3,7 @@
  * A slot serves one batch, and all who wait for one share a first-come queue.
  *
  * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
+ * Only the option `concurrency` still counts it.
  */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
@@ -13,8 +14,6 @@ import type { Search, Workload } from './search.js'
 export interface SlotHolder {
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
   bytes: number
-  /** Set by the slots while it only waits for its commit. */
-  isWriting: boolean
   /** Called at its turn. It must `take` its slot at once. */
   resume(): void
 }
@@ -30,9 +29,10 @@ export type SlotQueue = 'turn' | 'suspect' | 'retry' | 'stuck'
 export interface SlotsOptions {
   readonly runtime: Runtime
   readonly search: Search
+  readonly concurrency: number
   /** While functions use up the event loop, further mailboxes would only wait for it. */
   readonly budget: Pick<LoopBudget, 'isBusy'>
-  /** Called when `takesNew` may have become true. */
+  /** Called when `takesNew` or `takesCommand` may have become true. */
   freed(): void
 }
 
@@ -43,6 +43,7 @@ const maxSlots = 2_048
 /** Further entities wait in the inbox, where they take less memory. */
 const maxNewInQueue = 2_048
 const maxBytesInSlots = 32 * 1024 * 1024
+const floorOfBatch = { messages: 64, bytes: 2 * 1024 * 1024, bytesIfUnknown: 128 * 1024 }
 const slowAfterMs = 1_000
 const maxSlow = 10_000
 const maxSlowBytes = 64 * 1024 * 1024
@@ -54,6 +55,8 @@ export class Slots implements Workload {
   readonly #holders: IdleList<SlotHolder>
   /** The holders whose calls of `receive` have not all returned. */
   readonly #calling = new Set<SlotHolder>()
+  /** Those that count towards `concurrency`: slow ones too, but none that only carries out a command. */
+  readonly #running = new Set<SlotHolder>()
   readonly #slow = new Map<SlotHolder, number>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
     turn: new Set(),
@@ -63,9 +66,11 @@ export class Slots implements Workload {
   }
   /** Those in the queue that `admit` has added. The others have no bound, or they could keep new ones out. */
   readonly #new = new Set<SlotHolder>()
+  readonly #allQueues = [this.#new, ...Object.values(this.#queues)]
   #slowBytes = 0
   /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
   #meanBytes = 1_000_000
+  #meanMethodMs = 0
   #retries = { left: retriesPerSecond, at: 0 }
   #isTurnOfStuck = false
   #timer: Timer | undefined
@@ -83,9 +88,19 @@ export class Slots implements Workload {
     return this.#new.size < maxNewInQueue
   }
 
-  /** How many messages one batch may have now. */
-  get batchLimit(): number {
-    return Math.ceil(Math.min(maxCalling, this.#limit) / Math.max(1, this.#holders.size))
+  /** An operator's command runs no method, so it passes those that wait for `concurrency`. */
+  get takesCommand(): boolean {
+    return this.#isAtBound ? this.hasRoom : this.takesNew
+  }
+
+  /**
+   * How many messages the holder's batch may have now. A busy entity must keep up when slow methods make a round long,
+   * so the floor is one message for each 10 ms of a method. Among quick methods, larger batches would only delay calls.
+   */
+  batchLimitOf({ bytes }: SlotHolder): number {
+    const fitting = bytes > 0 ? floorOfBatch.bytes / bytes : floorOfBatch.bytesIfUnknown / this.#meanBytes
+    const floor = Math.floor(Math.min(floorOfBatch.messages, this.#meanMethodMs / 10, fitting))
+    return Math.max(floor, Math.ceil(Math.min(maxCalling, this.#limit) / Math.max(1, this.#holders.size)))
   }
 
   /** Set while so many mailboxes are slow that further ones keep their slots. */
@@ -100,35 +115,42 @@ export class Slots implements Workload {
 
   /** A slow commit runs no code of the user, so it cannot be what ends the process. */
   get hasSlow(): boolean {
-    return [...this.#slow.keys()].some(({ isWriting }) => !isWriting)
+    return [...this.#slow.keys()].some((holder) => this.#running.has(holder))
   }
 
-  /** Gives the holder a slot, also if there is no room. */
+  /** Gives the holder a slot, also if there is no room. One that may run no method keeps its place in the queue. */
   take(holder: SlotHolder): void {
-    this.leaveQueue(holder)
+    if (!this.#isAtBound) this.leaveQueue(holder)
     this.#holders.add(holder)
     this.#calling.add(holder)
-    holder.isWriting = false
   }
 
-  /** Call it when the holder only waits for its commit. */
-  noteWriting(holder: SlotHolder): void {
-    holder.isWriting = true
-    if (this.#calling.delete(holder)) inNoCallersContext(() => this.grant())
+  /** Counts the holder towards `concurrency`, if that has room or it is a lone suspect. False if it may run no method now. */
+  claim(holder: SlotHolder, isAlone = false): boolean {
+    if (isAlone || !this.#isAtBound) this.#running.add(holder)
+    return isAlone || (this.#running.has(holder) && !this.#options.search.stopsOthers)
+  }
+
+  /** Call it when the holder only waits for its commit. `methodMs` is how long its first method took. */
+  noteWriting(holder: SlotHolder, methodMs: number): void {
+    this.#endCalling(holder, methodMs)
+    if (this.#running.delete(holder)) inNoCallersContext(() => this.grant())
   }
 
   /** Frees the holder's slot. */
   release(holder: SlotHolder): void {
-    this.#dropSlow(holder)
+    this.#slowBytes -= this.#slow.get(holder) ?? 0
+    this.#slow.delete(holder)
+    this.#running.delete(holder)
     this.#holders.delete(holder)
     this.#calling.delete(holder)
     this.grant()
   }
 
   /** Call it for a holder that has got new work from the inbox. */
-  admit(holder: SlotHolder): void {
+  admit(holder: SlotHolder, isCommand: boolean): void {
     const { turn } = this.#queues
-    if (turn.size === 0 && this.hasRoom) return void holder.resume()
+    if (this.hasRoom && (this.#isAtBound ? isCommand : turn.size === 0)) return void holder.resume()
     turn.add(holder)
     this.#new.add(holder)
   }
@@ -139,12 +161,7 @@ export class Slots implements Workload {
   }
 
   leaveQueue(holder: SlotHolder): void {
-    const { turn, suspect, retry, stuck } = this.#queues
-    this.#new.delete(holder)
-    turn.delete(holder)
-    suspect.delete(holder)
-    retry.delete(holder)
-    stuck.delete(holder)
+    for (const queue of this.#allQueues) queue.delete(holder)
   }
 
   noteBytes(holder: SlotHolder, bytes: number): void {
@@ -171,25 +188,25 @@ export class Slots implements Workload {
     return this.#calling.size >= maxCalling || this.#holders.size >= this.#limit
   }
 
+  get #isAtBound(): boolean {
+    return this.#running.size >= this.#options.concurrency
+  }
+
   get #hasRoomForSlow(): boolean {
     return this.#slow.size < maxSlow && this.#slowBytes < maxSlowBytes
   }
 
+  #endCalling(holder: SlotHolder, ms: number): void {
+    if (this.#calling.delete(holder)) this.#meanMethodMs += (ms - this.#meanMethodMs) / 64
+  }
+
   #expire(holder: SlotHolder): void {
-    if (!this.#hasRoomForSlow || this.#options.budget.isBusy) {
-      this.#holders.add(holder)
-      return
-    }
-    this.#calling.delete(holder)
+    if (!this.#hasRoomForSlow || this.#options.budget.isBusy) return void this.#holders.add(holder)
+    this.#endCalling(holder, slowAfterMs)
     this.#slow.set(holder, holder.bytes)
     this.#slowBytes += holder.bytes
     this.noteBytes(holder, holder.bytes)
     this.grant()
-  }
-
-  #dropSlow(holder: SlotHolder): void {
-    this.#slowBytes -= this.#slow.get(holder) ?? 0
-    this.#slow.delete(holder)
   }
 
   grant(): void {
@@ -199,9 +216,15 @@ export class Slots implements Workload {
       this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
       turn.add(takeFirst(this.#isTurnOfStuck ? stuck : retry))
     }
-    if (retry.size + stuck.size > 0) this.#grantLater()
-    while (suspect.size + turn.size > 0 && this.hasRoom) takeFirst(suspect.size > 0 ? suspect : turn).resume()
-    if (this.takesNew) this.#options.freed()
+    // Retries that begin together share their transactions.
+    if (retry.size + stuck.size > 0)
+      this.#timer ??= this.#options.runtime.setTimer(100, () => {
+        this.#timer = undefined
+        this.grant()
+      })
+    while (suspect.size + turn.size > 0 && this.hasRoom && !this.#isAtBound)
+      takeFirst(suspect.size > 0 ? suspect : turn).resume()
+    if (this.takesNew || this.takesCommand) this.#options.freed()
   }
 
   #takeRetry(): boolean {
@@ -209,14 +232,6 @@ export class Slots implements Workload {
     const left = Math.min(retriesPerSecond, this.#retries.left + ((now - this.#retries.at) * retriesPerSecond) / 1_000)
     this.#retries = { left: left >= 1 ? left - 1 : left, at: now }
     return left >= 1
-  }
-
-  /** Retries that begin together share their transactions. */
-  #grantLater(): void {
-    this.#timer ??= this.#options.runtime.setTimer(100, () => {
-      this.#timer = undefined
-      this.grant()
-    })
   }
 }
 
