@@ -122,7 +122,7 @@ export class Mailbox implements BatchOwner {
   }
 
   /** Queues for a slot, whatever the mailbox waits for. */
-  admit(isCommand = this.#hasCommands): void {
+  admit(isCommand: boolean = this.#hasCommands): void {
     if (!this.#isRunning) this.#context.slots.admit(this, isCommand)
   }
 
