@@ -6,6 +6,9 @@ import type { FedRecord } from './options.js'
 /** `unknown` leaves it to witnesses. */
 export type Fault = 'record' | 'outage' | 'unknown'
 
+export const markingAdvice =
+  'Mark the error: throw Object.assign(error, { retriable: false }) for a bad record, and the same with retriable: true for an outage'
+
 const networkCode = /^(ECONN|EHOST|ENET|ETIMEDOUT$|EPIPE$|ENOTFOUND$|EAI_AGAIN$|UND_ERR_(SOCKET|\w+_TIMEOUT)$)/
 /** Causes may form a cycle. */
 const maxCauses = 8

@@ -4,7 +4,8 @@ import { withSignal } from '../../base/linked-signal.js'
 import { thrownText } from '../../base/thrown.js'
 import type { LoopBudget } from '../durable/loop-budget.js'
 import type { Batch, Shard } from '../shards/shard.js'
-import { type Fault, faultOf } from './faults.js'
+import type { BadRecord } from './dead-letters.js'
+import { type Fault, faultOf, markingAdvice } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
 import { Hold } from './hold.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
@@ -15,15 +16,14 @@ export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'>
   readonly witnesses: Witnesses
 }
 
-interface Failure {
-  readonly error: unknown
-  readonly fault: Fault
-}
+type Failure = Omit<BadRecord, 'record'> & { readonly fault: Fault }
 
 /** A slow function must not hold back the messages of a batch's first records until it has seen thousands more. */
 const commitEveryMs = 1_000
 /** Bounds the memory of a function that returns many messages for each record. */
 const maxUnsent = 5_000
+/** If a service fails only some requests, a witness succeeds while a good record fails. A further try mostly succeeds too. */
+const triesBeforeWitnesses = 3
 
 export class PartitionFeed {
   readonly #context: FeedContext
@@ -98,13 +98,14 @@ export class PartitionFeed {
     const hasLetters = this.#context.letters !== undefined
     const failure = hasLetters && first.fault === 'unknown' ? await this.#examine(record, first) : first
     if (failure === undefined) return undefined
-    const { error, fault } = failure
-    if (hasLetters && fault === 'record') return void this.#writer.add({ record, error })
+    const { error, fault, isGuess } = failure
+    if (hasLetters && fault === 'record') return void this.#writer.add({ record, error, isGuess })
     if (this.#writer.size > 0) await this.#commit(record.offset)
-    const remedy =
-      hasLetters || fault === 'outage' ? ' until the cause is gone' : '; correct the function, or set deadLetters'
+    const advice = hasLetters
+      ? `, because it may be good. ${markingAdvice}`
+      : '; correct the function, or set deadLetters'
     await this.#hold.pause(
-      `its function threw: ${thrownText(error)}. The record is tried again${remedy}`,
+      `its function threw: ${thrownText(error)}. The record is tried again${fault === 'outage' ? ' until the cause is gone' : advice}`,
       error,
       this.#shard.signal,
       fault === 'unknown' ? this.#context.witnesses.msLeft : undefined,
@@ -116,10 +117,12 @@ export class PartitionFeed {
   async #examine(record: FedRecord, first: Failure): Promise<Failure | undefined> {
     const { witnesses } = this.#context
     const works = (): Promise<boolean> => witnesses.areFound(record, (other) => this.#probe(other), this.#shard.signal)
-    if (witnesses.givesUp()) return { ...first, fault: 'record' }
-    if (!(await works())) return first
+    if (witnesses.givesUp()) return { ...first, fault: 'record', isGuess: true }
+    let last: Failure | undefined = first
+    for (let n = 1; n < triesBeforeWitnesses && last?.fault === 'unknown'; n++) last = await this.#attempt(record)
+    if (last?.fault !== 'unknown' || !(await works())) return last
     const again = await this.#attempt(record)
-    return again?.fault === 'unknown' && (await works()) ? { ...again, fault: 'record' } : again
+    return again?.fault === 'unknown' && (await works()) ? { ...again, fault: 'record', isGuess: true } : again
   }
 
   async #probe(record: FedRecord): ReturnType<Probe> {
