@@ -92,4 +92,4 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Paused entities of {{ $labels.fleet }} may soon stop its feeds. {{ $labels.entity }} holds {{ $value }} messages. Resume it, or run mandate fleet discard --all."
+          summary: "Paused entities of {{ $labels.fleet }} may soon stop its feeds. {{ $labels.entity }} holds {{ $value }} messages. Resume it, or run mandate fleet discard --all --keep-timers."

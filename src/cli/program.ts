@@ -369,6 +369,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '[id]': 'the id from fleet messages' },
     flags: {
       all: given('all messages and timers of the entity that are due now'),
+      keepTimers: given('with --all, keep the timers, so that those that repeat go on'),
       waitMs: waitForOutcome,
       ...resultFlags,
     },

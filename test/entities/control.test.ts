@@ -90,7 +90,7 @@ test('a postponed message changes nothing, stays first, and is neither a failure
   })
   expect(accounts.fleet.health()).toMatchObject({
     isHealthy: true,
-    notices: [expect.stringContaining('fleet discard accounts bob --all')],
+    notices: [expect.stringContaining('fleet discard --all --keep-timers accounts bob')],
   })
   await asBob(accounts, resume)
   await clock.advance(200)

@@ -7,7 +7,6 @@ import { headerFactsOf, storedState } from '../../fleet/observe/stored-state.js'
 import { type CommandTarget, commandOutcome, findTarget, sendCommand } from '../../fleet/operate/command.js'
 import { readableShapeOf } from '../../fleet/placement/newest-shape.js'
 import type { Command, CommandOutcome } from '../../format/fleet/command.js'
-import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { stateDigest } from '../../format/fleet/state.js'
 import type { CoordinationClient, ReadMessage } from '../../index.js'
 import { CommandError, exitCodes, usageError } from '../exit-codes.js'
@@ -17,6 +16,7 @@ import { printable } from '../output/printable.js'
 import { type Output, openOutput } from '../output/results.js'
 import { fleetSession, type ResultFlags, withSession } from '../session.js'
 import { readStateFile } from '../state-file.js'
+import { type Names, namesOf, printWaiting } from './fleet-messages.js'
 
 export interface RetryFlags extends ResultFlags, OutcomeFlags {}
 
@@ -38,10 +38,7 @@ const endings: Readonly<Record<Ending, readonly [exitCode: number, text: string]
     exitCodes.failed,
     'The first message was not retried, because it is a poison message: a process died while running it. Wait for its next attempt, or discard it.',
   ],
-  replaced: [
-    exitCodes.ok,
-    'The state is replaced. If a message is in backoff or postponed, `mandate fleet retry` runs it now.',
-  ],
+  replaced: [exitCodes.ok, 'The state is replaced.'],
   unchanged: [exitCodes.ok, 'The file equals the stored state, so nothing was written.'],
   'dry-run': [exitCodes.ok, 'This is a dry run, so nothing was written.'],
   changed: [
@@ -91,23 +88,16 @@ export async function setState(name: string, typed: string | undefined, flags: S
     if (stateDigest({ encoded: message.value, shape }, 'hex') !== digest) return report(output, 'changed', subject)
     const changes = [...differences(parsed(message.value), state, 'state')]
     const skipped = changes.length === 0 ? 'unchanged' : dryRun ? 'dry-run' : undefined
-    return report(
-      output,
-      skipped ?? (await send(client, target, { kind: 'set', digest, state }, flags)),
-      subject,
-      changes,
-    )
+    const outcome = skipped ?? (await send(client, target, { kind: 'set', digest, state }, flags))
+    const exitCode = report(output, outcome, subject, changes)
+    if (exitCode === exitCodes.ok) await printWaiting(client, names, { timeoutMs })
+    return exitCode
   })
-}
-
-function namesOf(name: string, typed: string): { readonly fleet: FleetName; readonly entity: EntityName } {
-  const fleet = parseFleetName(name)
-  return { fleet, entity: parseEntityName(fleet, typed) }
 }
 
 async function targetOf(
   client: CoordinationClient,
-  names: ReturnType<typeof namesOf>,
+  names: Names,
   kind: 'retry' | 'set',
   { timeoutMs }: RetryFlags,
 ): Promise<CommandTarget> {
@@ -157,12 +147,10 @@ async function send(
 function report(output: Output, outcome: Ending, subject: object, changes?: readonly Difference[]): number {
   const [exitCode, sentence] = endings[outcome]
   const shown = (value: unknown): string => JSON.stringify(value) ?? '(none)'
-  const lines = (changes ?? []).map(({ path, before, after }) =>
-    printable(`${path}: ${shown(before)} -> ${shown(after)}`),
-  )
+  const lines = changes?.map(({ path, before, after }) => printable(`${path}: ${shown(before)} -> ${shown(after)}`))
   output.print({
     document: { ...subject, outcome, changes },
-    text: [...lines, exitCode === exitCodes.ok ? sentence : `Outcome: ${outcome}`].join('\n'),
+    text: [...(lines ?? []), exitCode === exitCodes.ok ? sentence : `Outcome: ${outcome}`].join('\n'),
   })
   if (exitCode !== exitCodes.ok) printMessage(sentence)
   return exitCode

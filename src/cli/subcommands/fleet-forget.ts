@@ -2,7 +2,6 @@
 import { internalsOf } from '../../client/internals.js'
 import { forgetOutcome, requestForget } from '../../fleet/operate/forget.js'
 import { forgetWindowMs } from '../../format/fleet/erasure.js'
-import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { exitCodes } from '../exit-codes.js'
 import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
 import { printMessage } from '../output/print-message.js'
@@ -10,6 +9,7 @@ import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
 import { fleetSession, type ResultFlags, withSession } from '../session.js'
+import { namesOf, printWaiting } from './fleet-messages.js'
 
 export interface ForgetFlags extends ResultFlags, OutcomeFlags {
   readonly messages?: boolean
@@ -17,9 +17,7 @@ export interface ForgetFlags extends ResultFlags, OutcomeFlags {
 
 /** Ends with 0 once the request is written, whatever comes of it. */
 export async function forgetEntity(name: string, typed: string, flags: ForgetFlags): Promise<number> {
-  const output = openOutput(flags.output, 'json')
-  const fleet = parseFleetName(name)
-  const entity = parseEntityName(fleet, typed)
+  const [output, { fleet, entity }] = [openOutput(flags.output, 'json'), namesOf(name, typed)]
   const messages = flags.messages === true
   return await withSession(flags, fleetSession, async ({ client }) => {
     const wanted = { entity, withMessages: messages }
@@ -42,6 +40,7 @@ export async function forgetEntity(name: string, typed: string, flags: ForgetFla
         `The outcome is not known. ${cause}. An owner may still begin the erasure until ${localTime(lapsesAt)}, when the request expires. To be sure, run the command again with a longer --wait-ms`,
       )
     }
+    if (!messages) await printWaiting(client, { fleet, entity }, { timeoutMs: flags.timeoutMs })
     return exitCodes.ok
   })
 }

@@ -1,14 +1,16 @@
 /** `mandate fleet messages` and `discard`: list the pending messages of durable entities, and ask an owner to delete one. */
 
+import { thrownMessage } from '../../base/errors.js'
 import { staleReplicaRunbook } from '../../base/retention.js'
 import { systemRuntime } from '../../base/runtime.js'
+import { waitingAdvice } from '../../base/waiting-advice.js'
 import { internalsOf } from '../../client/internals.js'
 import { earliestMessages, type StoredMessage, statusOfMessage } from '../../fleet/observe/stored-messages.js'
 import { discardOutcome, requestDiscard } from '../../fleet/operate/discard.js'
 import { dueOutcomes, requestDueDiscards } from '../../fleet/operate/discard-due.js'
 import { stoppedText, stuckText } from '../../format/fleet/message-report.js'
 import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
-import type { CoordinationClient } from '../../index.js'
+import type { AskOptions, CoordinationClient } from '../../index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
 import { cells } from '../output/fleet-text.js'
@@ -21,11 +23,14 @@ import { fleetSession, type ResultFlags, withSession } from '../session.js'
 
 export interface DiscardFlags extends ResultFlags, OutcomeFlags {
   readonly all?: boolean
+  readonly keepTimers?: boolean
 }
 
+export type Names = ReturnType<typeof namesOf>
 type MessageJson = ReturnType<typeof messageJson>
 
 const bodyWidth = 60
+const endedTimer = 'A timer that sets itself again ends here, until a method sets it anew.'
 
 /** The messages that are stored but never received. They are listed apart from the pending ones. */
 const asideKinds = [
@@ -44,6 +49,11 @@ const asideKinds = [
   },
 ] as const
 
+export function namesOf(name: string, typed: string): { readonly fleet: FleetName; readonly entity: EntityName } {
+  const fleet = parseFleetName(name)
+  return { fleet, entity: parseEntityName(fleet, typed) }
+}
+
 /** Ends with 0 also if no message is pending. */
 export async function listMessages(name: string, typed: string | undefined, flags: ResultFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
@@ -51,20 +61,20 @@ export async function listMessages(name: string, typed: string | undefined, flag
   const entity = typed === undefined ? undefined : parseEntityName(fleet, typed)
   return await withSession(flags, fleetSession, async ({ client }) => {
     const listed = await earliestMessages(internalsOf(client), fleet, entity, { timeoutMs: flags.timeoutMs })
-    const { total } = listed
     const messages = listed.messages.map(messageJson)
     const aside = asideKinds
       .filter(({ field }) => listed[field].total > 0)
       .map((kind) => {
         const { total, messages } = listed[kind.field]
-        return { ...kind, total, messages: messages.map((one) => ({ ...placedJson(one), [kind.flag]: true })) }
+        const placed = messages.map((one) => ({ ...messageJson(one), partition: one.partition, [kind.flag]: true }))
+        return { ...kind, total, messages: placed }
       })
     const asideFields = aside.flatMap(({ field, total, messages }) => [
       [`${field}Total`, total],
       [field, messages],
     ])
     output.print({
-      document: { fleet, total, messages, ...Object.fromEntries(asideFields) },
+      document: { fleet, total: listed.total, messages, ...Object.fromEntries(asideFields) },
       lines: [...messages, ...aside.flatMap((kind) => kind.messages)].map((message) => ({ fleet, ...message })),
       text: [
         messagesTable(messages),
@@ -74,8 +84,8 @@ export async function listMessages(name: string, typed: string | undefined, flag
     })
     for (const kind of aside) printMessage(kind.warning(kind.total))
     const rule = entity === undefined ? ', and only the first of each entity' : ''
-    if (total > messages.length)
-      printMessage(`Showing ${messages.length} of ${total} pending messages: those that are due first${rule}`)
+    if (listed.total > messages.length)
+      printMessage(`Showing ${messages.length} of ${listed.total} pending messages: those that are due first${rule}`)
     return exitCodes.ok
   })
 }
@@ -88,46 +98,43 @@ export async function discardMessage(
   flags: DiscardFlags,
 ): Promise<number> {
   if ((id === undefined) !== (flags.all === true)) throw usageError('Give either the id of a message, or --all')
-  const output = openOutput(flags.output, 'json')
-  const fleet = parseFleetName(name)
-  const entity = parseEntityName(fleet, typed)
+  if (flags.keepTimers && !flags.all) throw usageError('--keep-timers works only with --all; leave it out for one id')
+  const [output, { fleet, entity }] = [openOutput(flags.output, 'json'), namesOf(name, typed)]
   return await withSession(flags, fleetSession, async ({ client }) => {
     if (id === undefined) {
-      output.print(await discardDue(client, fleet, entity, flags))
+      output.print(await discardDue(client, { fleet, entity }, flags))
       return exitCodes.ok
     }
     const request = await requestDiscard(internalsOf(client), fleet, { entity, id }, { timeoutMs: flags.timeoutMs })
     const ofOwner = await outcomeWithin(flags.waitMs, (signal) => discardOutcome(client, request, signal))
     const outcome = ofOwner === 'too-late' ? 'received' : ofOwner
+    const timer = request.timerName === undefined ? '' : ` It is the timer '${request.timerName}'. ${endedTimer}`
     const texts = {
-      discarded: `The message ${id} to ${entity} was discarded, and was not processed.`,
+      discarded: `The message ${id} to ${entity} was discarded, and was not processed.${timer}`,
       received: `The message ${id} to ${entity} was NOT discarded: the entity had processed it, so its effects are committed.`,
       stopped: `The stopped message ${id} to ${entity} was deleted. It had been processed or discarded before, so do not compensate for it.`,
-      unknown: `The owner of ${entity} was asked to discard the message ${id}.`,
+      unknown: `The owner of ${entity} was asked to discard the message ${id}.${timer}`,
     }
-    output.print({ document: { fleet, request: 'discard', entity, id, outcome }, text: printable(texts[outcome]) })
-    if (outcome === 'unknown') {
+    const document = { fleet, request: 'discard', entity, id, name: request.timerName, outcome }
+    output.print({ document, text: printable(texts[outcome]) })
+    if (outcome === 'unknown')
       printMessage(
         "The outcome is not known: the entity may still process the message. Before you compensate for the message, run the command again with a longer --wait-ms, or read the owner's log",
       )
-    }
     return exitCodes.ok
   })
 }
 
-async function discardDue(
-  client: CoordinationClient,
-  fleet: FleetName,
-  entity: EntityName,
-  { timeoutMs, waitMs }: DiscardFlags,
-): Promise<Result> {
-  const requests = await requestDueDiscards(internalsOf(client), fleet, entity, { timeoutMs })
-  const due = requests.keys.length
+async function discardDue(client: CoordinationClient, { fleet, entity }: Names, flags: DiscardFlags): Promise<Result> {
+  const { timeoutMs, waitMs, keepTimers } = flags
+  const requests = await requestDueDiscards(internalsOf(client), fleet, entity, { timeoutMs, keepTimers })
+  const [due, dueTimers] = [requests.keys.length, new Map(requests.timers)]
   let [discarded, received] = [0, 0]
   await outcomeWithin(waitMs, async (signal) => {
-    for await (const outcome of dueOutcomes(client, requests, signal)) {
+    for await (const [key, outcome] of dueOutcomes(client, requests, signal)) {
       if (outcome === 'discarded') discarded += 1
       else if (outcome === 'too-late') received += 1
+      if (outcome === 'too-late') dueTimers.delete(key)
     }
   })
   const unknown = due - discarded - received
@@ -135,8 +142,31 @@ async function discardDue(
     printMessage(
       `The owner has not handled ${unknown} of the discard requests yet. They stay pending; \`mandate fleet messages\` shows what is left`,
     )
-  const text = `Due messages of ${printable(entity)}: ${due}. Discarded: ${discarded}. Processed meanwhile: ${received}.`
-  return { document: { fleet, request: 'discard', entity, due, discarded, received, unknown }, text }
+  const names = [...dueTimers.values()].filter((name) => name !== undefined)
+  const timers = { names, unnamed: dueTimers.size - names.length, areKept: keepTimers === true }
+  const list = names.map((name) => `'${name}'`).concat(timers.unnamed > 0 ? `${timers.unnamed} without a name` : [])
+  const ofTimers = keepTimers
+    ? ` Due timers that are kept: ${list.join(', ')}. To drop them too, leave out --keep-timers.`
+    : ` Timers that are dropped: ${list.join(', ')}. ${endedTimer} --keep-timers spares timers.`
+  const counts = `Due messages of ${entity}: ${due}. Discarded: ${discarded}. Processed meanwhile: ${received}.`
+  const text = printable(list.length === 0 ? counts : counts + ofTimers)
+  return { document: { fleet, request: 'discard', entity, due, discarded, received, unknown, timers }, text }
+}
+
+/** Call it after an erasure or a repair, which wakes no message. Never rejects, because that request is written. */
+export async function printWaiting(
+  client: CoordinationClient,
+  { fleet, entity }: Names,
+  ask: AskOptions,
+): Promise<void> {
+  try {
+    const { total, messages } = await earliestMessages(internalsOf(client), fleet, entity, ask)
+    const lines = failureLines(messages.map(messageJson))
+    const advice = `Pending messages of '${entity}': ${total}. This command has not woken them. ${waitingAdvice(fleet, entity)}`
+    if (lines.length > 0) printMessage([...lines, advice].join('\n'))
+  } catch (error) {
+    printMessage(`Check for waiting messages with \`mandate fleet messages\`. Reading failed: ${thrownMessage(error)}`)
+  }
 }
 
 /** The body is JSON text, as the state of `fleet state` is. So null can stand for a value that cannot be decoded. */
@@ -145,10 +175,6 @@ function messageJson(message: StoredMessage) {
   const content =
     body === undefined ? { body: null, ...bytesJson('value', message.value) } : { body: JSON.stringify(body) }
   return { ...status, sender, ...content }
-}
-
-function placedJson(message: StoredMessage) {
-  return { ...messageJson(message), partition: message.partition }
 }
 
 function messagesTable(messages: readonly MessageJson[]): string {
@@ -160,16 +186,8 @@ function messagesTable(messages: readonly MessageJson[]): string {
     rows: messages.map(({ entity, id, name, dueAt, sender, isDiscardRequested, body }) => {
       const overdue = dueAt <= now ? `${Math.round((now - dueAt) / 1_000)} s` : undefined
       const discard = isDiscardRequested ? 'requested' : undefined
-      return cells(
-        entity,
-        id,
-        ...(hasNames ? [name] : []),
-        localTime(dueAt),
-        overdue,
-        sender ?? undefined,
-        discard,
-        bodyCell(body),
-      )
+      const subject = hasNames ? [entity, id, name] : [entity, id]
+      return cells(...subject, localTime(dueAt), overdue, sender ?? undefined, discard, bodyCell(body))
     }),
   })
 }
@@ -186,7 +204,7 @@ function failureLines(messages: readonly MessageJson[]): readonly string[] {
   })
 }
 
-function placedLines(kind: string, messages: readonly ReturnType<typeof placedJson>[]): readonly string[] {
+function placedLines(kind: string, messages: readonly (MessageJson & { partition: number })[]): readonly string[] {
   const rows = messages.map(({ entity, id, partition, dueAt, sender, body }) =>
     cells(entity, id, partition, localTime(dueAt), sender ?? undefined, bodyCell(body)),
   )
@@ -194,10 +212,7 @@ function placedLines(kind: string, messages: readonly ReturnType<typeof placedJs
 }
 
 function bodyCell(body: string | null): string {
-  return body === null ? '(cannot be decoded)' : shortened(body)
-}
-
-function shortened(text: string): string {
-  const start = [...text.slice(0, 2 * bodyWidth)].slice(0, bodyWidth).join('')
-  return start === text ? text : `${start}...`
+  if (body === null) return '(cannot be decoded)'
+  const start = [...body.slice(0, 2 * bodyWidth)].slice(0, bodyWidth).join('')
+  return start === body ? body : `${start}...`
 }

@@ -198,7 +198,10 @@ export class EntityWrites {
         this.committed = committed(this.#context.runtime.monotonicNow())
         this.#inFlight = undefined
         if (this.#singleWrites > 0) this.#singleWrites -= 1
-        for (const { update, kind, result } of write.parts) {
+        for (const { update, kind, result, sends } of write.parts) {
+          const hasForgotten = kind === 'wrote' && (update.forgets || update.resetsTo !== undefined)
+          // A turn that writes to its mailbox is a message's or an operator's, or has called `retryNow`.
+          if (hasForgotten && !sends.some(({ isFromMailbox }) => isFromMailbox)) this.#owner.storage.noteForgotten?.()
           if (kind === 'threw') update.reject(result)
           else update.resolve(result)
         }

@@ -88,6 +88,8 @@ export class Inbox {
   /** Counts the messages that this member has begun to receive. */
   runs = 0
   readonly commands: OpenCommands = new OpenCommands()
+  /** The entities that were forgotten while they had due messages. The owner takes them out. */
+  readonly forgotten: EntityName[] = []
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
   readonly #attempted = new AttemptedMessages((message) => this.#offsetOf(message) !== undefined)
@@ -248,6 +250,11 @@ export class Inbox {
 
   noteErased(): void {
     this.erasures += 1
+  }
+
+  noteForgotten(entity: EntityName): void {
+    if (this.#due.has(entity)) this.forgotten.push(entity)
+    this.#options.changed()
   }
 
   hasAttempts(id: string): boolean {

@@ -123,6 +123,10 @@ export class MemberStorage implements EntityStorage {
     return mailboxRecords(topic, partition, [{ key, value }])
   }
 
+  noteForgotten(): void {
+    this.#context.store.inboxOf(this.#place.partition)?.noteForgotten(this.#place.entity)
+  }
+
   prepare(records: Sendable): readonly PreparedSend[] {
     const { membership } = this.#context
     return membership.prepare(withTraceHeaders(membership, this.#term, records), this.#term)
@@ -190,6 +194,7 @@ export class MemberStorage implements EntityStorage {
       erasureOf(header ?? noIds, { hasTimers: timers !== undefined }),
       request === undefined ? [] : [receiptOf(request, hasState ? 'erased' : 'absent')],
     )
+    if (!request?.withMessages) this.noteForgotten()
     return true
   }
 

@@ -63,7 +63,7 @@ export class Mailboxes {
   }
 
   statusOf(entity: EntityName): InboxStatus | undefined {
-    return (this.#byEntity.get(entity) ?? this.#pauses.get(entity))?.status
+    return this.#find(entity)?.status
   }
 
   /** Gives due messages to their mailboxes while the queue takes new ones. Returns the number of steps that it took. */
@@ -71,7 +71,7 @@ export class Mailboxes {
     const { slots } = this.#context
     let steps = 0
     for (const entity of this.inbox.admitDue(now)) {
-      if (entity !== undefined && !this.#has(entity)) this.#of(entity).admit()
+      if (entity !== undefined && !this.#find(entity)) this.#of(entity).admit()
       if (++steps === mostSteps || !slots.takesNew) break
     }
     return steps
@@ -88,6 +88,11 @@ export class Mailboxes {
 
   /** Passes on the requests to discard a message, the commands, and the records of attempts that have outlasted their messages. */
   passRequests(): void {
+    for (const entity of this.inbox.forgotten.splice(0)) {
+      const { waiting, status } = this.#find(entity) ?? {}
+      // A named timer ends with its entity.
+      if (waiting && status && !waiting.isNamed) this.#context.health.reportForgotten(waiting, status.due)
+    }
     for (const message of this.inbox.takeDiscards()) this.#of(message.entity).discard(message).resume()
     while (this.#context.slots.takesCommand) {
       const [commanded, gone] = [this.inbox.commands.takeFresh(), this.inbox.takeGone()]
@@ -99,7 +104,7 @@ export class Mailboxes {
 
   /** Ends the pause of the entity's mailbox, whose failing message may be gone. */
   resume(entity: EntityName): void {
-    if (this.#has(entity)) this.#of(entity).resume()
+    if (this.#find(entity)) this.#of(entity).resume()
   }
 
   /** No further `receive` begins. A running one ends with its handle. */
@@ -118,8 +123,8 @@ export class Mailboxes {
     return withdrawn?.then(() => marked) ?? marked
   }
 
-  #has(entity: EntityName): boolean {
-    return this.#byEntity.has(entity) || this.#pauses.get(entity) !== undefined
+  #find(entity: EntityName): Mailbox | undefined {
+    return this.#byEntity.get(entity) ?? this.#pauses.get(entity)
   }
 
   /** Ends the pause of a mailbox, so the caller must let that go on. */

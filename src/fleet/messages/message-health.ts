@@ -1,8 +1,8 @@
 /** Tells operators about the messages of a member: its health, its figures and its warnings. */
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
-import { shellWord } from '../../base/shell-word.js'
 import { failureText } from '../../base/thrown.js'
+import { waitingAdvice } from '../../base/waiting-advice.js'
 import type { MessageStats } from '../../client/internals.js'
 import { type Attempts, isPostponed, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
@@ -48,7 +48,13 @@ export interface MessageFailure extends MessageKey {
 /** Kafka ends the transaction of a crashed sender sooner, unless its lease is as long. */
 const longestHoldMs = 60_000
 const maxNamed = 10
-const searchWarningEveryMs = 30_000
+const warnEveryMs = 30_000
+const discardTexts: Readonly<Record<DiscardOutcome, string>> = {
+  discarded: 'is discarded, as an operator has asked',
+  'too-late':
+    "was not discarded, because the operator's request came too late: it had been processed or discarded already",
+  stopped: 'is deleted, as an operator has asked. It was a duplicate that a stale replica had brought back',
+}
 
 export class MessageHealth {
   /** How many entities have a suspect as their next message. */
@@ -58,7 +64,8 @@ export class MessageHealth {
   readonly #failing = new Set<object>()
   /** By mailbox, in the order in which they got stuck. */
   readonly #stuck = new Map<object, MessageFailure>()
-  #nextSearchWarningAt = Number.NEGATIVE_INFINITY
+  readonly #warnedAt = new Map<string, number>()
+  #givenUp = 0
   #hasReportedStopped = false
   #timeouts = { count: 0, until: Number.NEGATIVE_INFINITY }
 
@@ -80,8 +87,7 @@ export class MessageHealth {
     const { membership, maxDue } = this.#options
     const crowding = this.#crowding
     if (crowding[0] === undefined) return undefined
-    const operands = `${shellWord(membership.fleet)} ${shellWord(crowding[0].entity)}`
-    return `Entities in backoff or postponed hold ${this.#sum('pausedMessages')} due messages: ${dueEntitiesText(crowding)}. All feeds stop at ${maxDue()}. Resume or fix them, or use \`mandate fleet retry ${operands}\` or \`mandate fleet discard ${operands} --all\``
+    return `Entities in backoff or postponed hold ${this.#sum('pausedMessages')} due messages: ${dueEntitiesText(crowding)}. All feeds stop at ${maxDue()}. Resume or fix them. ${waitingAdvice(membership.fleet, crowding[0].entity)}`
   }
 
   get stats(): MessageStats {
@@ -138,10 +144,16 @@ export class MessageHealth {
     const { deaths, policy } = failure.attempts
     if (deaths === 0 && policy?.nextAt !== undefined) {
       this.#failing.delete(mailbox)
-      const next = isExhausted(retry, failure.attempts) ? 'it is given up' : 'it is tried again after its backoff'
-      const message = `Attempt ${policy.step} of the message ${messageText(failure)} has failed, and ${next}: ${failureText(policy)}`
-      if (error !== undefined) diagnostics.warn(fields, message)
-      return
+      if (error === undefined) return
+      const start = `Attempt ${policy.step} of the message ${messageText(failure)} has failed, and it is`
+      if (!isExhausted(retry, failure.attempts))
+        return void diagnostics.warn(fields, `${start} tried again after its backoff: ${failureText(policy)}`)
+      const ofTimer =
+        failure.isNamed || failure.afterMs > 0 ? ' It is a timer, and repeats only if giveUp sets it.' : ''
+      const message = `${start} given up: ${failureText(policy)}.${ofTimer} Given up by this member: ${++this.#givenUp}`
+      // The powers of two show the size of a burst.
+      const isNews = this.#isTimeFor(ofTimer ? 'timer' : 'message') || Number.isInteger(Math.log2(this.#givenUp))
+      return void diagnostics[isNews ? 'alert' : 'warn'](fields, message)
     }
     this.#failing.add(mailbox)
     const failures = unplannedFailures(failure.attempts)
@@ -168,36 +180,33 @@ export class MessageHealth {
   }
 
   reportSearch(): void {
-    const { diagnostics, membership, runtime } = this.#options
-    const now = runtime.monotonicNow()
-    if (now < this.#nextSearchWarningAt) return
-    this.#nextSearchWarningAt = now + searchWarningEveryMs
+    if (!this.#isTimeFor('search')) return
     const message =
       'Searching for a poison message: owners have died repeatedly while some messages were due, so these suspects run in groups and take longer; see docs/reference/messages.md#a-message-that-ends-its-process'
-    diagnostics.warn({ fleet: membership.fleet }, message)
+    this.#options.diagnostics.warn({ fleet: this.#options.membership.fleet }, message)
+  }
+
+  reportForgotten({ entity, id }: MessageKey, due: number): void {
+    const fields = { fleet: this.#options.membership.fleet, entity }
+    const message = `'${entity}' is forgotten, but its message ${id} stays in backoff or postponed. Due messages that wait: ${due}. ${waitingAdvice(fields.fleet, entity)}`
+    this.#options.diagnostics[this.#isTimeFor('forgotten') ? 'alert' : 'warn'](fields, message)
   }
 
   reportDiscards(entity: EntityName, all: readonly (readonly [MessageKey, DiscardOutcome])[]): void {
     const { diagnostics, membership } = this.#options
+    const warn = (message: string): void => diagnostics.warn({ fleet: membership.fleet, entity }, message)
     const discarded = all.filter(([, outcome]) => outcome === 'discarded').length
-    if (discarded > maxNamed)
-      diagnostics.warn(
-        { fleet: membership.fleet, entity },
-        `${discarded} messages to '${entity}' are discarded, as an operator has asked`,
-      )
-    for (const [message, outcome] of all)
-      if (discarded <= maxNamed || outcome !== 'discarded') this.#reportDiscard(message, outcome)
+    if (discarded > maxNamed) warn(`${discarded} messages to '${entity}' are discarded, as an operator has asked`)
+    for (const [{ id }, outcome] of all)
+      if (discarded <= maxNamed || outcome !== 'discarded')
+        warn(`The message ${id} to '${entity}' ${discardTexts[outcome]}`)
   }
 
-  #reportDiscard({ entity, id }: MessageKey, outcome: DiscardOutcome): void {
-    const { diagnostics, membership } = this.#options
-    const what = {
-      discarded: 'is discarded, as an operator has asked',
-      'too-late':
-        "was not discarded, because the operator's request came too late: it had been processed or discarded already",
-      stopped: 'is deleted, as an operator has asked. It was a duplicate that a stale replica had brought back',
-    }[outcome]
-    diagnostics.warn({ fleet: membership.fleet, entity }, `The message ${id} to '${entity}' ${what}`)
+  #isTimeFor(warning: 'search' | 'message' | 'timer' | 'forgotten'): boolean {
+    const now = this.#options.runtime.monotonicNow()
+    const isTime = now >= (this.#warnedAt.get(warning) ?? Number.NEGATIVE_INFINITY) + warnEveryMs
+    if (isTime) this.#warnedAt.set(warning, now)
+    return isTime
   }
 
   #sum(figure: 'count' | 'stoppedCount' | 'pausedMessages'): number {
@@ -205,10 +214,8 @@ export class MessageHealth {
   }
 
   get #pausedEntities(): readonly DueEntity[] {
-    return mostDueOf(
-      this.#indexed().flatMap((partition) => partition.pausedEntities(maxNamed)),
-      maxNamed,
-    )
+    const paused = this.#indexed().flatMap((partition) => partition.pausedEntities(maxNamed))
+    return mostDueOf(paused, maxNamed)
   }
 
   get #crowding(): readonly DueEntity[] {

@@ -15,6 +15,8 @@ import { type SentCommand, sendCommand } from './command.js'
 
 export interface DueDiscards extends SentCommand {
   readonly keys: readonly string[]
+  /** The due timers, kept or not, by the keys of their requests. A message with `afterMs` is a timer without a name. */
+  readonly timers: ReadonlyMap<string, string | undefined>
 }
 
 const requestsPerWrite = 500
@@ -24,7 +26,7 @@ export async function requestDueDiscards(
   client: ClientInternals,
   fleet: FleetName,
   entity: EntityName,
-  options: AskOptions,
+  { keepTimers, ...options }: AskOptions & { readonly keepTimers?: boolean | undefined },
 ): Promise<DueDiscards> {
   const { services, ask, closing } = client
   const pass = await openPasses(client, fleet, { ...options, signal: options.signal ?? closing })
@@ -36,20 +38,21 @@ export async function requestDueDiscards(
   for await (const [first] of passOver(services, place.partition, { ...pass, from: cut.offset }))
     now ??= first?.timestamp
   const due: { readonly key: string; readonly dueAt: number }[] = []
+  const timers = new Map<string, string | undefined>()
   for await (const entries of messageEntries(client, fleet, entity, options)) {
     for (const entry of entries) {
       if (entry.kind !== 'message' || isStopped(entry)) continue
       const { key, timer, record } = entry
-      const dueAt = dueAtOfEntry(entry)
+      const [request, dueAt] = [encodeDiscardKey(key), dueAtOfEntry(entry)]
       const isEarlier = timer !== undefined || BigInt(record.message.offset) < cut.offset
-      if (isEarlier && dueAt <= (now ?? 0)) due.push({ key: encodeDiscardKey(key), dueAt })
+      if (!isEarlier || dueAt > (now ?? 0)) continue
+      if (timer !== undefined || key.afterMs > 0) timers.set(request, timer?.name)
+      if (!keepTimers || !timers.has(request)) due.push({ key: request, dueAt })
     }
   }
   // The first message goes last, because it keeps the others from being received meanwhile.
-  const keys = due
-    .sort((one, next) => one.dueAt - next.dueAt)
-    .map(({ key }) => key)
-    .reverse()
+  due.sort((one, next) => one.dueAt - next.dueAt)
+  const keys = due.map(({ key }) => key).reverse()
   const rest = { value: utf8(discardValue), headers: [], timestamp: wallNow(services.runtime) }
   for (let at = 0; at < keys.length; at += requestsPerWrite) {
     const records = keys.slice(at, at + requestsPerWrite).map((key) => ({ ...rest, key: utf8(key) }))
@@ -57,24 +60,21 @@ export async function requestDueDiscards(
       appendPlain(services.cluster, 'requests to discard messages', [{ ...place, records }], deadline),
     )
   }
-  return { ...cut, keys }
+  return { ...cut, keys, timers }
 }
 
-/** Yields the outcome of each request. @throws the signal's reason; as `CoordinationClient.read` */
+/** Yields the key and the outcome of each request. @throws the signal's reason; as `CoordinationClient.read` */
 export async function* dueOutcomes(
   client: CoordinationClient,
   { topic, partition, offset, keys }: DueDiscards,
   signal: AbortSignal,
-): AsyncGenerator<string> {
+): AsyncGenerator<readonly [key: string, outcome: string]> {
   const open = new Set(keys)
   if (open.size === 0) return
-  for await (const { messages } of client.read(topic, {
-    from: [{ partition, offset }],
-    partitions: [partition],
-    signal,
-  })) {
+  const options = { from: [{ partition, offset }], partitions: [partition], signal }
+  for await (const { messages } of client.read(topic, options)) {
     for (const { key, value, headers } of messages) {
-      if (value === null && open.delete(String(key))) yield String(headers[discardOutcomeHeader])
+      if (value === null && open.delete(String(key))) yield [String(key), String(headers[discardOutcomeHeader])]
     }
     if (open.size === 0) return
   }

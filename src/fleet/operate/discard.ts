@@ -25,6 +25,7 @@ export interface DiscardRequest {
   readonly key: Uint8Array
   readonly offset: bigint
   readonly messageOffset: bigint
+  readonly timerName: string | undefined
 }
 
 /**
@@ -41,14 +42,14 @@ export async function requestDiscard(
   const { cluster, runtime } = client.services
   return await client.ask(options, `discard('${named.entity}', '${named.id}')`, async (deadline) => {
     const { signal } = deadline
-    const { key, record } = await findMessage(client, fleet, named, { signal, timeoutMs: options.timeoutMs })
+    const { key, record, timer } = await findMessage(client, fleet, named, { signal, timeoutMs: options.timeoutMs })
     const { topic, partition } = record
     const request = { key: utf8(encodeDiscardKey(key)), value: utf8(discardValue) }
     const records = [{ ...request, headers: [], timestamp: wallNow(runtime) }]
     const messageOffset = BigInt(record.message.offset)
     const targets = [{ topic, partition, records }]
     const [offset = messageOffset] = await appendPlain(cluster, 'a request to discard a message', targets, deadline)
-    return { topic, partition, key: request.key, offset, messageOffset }
+    return { topic, partition, key: request.key, offset, messageOffset, timerName: timer?.name }
   })
 }
 

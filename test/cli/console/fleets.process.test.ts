@@ -164,7 +164,9 @@ describeWithChromium('the console', () => {
     await page.evaluate("document.querySelectorAll('#fleet-links a')[1].click()")
     await page.until(`${troubles}[1] === 'In backoff after a failure, or postponed: calm (1 due)'`)
     await page.evaluate("[...document.querySelectorAll('#fleet-troubles a')].at(-1).click()")
-    await page.until(`${texts('#fleet-troubles code')}.includes('mandate fleet discard --all accounts calm')`)
+    await page.until(
+      `${texts('#fleet-troubles code')}.includes('mandate fleet discard --all --keep-timers accounts calm')`,
+    )
     expect(await page.evaluate(`${texts('#fleet-troubles code')}[0]`)).toBe('mandate fleet messages accounts calm')
     expect(await page.evaluate(`${troubles}[0]`)).toContain('waits for a retry, or its method has postponed it')
     await picture('paused-entity')

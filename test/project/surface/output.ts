@@ -48,6 +48,7 @@ const changes = [
   'fleet call counters a add 1 -o json',
   'fleet retry counters a --wait-ms 300000 -o json',
   'fleet discard seats a1 first -o json',
+  'fleet discard counters a --all --keep-timers -o json',
   'fleet forget seats nobody --wait-ms 0 -o json',
   'fleet weight tenants pod-1 2 -o json',
   'fleet move tenants tenant-1 pod-2 --wait-ms 300000 -o json',

@@ -201,7 +201,7 @@ function commandsPart(fleet, entity, paused) {
   for (const [advice, command] of Object.entries({
     ...(paused && { 'To see which, with the last error and the time of the next attempt:': 'messages' }),
     'To run its first message now:': 'retry',
-    'To delete all its due messages for good:': 'discard --all',
+    'To delete all its due messages for good, and keep its timers:': 'discard --all --keep-timers',
     'To read its state and digest:': 'state',
     'To replace that state:': 'state --set FILE --digest DIGEST',
   }))
