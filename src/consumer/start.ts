@@ -48,6 +48,8 @@ export interface StartContext {
 export interface StoredStart extends PositionRow {
   /** One of our readers committed the offset, and so has stored its position too. */
   readonly isOurs?: boolean
+  /** One of our readers committed it on another cluster, and a mirror has copied it with its metadata. */
+  readonly isMirrored?: boolean
 }
 
 /** Undefined if the group has neither an offset nor a position. Waits while consumers of the group run. */
@@ -65,7 +67,8 @@ export async function storedStart(
     const [word, clusterId, marked, copyTopic] = metadata?.split(' ') ?? []
     const isOurs = (word === 'mandate' || word === 'mandate-landmark') && clusterId === cluster.metadata.clusterId
     const firstPartitions = firstPartitionsIn(cluster, metadata)
-    if (!isOurs) return { offset, leaderEpoch, topicId, isOurs, firstPartitions }
+    const isMirrored = /^mandate(-landmark|-count)? /.test(metadata ?? '') && clusterId !== cluster.metadata.clusterId
+    if (!isOurs) return { offset, leaderEpoch, topicId, isOurs, isMirrored, firstPartitions }
     const identity = word === 'mandate' ? { topicId: marked } : { topicId, landmark: landmarkIn(marked) }
     const stored = { offset, leaderEpoch, ...identity, isOurs, firstPartitions }
     if (copyTopic === undefined || copyTopic !== positionsTopic) return stored

@@ -77,7 +77,7 @@ const layers = {
   'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,messages,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,placement,member,cleanup,entities}/ fleet/observe/{describe,peers,stored-messages,stored-state}.ts`,
-  'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets,newest-offsets}.ts fleet/feeds/start-rules.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
+  'fleet/backup/': `${sendsRequests} fleet/durable/{id-dates,key-offsets,newest-offsets}.ts fleet/feeds/{options,start-rules}.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
   'entities/': `${sendsNoRequest} fleet/ fleet/{durable,routing}/ fleet/entities/handle.ts fleet/messages/{attempt-rules,message-record}.ts node:{async_hooks,events,http,net,os}`,

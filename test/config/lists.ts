@@ -35,6 +35,7 @@ export const gate: readonly string[] = [
   // A feed, a restore and an erasure.
   'test/project/examples/transfers.live.test.ts',
   'test/fleet/backup/disaster.live.test.ts',
+  'test/system/interop/released-backups.live.test.ts',
   'test/fleet/durable/erasure.live.test.ts',
   // Jobs, with `mandate forget`. `surface` and the files above run the other subcommands.
   'test/jobs/jobs.live.test.ts',

@@ -3,26 +3,28 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { savedOffset } from '../../src/fleet/feeds/start-rules.js'
 import type { FeedOptions } from '../../src/fleet/index.js'
-import { exported, imported } from '../fleet/backup/backups.js'
-import { ask, createTopics, numbers, write } from '../support/input-topic.js'
-import { clock, cluster } from '../support/memory.js'
+import { entriesOf, exported, imported } from '../fleet/backup/backups.js'
+import { ask, createTopics, numbers, recordOf, write } from '../support/input-topic.js'
+import { clock, cluster, pause } from '../support/memory.js'
 import { defineAccount, processOf, served, stateTopic, useAccounts } from './accounts.js'
 
 useAccounts()
 beforeEach(() => createTopics(2))
 
 /** Runs members until they are idle. Resolves with the number of applied records, or the feed's error. */
-async function run(name: string, options: FeedOptions = {}, isLoop = false): Promise<unknown> {
+async function run(name: string, options: FeedOptions = {}, isLoop = false, topic = 'in'): Promise<unknown> {
   const Definition = defineAccount({ name, partitions: undefined })
   const processes = [processOf('a'), processOf('b')]
   const members = await clock.settle(Promise.all(processes.map(({ client }) => Definition.serve({ client }))))
   const toMessage = () => Definition.message('bob').deposit(1)
   let refusal: unknown
   for (const { fleet, feed } of members) {
-    if (!isLoop) feed('in', toMessage, options).catch((error) => (refusal = error))
+    if (!isLoop) feed(topic, toMessage, options).catch((error) => (refusal = error))
     else
       void fleet.lead('in', 2, async (shard) => {
-        for await (const { messages, offsets } of shard.read('in', { groupId: `mandate-feed-${name}` }))
+        for await (const { messages, offsets } of shard.read('in', {
+          groupId: options.groupId ?? `mandate-feed-${name}`,
+        }))
           await shard.send(messages.map(toMessage), { offsets })
       })
   }
@@ -51,8 +53,8 @@ async function disaster(options: FeedOptions = {}, isLoop = false): Promise<stri
   return text
 }
 
-function reset(fleet: string, offset: bigint): Promise<unknown> {
-  const partitions = [0, 1].map((partition) => ({ partition, offset, metadata: null }))
+function reset(fleet: string, offset: bigint, metadata: string | null = null, only = [0, 1]): Promise<unknown> {
+  const partitions = only.map((partition) => ({ partition, offset, metadata }))
   return ask({
     api: 'OffsetCommit',
     groupId: `mandate-feed-${fleet}`,
@@ -153,4 +155,177 @@ test('the offsets of another cluster are of no use, also where topics have no id
     expect.stringContaining('another cluster'),
     expect.stringContaining('no longer'),
   ])
+})
+
+/** The timestamps of the records that `writeAt` has put into each partition of `in`. */
+type Times = readonly (readonly number[])[]
+
+function writeAt(times: Times): void {
+  for (const [partition, some] of times.entries())
+    for (const at of some) cluster.append('in', partition, { records: [{ ...recordOf('x'), timestamp: BigInt(at) }] })
+}
+
+/** Gives the topic another id and the same records, as on another cluster. */
+function mirror(times: Times): void {
+  cluster.deleteTopic('in')
+  cluster.createTopic('in', { partitions: 2 })
+  writeAt(times)
+}
+
+/** Does what the command in the feed's error does. */
+async function obey(fleet: string, refusal: unknown, times: Times): Promise<void> {
+  expect(refusal).toMatchObject(refused)
+  const at = Date.parse(/--to-datetime (\S+)/.exec(Object(refusal).message)?.[1] ?? '')
+  for (const [partition, some] of times.entries()) {
+    const first = [...some, at].findIndex((time) => time >= at)
+    await reset(fleet, BigInt(first), '', [partition])
+  }
+}
+
+/** The fleet has applied these four records. */
+const applied: Times = [
+  [10, 20],
+  [11, 21],
+]
+const withApplied = (later: Times): Times => applied.map((some, partition) => [...some, ...(later[partition] ?? [])])
+
+async function applyFour(): Promise<void> {
+  await clock.settle((await served()).fleet.leave())
+  writeAt(applied)
+  expect(await run('accounts')).toBe(4)
+}
+
+describe('a restore on a mirrored cluster', { timeout: 60_000 }, () => {
+  test.each([
+    'mandate other AAAA __coordination_fleet partitions=2',
+    'mandate-landmark other 1:2:3 __coordination_fleet partitions=2',
+    'mandate-count other __coordination_fleet partitions=2',
+  ])("does not take an offset with the mark '%s' for a reset", async (mark) => {
+    await applyFour()
+    const { text } = await exported({}, 'accounts')
+    const later = Array.from({ length: 50 }, () => Math.ceil(clock.wallNow()))
+    const times = withApplied([later, later])
+    mirror(times)
+    await reset('copy', 52n, mark)
+    await imported(text)
+    await obey('copy', await run('copy'), times)
+    expect(await run('copy')).toBe(104)
+  })
+
+  test("back on the first cluster, the backup's offsets win over mirrored ones", async () => {
+    await imported(await disaster())
+    await reset('copy', 15n, 'mandate other AAAA __coordination_fleet partitions=2')
+    expect(await run('copy')).toBe(30)
+  })
+
+  test.each([null, '', 'reset by hand'])('a reset with the metadata %o wins over the backup', async (metadata) => {
+    await imported(await disaster())
+    await reset('copy', 14n, metadata)
+    expect(await run('copy')).toBe(12)
+  })
+})
+
+describe('the command of a refused feed skips no record', { timeout: 60_000 }, () => {
+  const fifty = Array.from({ length: 50 }, (_, n) => 100 + n)
+
+  test.each<[string, Times, number]>([
+    ['none', [], 4],
+    ['50 in one partition', [fifty], 54],
+    ['some whose times fall', [[300, 30], [200]], 7],
+    ['one that is older than an applied one, which is repeated', [[21]], 6],
+  ])('of those that wait at the backup: %s', async (_, waiting, balance) => {
+    await applyFour()
+    writeAt(waiting)
+    const { text } = await exported({}, 'accounts')
+    mirror(withApplied(waiting))
+    await imported(text, { fleet: 'between' })
+    await clock.advance(60_000)
+    await imported((await exported({}, 'between')).text)
+    await obey('copy', await run('copy'), withApplied(waiting))
+    expect(await run('copy')).toBe(balance)
+  })
+
+  test('of those that the feed applies during a live backup', async () => {
+    await applyFour()
+    writeAt([fifty])
+    const Definition = defineAccount({ name: 'accounts', partitions: undefined })
+    let isStarted = false
+    const startFeed = async (text: string): Promise<void> => {
+      if (isStarted || !text.includes('"entity":"bob"')) return
+      isStarted = true
+      await using client = processOf('c').client
+      const { feed } = await Definition.serve({ client })
+      cluster.createTopic('new', { partitions: 1 })
+      for (const topic of ['in', 'new']) feed(topic, () => Definition.message('bob').deposit(1)).catch(() => undefined)
+      await pause(15_000)
+    }
+    const { text } = await exported({ isLive: true, write: startFeed }, 'accounts')
+    const end = entriesOf(text).at(-1)
+    expect(end).toMatchObject({ isSnapshot: false, fedTopics: { in: 100, new: null }, hasAllFedTopics: true })
+    expect(end).not.toHaveProperty('feeds')
+    await imported(text)
+    await obey('copy', await run('copy'), withApplied([fifty]))
+    expect(await run('copy')).toBe(54)
+  })
+
+  test('or says that it may, if the export could not read the topic. The offsets are saved all the same', async () => {
+    await applyFour()
+    writeAt([fifty])
+    let isDenied = true
+    cluster.rule(
+      {
+        when: ({ request }) =>
+          request.api === 'Fetch' && isDenied && request.topics.some(({ topic }) => topic === 'in'),
+      },
+      { do: 'answer', errorCode: 29 },
+    )
+    const { text, feedProblems } = await exported({}, 'accounts')
+    isDenied = false
+    expect(feedProblems).toEqual([expect.stringContaining("lacks the time of the oldest unapplied record of 'in'")])
+    await imported(text)
+    expect(await run('copy')).toBe(54)
+    mirror(applied)
+    await imported(text, { fleet: 'third' })
+    expect(await run('third')).toMatchObject({ message: expect.stringContaining('may repeat or skip') })
+  })
+})
+
+describe('a topic that is new to an imported fleet', { timeout: 60_000 }, () => {
+  beforeEach(() => {
+    cluster.createTopic('new', { partitions: 1 })
+    write(0, numbers(3), 'new')
+  })
+
+  test.each([
+    [{}, 7],
+    [{ from: 'earliest', groupId: 'own' }, 7],
+    [{ from: 'latest' }, 4],
+  ] as const)('is fed with %o as in any fleet, also in a copy of the copy', async (options, balance) => {
+    await applyFour()
+    await imported((await exported({}, 'accounts')).text, { fleet: 'between' })
+    await imported((await exported({}, 'between')).text)
+    expect(await run('copy', options, false, 'new')).toBe(balance)
+  })
+
+  test('is fed if the fleet had no feed', async () => {
+    await clock.settle((await served()).fleet.leave())
+    await imported((await exported({}, 'accounts')).text)
+    expect(await run('copy', { from: 'earliest' }, false, 'new')).toBe(3)
+  })
+
+  test('is refused if the lost fleet has fed it after the backup, and the command begins at the oldest record', async () => {
+    await applyFour()
+    const { text } = await exported({}, 'accounts')
+    await run('accounts', {}, false, 'new')
+    cluster.deleteTopic(stateTopic)
+    await imported(text, { fleet: 'accounts' })
+    expect(await run('accounts', {}, false, 'new')).toMatchObject({
+      message: expect.stringContaining('--topic new --reset-offsets --to-earliest --execute'),
+    })
+  })
+
+  test('is not assumed for a feed of release 0.6.0 with a group of its own', async () => {
+    await imported(await disaster({ groupId: 'own' }, true))
+    expect(await run('copy', { groupId: 'other', from: 'earliest' })).toMatchObject({ code: 'CONFIG' })
+  })
 })

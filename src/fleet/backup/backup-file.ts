@@ -49,16 +49,9 @@ export async function checkBackup(
   }
   const identity = reader.finish()
   if (head === undefined) throw new Error('A backup has ended without a first line')
-  return {
-    head,
-    identity,
-    isSnapshot: end.isSnapshot,
-    terms: end,
-    origin: { fleet: head.fleet, startedAt: head.startedAt, feeds: end.feeds ?? [], wasImported: end.wasImported },
-    lines: reader.number,
-    messageLine,
-    againAt,
-  }
+  const { isSnapshot, feeds = [], fedTopics, hasAllFedTopics, wasImported } = end
+  const origin = { fleet: head.fleet, startedAt: head.startedAt, feeds, fedTopics, hasAllFedTopics, wasImported }
+  return { head, identity, isSnapshot, terms: end, origin, lines: reader.number, messageLine, againAt }
 }
 
 /** Yields the entries that count, in batches, with the number of the last line. @throws `CONFIG` if the file has changed. */

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { passes } from '../../base/passes.js'
 import { maxInt32 } from '../../format/bytes.js'
 import { isWithin } from '../../format/fleet/document.js'
-import { isSavedFeed, type SavedFeed } from '../../format/fleet/feed-records.js'
+import { isFedTopics, isSavedFeed, type SavedFeeds } from '../../format/fleet/feed-records.js'
 import { isMessageId } from '../../format/fleet/message.js'
 import { maxIdRecords } from '../../format/fleet/state.js'
 
@@ -40,11 +40,9 @@ export interface SavedTerms {
   readonly fleetTopicId?: string | undefined
 }
 
-export interface End extends SavedTerms {
+export interface End extends SavedTerms, SavedFeeds {
   readonly kind: 'end'
   readonly isSnapshot: boolean
-  readonly feeds?: readonly SavedFeed[] | undefined
-  readonly wasImported?: boolean | undefined
 }
 
 export interface WithIds {
@@ -89,6 +87,7 @@ type Check = (value: unknown) => boolean
 type Checks = Readonly<Record<string, Check>>
 
 const isText: Check = (value) => typeof value === 'string'
+const isBoolean: Check = (value) => typeof value === 'boolean'
 const isNumber: Check = (value) => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
 const isCount: Check = (value) => isWithin(value, 1, maxInt32)
 const optional =
@@ -145,11 +144,13 @@ const checksByKind: Readonly<Record<Entry['kind'], Checks>> = {
   timers: { entity: isText, value: isBytes },
   again: { entity: isText },
   end: {
-    isSnapshot: (value) => typeof value === 'boolean',
+    isSnapshot: isBoolean,
     termsBelow: optional(isNumber),
     fleetTopicId: optional(isText),
     feeds: optional(listOf(isSavedFeed)),
-    wasImported: optional((value) => typeof value === 'boolean'),
+    fedTopics: optional(isFedTopics),
+    hasAllFedTopics: optional(isBoolean),
+    wasImported: optional(isBoolean),
   },
 }
 const checks = new Map<unknown, readonly (readonly [string, Check])[]>(

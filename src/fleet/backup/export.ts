@@ -1,6 +1,6 @@
 /** Writes all that a durable fleet has committed as the lines of a backup. It writes nothing to Kafka. */
 import { type ClientInternals, type FeedRecord, stateTopicSpec } from '../../client/internals.js'
-import type { FeedSource, FeedStart } from '../../format/fleet/feed-records.js'
+import type { FeedRow } from '../../format/fleet/feed-records.js'
 import { markKey } from '../../format/fleet/mark.js'
 import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
 import { parseFleetName } from '../../format/fleet/names.js'
@@ -34,8 +34,8 @@ export interface Exported {
   readonly skipped: number
   /** Why the backup does not say how high the fleet's terms are. */
   readonly termsProblem?: string | undefined
-  /** Why it lacks the offsets of feeds. */
-  readonly feedProblems?: readonly string[]
+  /** Why it lacks the offsets or times of feeds. */
+  readonly feedProblems?: readonly string[] | undefined
 }
 
 const writeCharacters = 256 * 1024
@@ -60,22 +60,25 @@ export async function exportFleet(client: ClientInternals, name: string, options
 
   const writer = new LineWriter()
   let [lines, skipped, unwritten] = [0, 0, '']
-  const flush = (): Promise<void> => {
-    const text = unwritten
+  const flush = async (): Promise<void> => {
+    await options.write(unwritten)
     unwritten = ''
-    return options.write(text)
   }
-  const feedRecords: (FeedSource | FeedStart)[] = []
+  const feedRecords: FeedRow[] = []
   const other = (record: FeedRecord): void => {
     const ofFeed = feedRecordIn(record)
     if (ofFeed === undefined) skipped += 1
     else feedRecords.push(ofFeed)
   }
+  const startedAt = Math.floor(runtime.wallNow())
+  const feedSource = { pass, fleet, startedAt, timeoutMs }
+  // A feed that runs on gets ahead of the entities that are saved first, so a live backup takes its times before them.
+  const early = isLive ? await saveFeeds(client, feedSource) : undefined
   const spec = stateTopicSpec(settings, fleet, false)
   const follower = await services.follow(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
   try {
     const id = messageIdOf(runtime.randomBytes(messageIdBytes))
-    const layout = { placement: wayOf(pass), partitions, startedAt: Math.floor(runtime.wallNow()) }
+    const layout = { placement: wayOf(pass), partitions, startedAt }
     await options.write(writer.line(entryText({ kind: 'backup', version: backupVersion, id, fleet, ...layout })))
     const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, other }
     for (let partition = 0; partition < partitionCount; partition++) {
@@ -95,23 +98,15 @@ export async function exportFleet(client: ClientInternals, name: string, options
     follower.close()
   }
   // The check for changes comes later, so it also proves that these offsets fit the entities.
-  const { feeds, problems: feedProblems, isImported } = await saveFeeds(client, topic, feedRecords, timeoutMs)
+  const { problems, feeds, ...fed } = await saveFeeds(client, feedSource, isLive ? undefined : feedRecords)
   let isSnapshot = true
   for (const [partition, end] of (await ends()).entries()) isSnapshot &&= !(await isChanged(partition, end))
   await checkSameTopic(services, fleet, pass)
   if (!isSnapshot && !isLive) return { isSnapshot, skipped }
   const saved = await new FleetTerms(client, fleet, timeoutMs).save()
   const [terms, termsProblem] = typeof saved === 'string' ? [{}, saved] : [saved, undefined]
-  await options.write(
-    writer.line(
-      entryText({
-        kind: 'end',
-        isSnapshot,
-        ...terms,
-        ...(isSnapshot && feeds.length > 0 && { feeds }),
-        ...(isImported && { wasImported: true }),
-      }),
-    ),
-  )
-  return { isSnapshot, skipped, termsProblem, feedProblems }
+  const times = Object.keys(fed.fedTopics ?? {}).map((name) => [name, early?.fedTopics?.[name] ?? null])
+  const ofFeeds = isSnapshot ? { feeds, ...fed } : { ...fed, fedTopics: Object.fromEntries(times) }
+  await options.write(writer.line(entryText({ kind: 'end', isSnapshot, ...terms, ...ofFeeds })))
+  return { isSnapshot, skipped, termsProblem, feedProblems: isSnapshot ? problems : early?.problems }
 }

@@ -171,15 +171,9 @@ export class ImportTarget {
     throw this.#joinedError()
   }
 
-  #record(
-    partitions: number,
-    isDone: boolean,
-    origin?: ImportOrigin,
-  ): { readonly key: Uint8Array; readonly value: Uint8Array } {
-    return {
-      key: utf8(importKey),
-      value: utf8(encodeImportRecord({ file: this.#options.file, partitions, isDone, origin })),
-    }
+  #record(partitions: number, isDone: boolean, origin?: ImportOrigin): ReturnType<typeof layoutRecords>[number] {
+    const text = encodeImportRecord({ file: this.#options.file, partitions, isDone, origin })
+    return { key: utf8(importKey), value: utf8(text) }
   }
 
   #ask<T>(question: (deadline: Deadline) => Promise<T>): Promise<T> {

@@ -71,12 +71,11 @@ export async function importFleet(
   const internals = internalsOf(client)
   const fleet = parseFleetName(name)
   const { partitions, timeoutMs, onProgress = () => undefined } = options
-  const backup = await checkBackup(text, fleet, (line) => onProgress(`checking line ${line}`)).catch(
-    (error: unknown) => {
-      if (!isCoordinationError(error, 'CONFIG')) throw error
-      throw coordinationError('CONFIG', `${error.message}. This run has written nothing`, { option: 'backup' })
-    },
-  )
+  const checking = checkBackup(text, fleet, (line) => onProgress(`checking line ${line}`))
+  const backup = await checking.catch((error: unknown) => {
+    if (!isCoordinationError(error, 'CONFIG')) throw error
+    throw coordinationError('CONFIG', `${error.message}. This run has written nothing`, { option: 'backup' })
+  })
   const { head, identity: file, isSnapshot, messageLine } = backup
   const { placement = head.placement } = options
   if (placement === 'entity' && messageLine !== undefined) {
@@ -103,7 +102,6 @@ export async function importFleet(
       const counts = await writeRecords(writing).catch((error: unknown) => {
         failure = unfinishedError(error, target.topic)
         if (!isLate(error, leadership)) throw failure
-        return undefined
       })
       if (counts === undefined) continue
       await target.release(held, backup.origin)

@@ -1,77 +1,98 @@
-/** Reads the offsets of a fleet's feeds for a backup. The export succeeds without them, because the data matters more. */
+/** Reads where a fleet's feeds stand, for a backup. The export succeeds without that, because the data matters more. */
 
 import {
   type ClientInternals,
   groupLookup,
   isOtherTopic,
   maxSearches,
+  type PassOptions,
+  passOver,
   readTopicHead,
   type Services,
+  sharedReading,
 } from '../../client/internals.js'
-import { type FeedSource, type FeedStart, type SavedFeed, startCovers } from '../../format/fleet/feed-records.js'
+import { type FeedRow, type SavedFeed, type SavedFeeds, startCovers } from '../../format/fleet/feed-records.js'
+import { fleetTopic } from '../../format/fleet/topic.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { partitionCountOf } from '../../kafka/requests/partition-count.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
-import { isAdded } from '../feeds/start-rules.js'
+import { defaultGroupOf } from '../feeds/options.js'
+import { feedRecordIn, isAdded } from '../feeds/start-rules.js'
+import type { PartitionSource } from './partition-export.js'
 import { reasonOf } from './terms.js'
 
-export interface SavedFeeds {
-  readonly feeds: readonly SavedFeed[]
-  /** One sentence for each feed that is left out. */
-  readonly problems: readonly string[]
-  readonly isImported: boolean
-}
+type Abortable = Deadline & { readonly signal: AbortSignal }
+type Source = Pick<PartitionSource, 'pass' | 'fleet'> & { readonly startedAt: number; readonly timeoutMs: number }
 
-/** `records` are those of the fleet's state topic. */
+/** Reads the feeds' records from the state topic, unless they are `known`. Each problem is a sentence for the operator. */
 export async function saveFeeds(
   client: ClientInternals,
-  stateTopic: string,
-  records: readonly (FeedSource | FeedStart)[],
-  timeoutMs: number,
-): Promise<SavedFeeds> {
-  const { lastImport } = await readTopicHead(
-    client.services.cluster,
-    stateTopic,
-    (request) => client.ask({ timeoutMs }, `The read of '${stateTopic}'`, request),
-    maxSearches,
-  )
-  const inherited = lastImport?.origin?.feeds ?? []
-  // A feed that has not run since the import still stands where that backup has it.
-  const feeds = inherited.filter(({ topic }) => !records.some((record) => record.topic === topic))
-  const problems: string[] = []
-  const starts = records.filter((record) => record.kind === 'start')
-  for (const source of records.filter((record) => record.kind === 'source')) {
+  { pass, fleet, startedAt, timeoutMs }: Source,
+  known?: readonly FeedRow[],
+): Promise<SavedFeeds & { readonly problems: readonly string[] }> {
+  const { services } = client
+  const ask = <T>(what: string, question: (deadline: Abortable) => Promise<T>): Promise<T> => {
     const done = new AbortController()
+    const asking = client.ask({ timeoutMs }, what, (deadline) => question({ ...deadline, signal: done.signal }))
+    return asking.finally(() => done.abort())
+  }
+  const records = [...(known ?? [])]
+  for await (const batch of known ? [] : passOver(services, 0, pass))
+    records.push(...batch.flatMap((record) => feedRecordIn(record) ?? []))
+  const read = `The read of '${pass.topic}'`
+  const { lastImport } = await readTopicHead(services.cluster, pass.topic, (request) => ask(read, request), maxSearches)
+  const groups = new Map(records.flatMap((one) => (one.kind === 'source' ? [[one.topic, one.groupId]] : [])))
+  // A feed that has not run since the import still stands where that backup has it.
+  const feeds = (lastImport?.origin?.feeds ?? []).filter(({ topic }) => !groups.has(topic))
+  const times = new Map(Object.entries(lastImport?.origin?.fedTopics ?? {}))
+  const problems: string[] = []
+  for (const [topic, groupId] of groups) {
+    const what = `A request about the feed of '${topic}' in the group '${groupId}'`
+    let lacks = `the offsets of the feed of '${topic}', so a restored feed must be told where to begin`
+    times.set(topic, null)
     try {
-      feeds.push(
-        await client.ask({ timeoutMs }, `A request about the group '${source.groupId}'`, (deadline) =>
-          saveFeed(client.services, source, lastImport && starts, { ...deadline, signal: done.signal }),
-        ),
+      const feed = await ask(what, (deadline) => saveFeed(services, topic, groupId, lastImport && records, deadline))
+      feeds.push(feed)
+      lacks = `the time of the oldest unapplied record of '${topic}', which a restore on another cluster needs`
+      const firsts = await ask(what, ({ signal }) =>
+        Promise.all(feed.offsets.map((offset, at) => timeAt(services, at, offset, { ...pass, topic, signal }))),
       )
+      times.set(topic, Math.min(startedAt, ...firsts))
     } catch (error) {
-      problems.push(
-        `The backup is complete, but lacks the offsets of the feed of '${source.topic}', so a restored feed must be told where to begin: ${reasonOf(error)}. Fix that and export again to include them`,
-      )
-    } finally {
-      done.abort()
+      problems.push(`The backup is complete, but lacks ${lacks}: ${reasonOf(error)}. Fix that and export again`)
     }
   }
-  return { feeds, problems, isImported: lastImport !== undefined }
+  // The feeds of release 0.6.0 write no record to the state topic, but their shards store positions.
+  const hasNoOlderFeed = (): Promise<boolean> =>
+    ask('The read of positions', async () => {
+      const { positions } = sharedReading(services)
+      return (await positions.ofGroup(fleetTopic(services.settings.topic), defaultGroupOf(fleet))).size === 0
+    }).catch(() => false)
+  const hasAllFedTopics = lastImport ? lastImport.origin?.hasAllFedTopics : groups.size > 0 || (await hasNoOlderFeed())
+  return { feeds, fedTopics: Object.fromEntries(times), hasAllFedTopics, wasImported: lastImport && true, problems }
 }
 
-/** `starts` is set for an imported fleet, whose group's offsets count only with one. */
+/** The time of the first committed record from `offset` on. Kafka finds that record or an earlier one by it. */
+async function timeAt(services: Services, at: number, offset: string | null, pass: PassOptions): Promise<number> {
+  for await (const [first] of passOver(services, at, { ...pass, from: BigInt(offset ?? 0), limit: undefined }))
+    if (first !== undefined) return Math.max(0, Number(first.timestamp))
+  return Number.POSITIVE_INFINITY
+}
+
+/** `records` is set for an imported fleet, whose group's offsets count only with a start among them. */
 async function saveFeed(
   services: Services,
-  { topic, groupId }: FeedSource,
-  starts: readonly FeedStart[] | undefined,
-  deadline: Deadline & { readonly signal: AbortSignal },
+  topic: string,
+  groupId: string,
+  records: readonly FeedRow[] | undefined,
+  deadline: Abortable,
 ): Promise<SavedFeed> {
   const length = await partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
   const lookup = groupLookup(services, { topic, groupId, signal: deadline.signal, noteStall: () => undefined })
   const stored = await Promise.all(Array.from({ length }, (_, partition) => lookup.start(partition)))
   const topicId = topicIdOf(services.cluster, topic)
   const offsets = stored.map((start, partition) => {
-    if (starts?.some((one) => startCovers(one, topic, partition)) === false) return null
+    if (records?.some((one) => startCovers(one, topic, partition)) === false) return null
     if (start === undefined) return isAdded(stored, partition) ? '0' : null
     return isOtherTopic(start.topicId, topicId) ? '0' : String(start.offset)
   })

@@ -14,7 +14,7 @@ import {
   storeInHead,
   type TopicHead,
 } from '../../client/internals.js'
-import { encodeFeedRecord, type FeedSource, type FeedStart, startCovers } from '../../format/fleet/feed-records.js'
+import { encodeFeedRecord, type FeedRow, startCovers } from '../../format/fleet/feed-records.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
@@ -55,12 +55,8 @@ export async function preparePosition(
   context: PositionContext,
   signal: AbortSignal,
 ): Promise<(shard: Shard) => Promise<void>> {
-  const {
-    services: { cluster },
-    topic,
-    groupId,
-    count,
-  } = context
+  const { services, topic, groupId, count } = context
+  const { cluster } = services
   const { lastImport } = await readTopicHead(
     cluster,
     stateTopicOf(context),
@@ -97,7 +93,7 @@ async function offsetsToAdopt(
   for (const [partition, known] of facts) {
     if (!open.has(partition)) continue
     const decision = decideStart(known)
-    if (decision.kind === 'refuse') throw unknownStartError(known, { topic, partition }, decision.why)
+    if (decision.kind === 'refuse') throw unknownStartError(known, partition, decision.why)
     if (decision.kind === 'adopt') offsets.set(partition, decision.offset)
     else if (typeof known.offset === 'bigint' && known.offset !== known.stored?.offset) {
       context.warn(
@@ -109,11 +105,8 @@ async function offsetsToAdopt(
     context.warn(
       `The feed takes the group '${groupId}' over from the fleet '${context.lastImport.origin?.fleet}'. That fleet must not run with it again, or both would skip records`,
     )
-  await storeStarts(
-    context,
-    [...open].filter((partition) => !offsets.has(partition)),
-    signal,
-  )
+  const kept = [...open].filter((partition) => !offsets.has(partition))
+  await storeStarts(context, kept, signal)
   return offsets
 }
 
@@ -122,13 +115,8 @@ async function factsOf(
   partitions: readonly number[],
   signal: AbortSignal,
 ): Promise<Map<number, StartFacts>> {
-  const {
-    services,
-    fleet,
-    topic,
-    groupId,
-    lastImport: { origin, appendedAt: importedAt },
-  } = context
+  const { services, fleet, topic, groupId } = context
+  const { origin, appendedAt: importedAt } = context.lastImport
   const saved = origin?.feeds.find((feed) => feed.topic === topic)
   const noteStall = context.stalls.track(undefined, topic)
   const lookup = groupLookup(services, { topic, groupId, signal, noteStall })
@@ -143,7 +131,7 @@ async function factsOf(
       ])
       const offset = savedOffset(saved, { ...ids, partition, earliest, latest })
       const ofGroup = { stored: starts[at], committedAt, isAdded: isAdded(starts, partition) }
-      return [partition, { fleet, groupId, importedAt, origin, saved, offset, ...ofGroup }]
+      return [partition, { fleet, topic, groupId, importedAt, origin, saved, offset, ...ofGroup }]
     })
     return new Map(await Promise.all(entries))
   } finally {
@@ -160,43 +148,27 @@ async function unstarted(
   const { services, fleet, topic, lastImport } = context
   let left = partitions
   if (left.length === 0) return left
-  for await (const records of passOver(services, 0, {
-    topic: stateTopicOf(context),
-    subject: { fleet },
-    signal,
-    from: lastImport.offset,
-  })) {
+  const pass = { topic: stateTopicOf(context), subject: { fleet }, signal, from: lastImport.offset }
+  for await (const records of passOver(services, 0, pass)) {
     for (const start of records.map(feedRecordIn)) {
-      if (start?.kind === 'start') left = left.filter((partition) => !startCovers(start, topic, partition))
+      if (start !== undefined) left = left.filter((partition) => !startCovers(start, topic, partition))
     }
     if (left.length === 0) break
   }
   return left
 }
 
-async function storeStarts(context: PositionContext, numbers: readonly number[], signal: AbortSignal): Promise<void> {
+function storeStarts(context: PositionContext, numbers: readonly number[], signal: AbortSignal): Promise<void> {
   const { topic, count: partitions } = context
-  if (numbers.length > 0)
-    await store(
-      context,
-      numbers.map((partition) => ({ kind: 'start', topic, partition, partitions })),
-      signal,
-    )
+  const starts = numbers.map((partition): FeedRow => ({ kind: 'start', topic, partition, partitions }))
+  return store(context, starts, signal)
 }
 
-function store(
-  context: PositionContext,
-  records: readonly (FeedSource | FeedStart)[],
-  signal: AbortSignal,
-): Promise<void> {
+async function store(context: PositionContext, rows: readonly FeedRow[], signal: AbortSignal): Promise<void> {
+  if (rows.length === 0) return
   const { cluster } = context.services
-  return storeInHead(
-    cluster,
-    stateTopicOf(context),
-    records.map(encodeFeedRecord),
-    cluster.deadline(1, signal),
-    'the record of a feed',
-  )
+  const records = rows.map(encodeFeedRecord)
+  await storeInHead(cluster, stateTopicOf(context), records, cluster.deadline(1, signal), 'the record of a feed')
 }
 
 function stateTopicOf({ services, fleet }: PositionContext): string {

@@ -4,15 +4,15 @@ import { coordinationError } from '../../base/errors.js'
 import { dateOf } from '../../base/runtime.js'
 import { shellWord } from '../../base/shell-word.js'
 import { type FeedRecord, isOtherTopic, type StoredStart } from '../../client/internals.js'
-import { decodeFeedRecord, type FeedSource, type FeedStart, type SavedFeed } from '../../format/fleet/feed-records.js'
+import { decodeFeedRecord, type FeedRow, type SavedFeed } from '../../format/fleet/feed-records.js'
 import type { ImportOrigin } from '../../format/fleet/import-record.js'
-import type { TopicPartition } from '../../kafka/requests/at-leader.js'
 import { nameOf } from '../../kafka/requests/source.js'
 import { decoded } from '../../topics/table/rows.js'
 import { defaultGroupOf } from './options.js'
 
 export interface StartFacts {
   readonly fleet: string
+  readonly topic: string
   readonly groupId: string
   readonly importedAt: number
   /** Undefined after an import by release 0.6.0 or an earlier one. */
@@ -44,6 +44,9 @@ const keep = { kind: 'keep' } as const
 
 export function decideStart(facts: StartFacts): StartDecision {
   const { origin, offset, stored, committedAt } = facts
+  // A mirror goes on copying offsets after a backup, so they say nothing about it.
+  if (stored?.isMirrored && origin !== undefined)
+    return typeof offset === 'bigint' ? { kind: 'adopt', offset } : { kind: 'refuse', why: offset }
   // Our readers commit the count of partitions, so an offset without one is an operator's choice.
   if (stored !== undefined && stored.firstPartitions === undefined) return keep
   if (stored !== undefined && (committedAt ?? 0) > facts.importedAt) {
@@ -54,7 +57,17 @@ export function decideStart(facts: StartFacts): StartDecision {
       : keep
   }
   if (typeof offset === 'bigint') return { kind: 'adopt', offset }
-  return (stored === undefined ? facts.isAdded : isAsAtBackup(facts)) ? keep : { kind: 'refuse', why: offset }
+  const fits = stored === undefined ? facts.isAdded || isNewTopic(facts) : isAsAtBackup(facts)
+  return fits ? keep : { kind: 'refuse', why: offset }
+}
+
+function isNewTopic({ origin, topic, groupId, fleet }: StartFacts): boolean {
+  const topics = Object.keys(origin?.fedTopics ?? {})
+  // An empty list may be of members of release 0.6.0, whose feeds an export finds only under the default group.
+  return (
+    origin?.hasAllFedTopics === true &&
+    (topics.length > 0 ? !topics.includes(topic) : groupId === defaultGroupOf(fleet))
+  )
 }
 
 export function sharesGroup({ saved, groupId, origin, fleet }: StartFacts): boolean {
@@ -84,14 +97,29 @@ export function isAdded(stored: readonly (StoredStart | undefined)[], partition:
   return stored.some((start) => (start?.firstPartitions ?? Number.POSITIVE_INFINITY) <= partition)
 }
 
-export function unknownStartError({ fleet, groupId, origin }: StartFacts, place: TopicPartition, why: string): Error {
-  const time = origin === undefined ? 'TIME' : dateOf(origin.startedAt).toISOString()
-  const command = `kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${place.topic} --reset-offsets --to-datetime ${time} --execute`
-  const message = `The feed does not know where to begin in ${nameOf(place)}, because '${fleet}' was imported, and ${why}. To begin at the time of the backup, run \`${command}\`. That may repeat or skip records; see docs/operations/backup.md#tell-a-feed-where-to-begin`
+export function unknownStartError(facts: StartFacts, partition: number, why: string): Error {
+  const { fleet, topic, groupId } = facts
+  const [flags, effect] = resetFor(facts)
+  const command = `kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${topic} --reset-offsets ${flags} --execute`
+  const message = `The feed does not know where to begin in ${nameOf({ topic, partition })}, because '${fleet}' was imported, and ${why}. Run \`${command}\` to begin at ${effect}; see docs/operations/backup.md#tell-a-feed-where-to-begin`
   return coordinationError('CONFIG', message, { option: 'groupId' })
 }
 
+function resetFor(facts: StartFacts): readonly [flags: string, effect: string] {
+  const { origin, topic } = facts
+  if (isNewTopic(facts)) return ['--to-earliest', 'the oldest record, because the backup has applied none']
+  const noted = origin?.fedTopics?.[topic]
+  const at = typeof noted === 'number' ? noted : origin?.startedAt
+  const flags = `--to-datetime ${at === undefined ? 'TIME' : dateOf(at).toISOString()}`
+  return typeof noted === 'number'
+    ? [flags, 'the oldest record that the backup had not applied. That may repeat records']
+    : [
+        flags,
+        'the time of the backup. That may repeat or skip records, so choose an earlier time if the feed was behind',
+      ]
+}
+
 /** Undefined for any other record of a state topic. */
-export function feedRecordIn({ key, value }: FeedRecord): FeedSource | FeedStart | undefined {
+export function feedRecordIn({ key, value }: FeedRecord): FeedRow | undefined {
   return key && value ? decoded(value, (bytes) => decodeFeedRecord(key, bytes)).value : undefined
 }

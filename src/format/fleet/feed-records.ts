@@ -1,7 +1,7 @@
 /** The records of feeds in a state topic, and their offsets in a backup. `golden-vectors/backup.md` describes them. */
 import { maxInt32, utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
-import { documentIn, integerIn } from './document.js'
+import { documentIn, integerIn, isWithin } from './document.js'
 import { keyKind } from './key-kind.js'
 
 /** A running feed writes this record, so that an export finds its offsets. */
@@ -20,6 +20,8 @@ export interface FeedStart {
   readonly partitions: number
 }
 
+export type FeedRow = FeedSource | FeedStart
+
 /** The position of a feed in an exact backup. */
 export interface SavedFeed {
   readonly topic: string
@@ -30,13 +32,20 @@ export interface SavedFeed {
   readonly offsets: readonly (string | null)[]
 }
 
+/** The fields of a backup's last line that tell a restored feed where to begin. An import passes them on. */
+export interface SavedFeeds {
+  readonly feeds?: readonly SavedFeed[] | undefined
+  /** By topic, a time that is not later than the oldest record that the feed had not applied, or null if unknown. */
+  readonly fedTopics?: Readonly<Record<string, number | null>> | undefined
+  readonly hasAllFedTopics?: boolean | undefined
+  /** Set if the exported fleet was imported too, so its groups may never have fitted it. */
+  readonly wasImported?: boolean | undefined
+}
+
 const keyPattern = /^\/(?:source|start\/(\d{1,9}))\/([^/]+)$/
 
 /** Both kinds lie in partition 0. */
-export function encodeFeedRecord(record: FeedSource | FeedStart): {
-  readonly key: Uint8Array
-  readonly value: Uint8Array
-} {
+export function encodeFeedRecord(record: FeedRow): { readonly key: Uint8Array; readonly value: Uint8Array } {
   const [prefix, fields] =
     record.kind === 'source'
       ? ['/source', { groupId: record.groupId }]
@@ -45,7 +54,7 @@ export function encodeFeedRecord(record: FeedSource | FeedStart): {
 }
 
 /** Undefined for a key of another kind. @throws `FORMAT` */
-export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedSource | FeedStart | undefined {
+export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedRow | undefined {
   const [, partition, topic] = (keyKind(key) === 'other' && keyPattern.exec(utf8Text(key) ?? '')) || []
   if (topic === undefined) return undefined
   const document = documentIn('feed', value)
@@ -61,8 +70,12 @@ export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedSource
   return { kind: 'source', topic, groupId }
 }
 
-export function startCovers(start: FeedStart, topic: string, partition: number): boolean {
-  return start.topic === topic && (start.partition === partition || start.partitions <= partition)
+export function startCovers(row: FeedRow, topic: string, partition: number): boolean {
+  return row.kind === 'start' && row.topic === topic && (row.partition === partition || row.partitions <= partition)
+}
+
+export function isFedTopics(value: unknown): boolean {
+  return value === Object(value) && Object.values(Object(value)).every((at) => at === null || isWithin(at, 0, 8.64e15))
 }
 
 export function isSavedFeed(value: unknown): value is SavedFeed {

@@ -2,7 +2,7 @@
 import { maxInt32 } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, integerIn } from './document.js'
-import { isSavedFeed, type SavedFeed } from './feed-records.js'
+import { isFedTopics, isSavedFeed, type SavedFeed, type SavedFeeds } from './feed-records.js'
 
 export interface ImportRecord {
   /** The identity of the backup. */
@@ -16,12 +16,10 @@ export interface ImportRecord {
 }
 
 /** The fields of the backup from which the fleet's feeds learn where to begin. */
-export interface ImportOrigin {
+export interface ImportOrigin extends SavedFeeds {
   readonly fleet: string
   readonly startedAt: number
   readonly feeds: readonly SavedFeed[]
-  /** Set if that fleet was imported too, so its groups may never have fitted it. */
-  readonly wasImported?: boolean | undefined
 }
 
 /** It lies in partition 0. Members take any key that begins with `/i` for that of an id record. */
@@ -46,6 +44,7 @@ export function decodeImportRecord(bytes: Uint8Array): ImportRecord {
 }
 
 function isOrigin(value: unknown): value is ImportOrigin {
-  const { fleet, startedAt, feeds } = Object(value)
-  return typeof fleet === 'string' && typeof startedAt === 'number' && Array.isArray(feeds) && feeds.every(isSavedFeed)
+  const { fleet, startedAt, feeds, fedTopics = {} } = Object(value)
+  const hasFeeds = Array.isArray(feeds) && feeds.every(isSavedFeed) && isFedTopics(fedTopics)
+  return typeof fleet === 'string' && typeof startedAt === 'number' && hasFeeds
 }

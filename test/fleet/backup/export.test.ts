@@ -12,6 +12,8 @@ import { copyTopic, entriesOf, exported, imported } from './backups.js'
 useCluster(withOrders)
 
 const recordsOf = (text: string) => entriesOf(text).slice(1, -1)
+/** A live export writes its first line after it has read the feeds, and before it reads the entities. */
+const isHead = (text: string): boolean => entriesOf(text).length === 1
 const body = '{"version":0,"body":1}'
 
 /** Runs `act` once, when the export has written a text that `matches`. */
@@ -125,9 +127,12 @@ test('takes a transaction whole or not at all, and waits for one that is open', 
         await transaction.send(record(`/m/0/${id}2/${name}`, body))
       }),
     )
-  const both = Promise.all([inHalves(writer, 'open', 0), inHalves(other, 'later', 1_500)])
-  await clock.advance(1_000)
-  const { text } = await exported({ isLive: true })
+  let both: Promise<unknown> = Promise.resolve()
+  const write = once(isHead, () => {
+    both = Promise.all([inHalves(writer, 'open', 0), inHalves(other, 'later', 1_500)])
+    return pause(1_000)
+  })
+  const { text } = await exported({ isLive: true, write })
   expect(recordsOf(text).map(({ id }) => id)).toEqual(['open1', 'open2'])
   await clock.settle(both)
 })
@@ -143,14 +148,15 @@ test('lists an entity again whose record is compacted between the two passes', a
     })
   await clock.settle(step(1))
   // Only the second pass reads committed records.
-  const isSecondPass = ({ request }: { request: object }): boolean => Object(request).isolation === 1
+  let hasBegun = false
+  const isSecondPass = ({ request }: { request: object }): boolean => hasBegun && Object(request).isolation === 1
   const rule = cluster.rule({ api: 'Fetch', when: isSecondPass }, { do: 'delay', ms: 1_000 })
   const overtaken = rule.hit().then(async () => {
     await step(2)
     await pause(100)
     cluster.clean(stateTopic, 0)
   })
-  const { text } = await exported({ isLive: true })
+  const { text } = await exported({ isLive: true, write: once(isHead, async () => (hasBegun = true)) })
   await overtaken
   expect(recordsOf(text).map(({ kind }) => kind)).toEqual(['message', 'again', 'message', 'state', 'message'])
   expect(await imported(text)).toMatchObject({ entities: 1, messages: 2 })
