@@ -113,7 +113,7 @@ function safeText(text: string): string {
     .slice(0, maxTextLength)
 }
 
-function orUndefined<Value>(read: () => Value): Value | undefined {
+export function orUndefined<Value>(read: () => Value): Value | undefined {
   try {
     return read()
   } catch {

@@ -14,7 +14,8 @@ export function decodeText(bytes: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
   } catch {
-    return new TextDecoder('windows-1252').decode(bytes)
+    // Without `stream`, Node.js 20 decodes Latin-1, which has control characters for € and Š.
+    return new TextDecoder('windows-1252').decode(bytes, { stream: true })
   }
 }
 

@@ -3,11 +3,13 @@
  *
  * The command has the standard streams and the process group of this process.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { passes } from '../../base/passes.js'
 import { systemRuntime, type Timer } from '../../base/runtime.js'
+import { orUndefined } from '../../base/thrown.js'
 import { CommandError, type ExitStatus, exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 
@@ -100,11 +102,7 @@ export function checkCommand(name: string, path: string = process.env.PATH ?? de
 
 /** Undefined if the folder of `place` may not be read. */
 function isFile(place: string): boolean | undefined {
-  try {
-    return statSync(place, { throwIfNoEntry: false })?.isFile() === true
-  } catch {
-    return undefined
-  }
+  return orUndefined(() => statSync(place, { throwIfNoEntry: false })?.isFile() === true)
 }
 
 function startError(

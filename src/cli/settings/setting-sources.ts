@@ -7,6 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { jksToPem } from '../../base/certificate-formats.js'
 import { nameHint } from '../../base/config-errors.js'
 import { similarName } from '../../base/similar-name.js'
+import { orUndefined } from '../../base/thrown.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText, withoutLineEnd } from '../text-file.js'
 import { parseJaas, parseProperties } from './properties.js'
@@ -28,13 +29,7 @@ export interface Files {
 
 export const systemFiles: Files = {
   read: (path) => readFileSync(path),
-  list: (path) => {
-    try {
-      return readdirSync(path)
-    } catch {
-      return undefined
-    }
-  },
+  list: (path) => orUndefined(() => readdirSync(path)),
 }
 
 export type SettingName =

@@ -1,9 +1,10 @@
 /** Carries out the commands for one entity, and deletes each with its outcome. No message of the entity runs meanwhile. */
 
 import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../../base/errors.js'
+import { orUndefined } from '../../base/thrown.js'
 import { utf8 } from '../../format/bytes.js'
-import type { Command } from '../../format/fleet/command.js'
 import {
+  type Command,
   type CommandKey,
   type CommandOutcome,
   commandLifeMs,
@@ -129,7 +130,7 @@ async function replaceState(
     if (before === undefined || stateDigest(before, 'hex') !== digest) return 'changed'
     if (settings.codec !== undefined) throw coordinationError('SCHEMA', 'its fleet has a codec; use a method', names)
     const after = { encoded: encodeState(settings, names, state), shape: before.shape, isLoaded: true }
-    checkReplacement(settings, names, before, after)
+    checkReplacement(settings, names, before, state)
     control.resetTo(after)
     turn.send(mailboxRecords(store.topic, partition, [commandTombstone(key, 'replaced')]))
     return 'replaced'
@@ -148,28 +149,42 @@ async function replaceState(
   }
 }
 
-/** @throws `SCHEMA` if the entity could not load `after`, or if it has a field that only the migrations add */
-function checkReplacement(
-  settings: DurableSettings,
-  names: EntityNames,
-  before: ShapedState,
-  after: ShapedState,
-): void {
-  const fieldsOf = ({ encoded }: ShapedState): string[] => Object.keys(decodeState(settings, names, encoded))
-  void currentState(settings, names, after)
-  let added: ReadonlySet<string>
-  try {
-    const stored = new Set(fieldsOf(before))
-    added = new Set(Object.keys(currentState(settings, names, before)).filter((field) => !stored.has(field)))
-  } catch {
-    // A broken state says nothing about its shape.
-    return
+type Field = readonly [holder: object, name: string]
+
+/** Each probe migrates the whole state, and blocks the process meanwhile. */
+const maxProbes = 20
+
+/** @throws `SCHEMA` if the entity could not load `state`, or if `state` has another shape than `before` */
+function checkReplacement(settings: DurableSettings, names: EntityNames, before: ShapedState, state: object): void {
+  const load = (encoded: string): object => currentState(settings, names, { encoded, shape: before.shape })
+  const loaded = load(JSON.stringify(state))
+  // A broken state says nothing about its shape, and `initial` has only the newest shape.
+  const [stored, migrated = {}] =
+    orUndefined(() => [decodeState(settings, names, before.encoded), currentState(settings, names, before)]) ?? []
+  const initial = orUndefined(() => settings.initial(names.entity))
+  const model = stored ?? (before.shape === settings.migrations.length ? initial : undefined)
+  if (model && [model, initial ?? model].every((one) => Array.isArray(one) !== Array.isArray(state)))
+    throw coordinationError('SCHEMA', `the new state must be ${Array.isArray(model) ? 'a list' : 'an object'}`, names)
+  // A migration may also convert a field of the stored shape. Only a field that makes no difference is lost.
+  const isLost = ([holder, field]: Field): boolean => {
+    const without = JSON.stringify(state, function (key, value) {
+      return this === holder && key === field ? undefined : value
+    })
+    return orUndefined(() => JSON.stringify(load(without))) === JSON.stringify(loaded)
   }
-  const early = fieldsOf(after).find((field) => added.has(field))
-  if (early !== undefined)
-    throw coordinationError(
-      'SCHEMA',
-      `its field ${JSON.stringify(early)} belongs to a later state version than ${before.shape}; leave that field out`,
-      names,
-    )
+  const early =
+    Object.keys(state).find((field) => Object.hasOwn(migrated, field) && !Object.hasOwn(stored ?? {}, field)) ??
+    overwrittenFields(state, stored, loaded).slice(0, maxProbes).find(isLost)?.[1]
+  if (early === undefined) return
+  const message = `its field ${JSON.stringify(early)} belongs to a later state version than ${before.shape}; leave that field out`
+  throw coordinationError('SCHEMA', message, names)
+}
+
+/** The fields at any depth that `given` adds to `stored`, and that have another value in `loaded`. */
+function overwrittenFields(given: object, stored: unknown, loaded: object): readonly Field[] {
+  return Object.entries(given).flatMap(([field, value]): readonly Field[] => {
+    const [old, next] = [Object(stored)[field], Reflect.get(loaded, field)]
+    if (Object(value) === value && Object(next) === next) return overwrittenFields(value, old, next)
+    return old === undefined && next !== undefined && next !== value ? [[given, field]] : []
+  })
 }
