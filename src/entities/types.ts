@@ -47,7 +47,7 @@ export interface MethodTurn<Body = never> extends ReceiveTurn<TimerBody | Body> 
    * @throws `CONFIG` in a call
    */
   postpone(options?: {
-    /** The length of the pause. Default: until `retryNow`, `mandate fleet retry`, or a new owner. */
+    /** The length of the pause. A negative one counts as 0. Default: until `retryNow`, `mandate fleet retry`, or a new owner. */
     readonly afterMs?: number | undefined
   }): undefined
   /** Ends the pause of the entity's first message when this method commits. A message that has ended a process stays held. */

@@ -117,6 +117,15 @@ test('a pause with afterMs survives a crash, and each run makes its inner call',
   expect(await clock.settle(next.get('ann').balance())).toBe(2)
 })
 
+test('a negative afterMs counts as 0, and NaN is refused', async () => {
+  const accounts = await served(undefined, {}, Strict)
+  const delays = [-1, -1e15, Number.NaN]
+  const runs = await sendGated(accounts, 1, (turn) => turn.postpone({ afterMs: delays.shift() }))
+  await clock.advance(5_000)
+  expect(runs).toEqual([1, 1, 1])
+  expect((await clock.settle(accounts.fleet.messages('bob'))).messages[0]?.error).toContain('afterMs')
+})
+
 describe.each([
   ['a postponement', (turn: MethodTurn) => turn.postpone({ afterMs: 1e9 })],
   ['a pause of the policy', () => Promise.reject(new Error('Down'))],
@@ -250,6 +259,35 @@ describe('a state', () => {
     expect(await command(replacing('{oops', { euros: 2 }))).toBe('replaced')
     expect(await command(replacing('{"euros":2}', { euros: 2, balance: 5 }))).toBe('refused')
     expect(await clock.settle(accounts.get('bob').balance())).toBe(200)
+  })
+
+  type Price = { euros?: number; tip?: number }
+  const inCents = ({ euros = 0, tip }: Price) => ({ cents: 100 * euros, ...(tip && { tip: 100 * tip }) })
+  const migrations = [
+    ({ plan = {}, items = [] }: { plan?: Price; items?: Price[] }) => ({
+      plan: { seats: 1, ...plan, ...inCents(plan), visits: 0 },
+      items: items.map(inCents),
+    }),
+  ]
+  const old = '{"plan":{"euros":5,"visits":3},"items":[]}'
+
+  test.each<[string, string, object, string, typeof migrations?]>([
+    ['a list for an object', '{"balance":5}', [], 'must be an object'],
+    ['a list for a broken state', '{oops', [1], 'must be an object'],
+    ['a list in an older shape', old, [], 'must be an object', migrations],
+    ['an object for a wrong list', '[]', { balance: 5 }, 'is replaced'],
+    ['a nested field of a later shape', old, { plan: { cents: 700 } }, '"cents" belongs', migrations],
+    ['such a field in a list', old, { items: [{ tip: 1 }, { cents: 700 }] }, '"cents" belongs', migrations],
+    ['such a field for a broken state', '{oops', { plan: { cents: 700 } }, '"cents" belongs', migrations],
+    ['a new field that the migration keeps', old, { plan: { euros: 5, seats: 9 } }, 'is replaced', migrations],
+    ['a new field that it converts', old, { plan: { euros: 5, tip: 2 } }, 'is replaced', migrations],
+    ['a stored field that it resets', old, { plan: { euros: 7, visits: 3 } }, 'is replaced', migrations],
+  ])('is checked: %s', async (_, stored, state, logged, migrations = []) => {
+    const a = processOf('a')
+    await served(a, {}, defineAccount({ migrations }))
+    cluster.append(stateTopic, bobPlace.partition, { records: [recordOf(stored, 'bob')] })
+    expect(await command(replacing(stored, state))).toBe(logged === 'is replaced' ? 'replaced' : 'refused')
+    expect(a.warnings.at(-1)).toContain(logged)
   })
 
   test('is not brought back by a request from before its erasure', async () => {

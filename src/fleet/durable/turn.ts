@@ -17,7 +17,10 @@ import { UpdateControl } from './turn-control.js'
 import type { Update } from './update.js'
 
 const checkPostponement = optionChecker<{ readonly afterMs?: number | undefined }>('turn.postpone', {
-  afterMs: rule('a delay in ms, from 0 to 30 years', isDelay),
+  afterMs: rule(
+    'a delay in ms, of at most 30 years',
+    (value) => typeof value === 'number' && isDelay(Math.max(0, value)),
+  ),
 })
 
 /**
@@ -101,7 +104,7 @@ export class UpdateTurn implements ReceiveTurn {
       }
       const { afterMs } = options
       this.#update.postponesUntil =
-        afterMs === undefined ? Number.POSITIVE_INFINITY : Math.ceil(this.#brokerNow() + afterMs)
+        afterMs === undefined ? Number.POSITIVE_INFINITY : Math.ceil(this.#brokerNow() + Math.max(0, afterMs))
     }
   }
 
