@@ -23,7 +23,8 @@ const Customer = defineEntity({
     },
     async deliver(customer, input, turn) {
       if (customer.paused) return turn.postpone()
-      if (turn.now < customer.suspendedUntil) return deadLetter(customer, { input, error: 'Suspended' }, turn)
+      if (turn.now < customer.suspendedUntil)
+        return deadLetter(customer, { method: 'deliver', input, attempts: 0, error: 'Suspended' }, turn)
       const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': input.id }
       const request = { method: 'POST', headers, body: input.body, signal: turn.signal, redirect: 'manual' }
       const response = await fetch(customer.url, request)
@@ -49,4 +50,4 @@ gracefulShutdown({ client, server: probe.listen(PORT, () => console.log(`Health 
 
 const toMessage = ({ key, value, partition, offset }) =>
   Customer.message(key?.toString()).deliver({ id: `${partition}-${offset}`, body: String(value) })
-await customers.feed('events', toMessage, { from: 'earliest', deadLetters: 'dead-events' })
+await customers.feed('events', toMessage, { from: 'earliest', deadLetters: 'bad-events' })

@@ -58,7 +58,11 @@ export class WebhooksTrial {
 
   async prepare(): Promise<void> {
     await once(this.#server.listen({ host: '127.0.0.1', port: 0, backlog: 4_096 }), 'listening')
-    await makeTopics(this.#brokers, [{ topic: 'events', numPartitions: 4 }, { topic: 'dead-events' }])
+    await makeTopics(this.#brokers, [
+      { topic: 'events', numPartitions: 4 },
+      { topic: 'dead-events' },
+      { topic: 'bad-events' },
+    ])
     await this.#producer.connect()
   }
 

@@ -103,7 +103,8 @@ describeWithKafka('the webhook dispatcher', { nodes: 1, transactionVersion: 2 },
 
     const failures = (await letters()).map(({ key, value }) => ({ key, ...JSON.parse(String(value)) }))
     expect(failures.map(({ key, input }) => `${key} ${input.body}`).sort()).toEqual(givenUp.sort())
-    expect(new Set(failures.map(({ attempts, error }) => attempts ?? error))).toEqual(
+    expect(new Set(failures.map(({ method }) => method))).toEqual(new Set(['deliver']))
+    expect(new Set(failures.map(({ attempts, error }) => attempts || error))).toEqual(
       new Set([pausesMs.length + 1, 'Suspended']),
     )
     for (const [name, { seen, sent }] of trial.customers) {
