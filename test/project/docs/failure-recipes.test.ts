@@ -75,8 +75,8 @@ describe('the replay script', () => {
 })
 
 describe('the recipe for Retry-After', () => {
-  const trial = (status: number, header: string, steps: string) =>
-    inWorld(
+  async function trial(status: number, header: string, steps: string): Promise<void> {
+    await inWorld(
       `let [requests, start] = [0, 0]
       const fetch = async () => {
         requests++
@@ -86,6 +86,7 @@ describe('the recipe for Retry-After', () => {
       'Customer',
       `start = await now(); ${steps}`,
     )
+  }
   const dateIn = (ms: string): string => `new Date(start + ${ms}).toUTCString()`
 
   test.each([
