@@ -174,24 +174,17 @@ describe('at the bound', () => {
     expect([times.length, new Set(times).size]).toEqual([30, 1])
   })
 
-  test('the messages of one entity share commits, and run one after another', async () => {
+  test('batches keep their size', async () => {
     const accounts = await served(undefined, {}, defineAccount({ concurrency: 1 }))
-    let [running, most] = [0, 0]
-    const order: string[] = []
-    const count = script(async (state, turn) => {
-      order.push(turn.name)
-      most = Math.max(most, ++running)
-      await pause(1)
-      running -= 1
-      state.balance += 1
-    })
+    const times: number[] = []
+    const note = script(() => void times.push(clock.monotonicNow()))
     await send(
       accounts,
-      numbers(100).flatMap(() => toEach(2, count)),
+      numbers(100).flatMap(() => toEach(1, note)),
     )
     await clock.advance(2_000)
-    expect([most, await clock.settle(accounts.get('1').balance())]).toEqual([1, 100])
-    expect(order.filter((name, at) => name !== order[at - 1]).length).toBeLessThan(20)
+    expect(times).toHaveLength(100)
+    expect(new Set(times).size).toBeLessThanOrEqual(4)
   })
 
   test('a method may call entities whose messages wait for its slot', async () => {

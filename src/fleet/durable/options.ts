@@ -323,12 +323,11 @@ export function durableSettingsOf<Stored, Body>(
   const { idMs = durableDefaults.idMs, timeoutMs = durableDefaults.timeoutMs } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
   const shapes = migrationSettingsOf(options.migrations ?? [], codec !== undefined)
-  const retry = retryOf(options)
   return {
     initial,
     ...shapes,
     receive,
-    retry,
+    retry: retryOf(options),
     codec,
     idMs,
     maxIds,

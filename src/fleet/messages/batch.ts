@@ -89,6 +89,7 @@ export class Batch implements Delivery {
 
   /** Ends the handle when all updates have settled. Never rejects. */
   run(handle: Handle<unknown>): Promise<BatchResult> {
+    this.#owner.isReceiving = true
     return new Promise((resolve) => {
       let unsettled = this.#messages.length
       const settled = (): void => {

@@ -66,6 +66,7 @@ const nextMicrotask = Promise.resolve()
 export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
+  isReceiving = false
   isClosed = false
   lastRun = 0
   lastRunId: string | undefined
@@ -121,9 +122,9 @@ export class Mailbox implements BatchOwner {
     return this
   }
 
-  /** Queues for a slot, whatever the mailbox waits for. */
-  admit(isCommand: boolean = this.#hasCommands): void {
-    if (!this.#isRunning) this.#context.slots.admit(this, isCommand)
+  /** Queues for a slot, whatever the mailbox waits for. A command, or a past that may show a lone suspect, is looked at early. */
+  admit(mayPass: boolean = this.#hasCommands || this.#context.inbox.attemptedOf(this.entity).length > 0): void {
+    if (!this.#isRunning) this.#context.slots.admit(this, mayPass)
   }
 
   /** Call it when a planned pause is over. Thousands may end at once, so they leave the queue `retry` free. */

@@ -36,7 +36,7 @@ export class Scheduler {
 
   constructor(options: SchedulerOptions) {
     const { runtime, budget, search, settings } = options
-    this.health = new MessageHealth(options, () => this.#indexed)
+    this.health = new MessageHealth(options, () => this.mailboxes)
     this.#options = options
     this.#slots = new Slots({ runtime, search, budget, concurrency: settings.concurrency, freed: () => this.wake() })
     const newName = (): string => Buffer.from(runtime.randomBytes(8)).toString('hex')
@@ -48,12 +48,13 @@ export class Scheduler {
     return this.#slots.problem ?? this.health.problem
   }
 
+  /** Those of the indexed partitions. While a partition is read from its start, a message's tombstone may be yet to come. */
   get mailboxes(): readonly Mailboxes[] {
-    return this.#indexed
+    return [...this.#queue].filter(({ partition }) => this.#options.store.isIndexed(partition))
   }
 
   get notice(): readonly string[] {
-    const lapsed = this.#indexed.filter(({ marks }) => marks?.hasLapsed).map(({ partition }) => partition)
+    const lapsed = this.mailboxes.filter(({ marks }) => marks?.hasLapsed).map(({ partition }) => partition)
     return [this.health.notice ?? [], lapsed.length === 0 ? [] : lapseText(this.#options.store.topic, lapsed)].flat()
   }
 
@@ -94,11 +95,6 @@ export class Scheduler {
     })
   }
 
-  /** While a partition is read from its start, a message's tombstone may be yet to come. */
-  get #indexed(): readonly Mailboxes[] {
-    return [...this.#queue].filter(({ partition }) => this.#options.store.isIndexed(partition))
-  }
-
   #markLater(): Timer {
     return this.#options.runtime.setTimer(markEveryMs, () => {
       this.#markTimer = this.#markLater()
@@ -113,7 +109,7 @@ export class Scheduler {
     const { membership, runtime, receive } = this.#options
     this.#timer?.cancel()
     this.health.reportStopped()
-    const indexed = this.#indexed
+    const indexed = this.mailboxes
     for (const mailboxes of indexed) mailboxes.passRequests()
     if (receive === undefined) return
     const now = membership.brokerNow()

@@ -14,6 +14,8 @@ import type { Search, Workload } from './search.js'
 export interface SlotHolder {
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
   bytes: number
+  /** Set while its batch may run methods. They count towards `concurrency` also during the grace of a handover. */
+  isReceiving: boolean
   /** Called at its turn. It must `take` its slot at once. */
   resume(): void
 }
@@ -133,6 +135,7 @@ export class Slots implements Workload {
 
   /** Call it when the holder only waits for its commit. `methodMs` is how long its first method took. */
   noteWriting(holder: SlotHolder, methodMs: number): void {
+    holder.isReceiving = false
     this.#endCalling(holder, methodMs)
     if (this.#running.delete(holder)) inNoCallersContext(() => this.grant())
   }
@@ -141,16 +144,16 @@ export class Slots implements Workload {
   release(holder: SlotHolder): void {
     this.#slowBytes -= this.#slow.get(holder) ?? 0
     this.#slow.delete(holder)
-    this.#running.delete(holder)
+    if (!holder.isReceiving) this.#running.delete(holder)
     this.#holders.delete(holder)
     this.#calling.delete(holder)
     this.grant()
   }
 
-  /** Call it for a holder that has got new work from the inbox. */
-  admit(holder: SlotHolder, isCommand: boolean): void {
+  /** Call it for a holder that has got new work from the inbox. With `mayPass` it goes ahead of those that wait for `concurrency`. */
+  admit(holder: SlotHolder, mayPass: boolean): void {
     const { turn } = this.#queues
-    if (this.hasRoom && (this.#isAtBound ? isCommand : turn.size === 0)) return void holder.resume()
+    if (this.hasRoom && (this.#isAtBound ? mayPass : turn.size === 0)) return void holder.resume()
     turn.add(holder)
     this.#new.add(holder)
   }

@@ -24,6 +24,7 @@ interface ServiceOptions {
   readonly restartMs?: number
   readonly hasSecond?: boolean
   readonly timeoutMs?: number
+  readonly concurrency?: number
 }
 
 /** `die` ends the process that calls it. */

@@ -258,3 +258,21 @@ test.each([
   await stepUntil(() => attempts.length === 2)
   expect(attempts).toEqual([1, expected])
 })
+
+test('a call that hangs and uses up the concurrency holds up no lone suspect, and no other fleet', async () => {
+  const ran: unknown[] = []
+  const pod = service(() => (_state, body) => (ran.push(body) === 1 ? new Promise<void>(() => undefined) : undefined), {
+    concurrency: 1,
+    hasSecond: true,
+  })
+  await sendTo(pod, ['hanging'])
+  const partition = keyPartition(Buffer.from('suspect'), partitions)
+  const suspect = encodeAttempts({ ...noAttempts, unfinished: 3, isSoleSuspect: true })
+  await overwrite('/m/500/id/suspect', encodeMessageValue('"suspect"'), partition)
+  await overwrite('/a/500/id/suspect', suspect, partition)
+  await clock.advance(3_000)
+  const { fleet, second = fleet } = pod.current()
+  await clock.settle((await sender('other')).send([second.message('x', 'other'), fleet.message('y', 'waiting')]))
+  await clock.advance(3_000)
+  expect(ran).toEqual(['hanging', 'suspect', 'other'])
+})

@@ -218,6 +218,7 @@ const backlogs: Minimums = {
 }
 
 export const minimumsOfMessages: Minimums = {
+  'concurrency: reached': 200,
   ...backlogs,
   ...sieges,
   'attempt: above 1': 10_000,
@@ -336,6 +337,7 @@ export const minimumsOfRetries: Minimums = {
   'command: changed': 100,
   'command: replaced': 300,
   'command: retried': 300,
+  'concurrency: reached': 500,
   'fairness: judged': 80,
   'giveUp: committed': 900,
   'giveUp: threw': 300,

@@ -12,6 +12,7 @@ import { isCoordinationError } from '../../../../src/index.js'
 import { aborted } from '../../../support/aborted.js'
 import type { SimulatedProcess } from '../../../support/simulated-process.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
+import { boundJudge } from './bound.js'
 import { type Applied, codecs, type Version } from './codecs.js'
 import type { Forget, Write } from './history.js'
 import { migratedTo } from './lifecycle/history.js'
@@ -84,7 +85,10 @@ export class FleetLife {
     this.#updater = isLifecycle ? this.turns : new Updater(world, process, version, this.post, this.vices)
     const { isDurable, idMs, cacheBytes, hasHooks, isFirstDeaf, statePartitions, hasGrown } = world.setting
     this.isDeaf = isFirstDeaf === true && world.lives.length === 0
-    const receive = world.kind === 'messages' && !this.isDeaf ? this.post.receive : undefined
+    const judged = boundJudge(world, process)
+    const receiveLetter: Post['receive'] = (state, letter, turn) =>
+      judged(turn, () => this.post.receive(state, letter, turn))
+    const receive = world.kind === 'messages' && !this.isDeaf ? receiveLetter : undefined
     const partitions = hasGrown === true ? statePartitions : undefined
     const durable = { initial: () => ({ calls: [] }), codec: codecs[version], idMs, cacheBytes, receive, partitions }
     const ofLifecycle = isLifecycle && {
@@ -97,7 +101,9 @@ export class FleetLife {
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
-      durable: isDurable ? { ...durable, ...ofLifecycle, timeoutMs } : undefined,
+      durable: isDurable
+        ? { ...durable, ...ofLifecycle, timeoutMs, concurrency: world.setting.concurrency }
+        : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
       start: hasHooks ? (entity, last) => this.#alone(entity, () => this.#start(entity, last)) : undefined,

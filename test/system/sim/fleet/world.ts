@@ -75,6 +75,7 @@ export interface FleetSetting {
   /** The chance that a `finish` hangs, until `hangsEnd`. */
   readonly hangs?: number
   readonly cacheBytes?: number | undefined
+  readonly concurrency?: number | undefined
   /** How late each process reads the state topic, until a fault changes that. */
   readonly lateIndexMs?: number
   /** The newcomer after the faults cannot read ahead. */
@@ -162,6 +163,8 @@ function withMessages(seed: number): Partial<FleetSetting> {
     wallAheadMs: pick(0, 0, 5_000),
     hasOldMembers: pick(false, false, true),
     hasFlood,
+    // Floods and sieges have odd seeds. They require that methods which hang hold up nobody.
+    concurrency: seed % 6 === 2 ? pick(1, 1, 2) : undefined,
     ...(seed % 6 === 4 && synchronous),
   }
 }
@@ -226,6 +229,7 @@ function withRetries(seed: number): Partial<FleetSetting> {
     givesUp: pausesMs.length === 0 || pick(true, true, true, false),
     releases: seed % 2 === 0 ? ['old', 'reversible'] : withNotes,
     hasNotes: seed % 2 === 1,
+    concurrency: seed % 3 === 2 ? pick(1, 2) : undefined,
   }
 }
 

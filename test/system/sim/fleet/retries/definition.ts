@@ -9,6 +9,7 @@ import {
 } from '../../../../../src/entities/index.js'
 import { UpdateTurn } from '../../../../../src/fleet/durable/turn.js'
 import type { Handle } from '../../../../../src/fleet/entities/handle.js'
+import { boundJudge } from '../bound.js'
 import { methodTimeoutMs } from '../calls/definition.js'
 import { effectsTopic, fleetName } from '../names.js'
 import type { FleetWorld } from '../world.js'
@@ -45,6 +46,7 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
   const { clock, history, setting, counts } = world
   const { process, release } = life
   const { pausesMs = [], givesUp, hasNotes } = setting
+  const judged = boundJudge(world, process)
   const happens = (chance: number): boolean => !world.isWhole && process.random() < chance
 
   function logIn(state: State): number[] {
@@ -74,7 +76,7 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
       run.endedAt = clock.wallNow()
       end?.(run)
     }
-    return callMs === undefined ? finish() : sleep(process, callMs).then(finish)
+    return judged(turn, () => (callMs === undefined ? finish() : sleep(process, callMs).then(finish)))
   }
 
   /** The text ties a stored pause to its run. */
@@ -144,6 +146,7 @@ export function defineCustomer(world: FleetWorld, life: DispatcherLife): Custome
     initial: (): State => (release === 'old' ? { runs: [] } : up({})),
     cacheBytes: setting.cacheBytes,
     timeoutMs: methodTimeoutMs,
+    concurrency: setting.concurrency,
     retry: { pausesMs, giveUp: givesUp === true ? giveUp : undefined },
   }
   const newest = defineEntity({
