@@ -322,10 +322,9 @@ export function durableSettingsOf<Stored, Body>(
   const { initial, receive, codec, maxIds = 500_000, partitions } = options
   const { idMs = durableDefaults.idMs, timeoutMs = durableDefaults.timeoutMs } = options
   const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
-  const shapes = migrationSettingsOf(options.migrations ?? [], codec !== undefined)
   return {
     initial,
-    ...shapes,
+    ...migrationSettingsOf(options.migrations ?? [], codec !== undefined),
     receive,
     retry: retryOf(options),
     codec,

@@ -34,6 +34,8 @@ export interface BatchOwner extends SlotHolder {
   /** The inbox's count of `runs` at its last message, and that message's id. */
   lastRun: number
   lastRunId: string | undefined
+  /** Set if its last method left no time for another. Each message that is lent in vain costs a copy of the state. */
+  isSlow: boolean
   /** Set if the messages are suspects. */
   readonly trial: Trial | undefined
 }
@@ -101,6 +103,7 @@ export class Batch implements Delivery {
         // A mailbox that a handover has closed stores no failure, but the next owner needs the new inner ids.
         if (this.#owner.isClosed && message && last?.fault && last.method?.hasCompensated(last.fault.error))
           this.#context.attempts.renewIds(message, last.fault.error)
+        this.#owner.isSlow = this.#calls === 1 && this.#firstMs >= (last?.holdsMessages ? quickMs : batchMs)
         if (last?.fault && last.signal.aborted) this.#context.health.noteTimeout()
         // A method that has timed out never returns, and its failure has yet to be stored.
         this.#context.slots.noteWriting(this.#owner, this.#firstMs)

@@ -67,6 +67,7 @@ export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
   isReceiving = false
+  isSlow = false
   isClosed = false
   lastRun = 0
   lastRunId: string | undefined
@@ -226,7 +227,7 @@ export class Mailbox implements BatchOwner {
   async #receiveNext(): Promise<Wait | undefined> {
     const { slots, search, inbox, attempts: log, membership } = this.#context
     if (search.stopsOthers && this.trial?.state !== 'alone') return nextTurn
-    const size = this.#failure === undefined ? Math.min(this.#batchSize, slots.batchLimitOf(this)) : 1
+    const size = this.#failure === undefined && !this.isSlow ? Math.min(this.#batchSize, slots.batchLimitOf(this)) : 1
     const { erasures } = inbox
     let left = this.#due.lend(size)
     this.#borrowedAt = membership.brokerNow()
@@ -348,10 +349,9 @@ export class Mailbox implements BatchOwner {
 
   async #postpone(message: PendingMessage | undefined, until: number): Promise<Wait | undefined> {
     if (message === undefined || this.isClosed) return undefined
-    const { attempts: log } = this.#context
-    const attempts = afterPostponement(log.of(message), until)
+    const attempts = afterPostponement(this.#context.attempts.of(message), until)
     this.#setFailure(failureOf(message, attempts))
-    await log.store(message, attempts)
+    await this.#context.attempts.store(message, attempts)
     return this.#ifStored(message, { queue: 'retry', until })
   }
 

@@ -40,8 +40,7 @@ export class Scheduler {
     this.#options = options
     this.#slots = new Slots({ runtime, search, budget, concurrency: settings.concurrency, freed: () => this.wake() })
     const newName = (): string => Buffer.from(runtime.randomBytes(8)).toString('hex')
-    const named = { name: newName(), rename: () => void Object.assign(named, { name: newName() }) }
-    this.#process = named
+    this.#process = { name: newName(), rename: () => void Object.assign(this.#process, { name: newName() }) }
   }
 
   get problem(): string | undefined {

@@ -152,9 +152,8 @@ export class Slots implements Workload {
 
   /** Call it for a holder that has got new work from the inbox. With `mayPass` it goes ahead of those that wait for `concurrency`. */
   admit(holder: SlotHolder, mayPass: boolean): void {
-    const { turn } = this.#queues
-    if (this.hasRoom && (this.#isAtBound ? mayPass : turn.size === 0)) return void holder.resume()
-    turn.add(holder)
+    if (this.hasRoom && (this.#isAtBound ? mayPass : this.#queues.turn.size === 0)) return void holder.resume()
+    this.#queues.turn.add(holder)
     this.#new.add(holder)
   }
 
