@@ -168,7 +168,7 @@ export class MessageHealth {
     const now = runtime.monotonicNow()
     if (now >= this.#timeouts.until) this.#timeouts = { count: 0, until: now + settings.timeoutMs }
     if (++this.#timeouts.count !== maxNamed) return
-    const message = `${maxNamed} messages or timers of '${membership.fleet}' have timed out within ${settings.timeoutMs} ms. If they wait for something that they share, such as a connection pool, set or lower the option concurrency`
+    const message = `${maxNamed} messages or timers of '${membership.fleet}' have timed out within ${settings.timeoutMs} ms. If they wait for something that they share, such as a connection pool, set or lower the option concurrency: see docs/guides/messages.md#protect-a-database`
     diagnostics.alert({ fleet: membership.fleet }, message)
   }
 
