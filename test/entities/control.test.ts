@@ -265,7 +265,7 @@ describe('a state', () => {
   const inCents = ({ euros = 0, tip }: Price) => ({ cents: 100 * euros, ...(tip && { tip: 100 * tip }) })
   const migrations = [
     ({ plan = {}, items = [] }: { plan?: Price; items?: Price[] }) => ({
-      plan: { seats: 1, ...plan, ...inCents(plan), visits: 0 },
+      plan: { seats: 1, ...plan, ...inCents(plan), visits: 0, tags: [], limits: {} },
       items: items.map(inCents),
     }),
   ]
@@ -279,6 +279,22 @@ describe('a state', () => {
     ['a nested field of a later shape', old, { plan: { cents: 700 } }, '"cents" belongs', migrations],
     ['such a field in a list', old, { items: [{ tip: 1 }, { cents: 700 }] }, '"cents" belongs', migrations],
     ['such a field for a broken state', '{oops', { plan: { cents: 700 } }, '"cents" belongs', migrations],
+    [
+      'such a field that changes the order of the fields',
+      '{"plan":{}}',
+      { plan: { visits: 4 } },
+      '"visits" belongs',
+      migrations,
+    ],
+    ['a nested list of a later shape', old, { plan: { tags: ['vip'] } }, '"tags" belongs', migrations],
+    ['a nested object of a later shape', old, { plan: { limits: { seats: 9 } } }, '"limits" belongs', migrations],
+    [
+      'a new item of which the migration drops a field',
+      old,
+      { items: [{ euros: 1, note: 'x' }] },
+      'is replaced',
+      migrations,
+    ],
     ['a new field that the migration keeps', old, { plan: { euros: 5, seats: 9 } }, 'is replaced', migrations],
     ['a new field that it converts', old, { plan: { euros: 5, tip: 2 } }, 'is replaced', migrations],
     ['a stored field that it resets', old, { plan: { euros: 7, visits: 3 } }, 'is replaced', migrations],

@@ -1,5 +1,6 @@
 /** Carries out the commands for one entity, and deletes each with its outcome. No message of the entity runs meanwhile. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { orUndefined } from '../../base/thrown.js'
 import { utf8 } from '../../format/bytes.js'
@@ -170,7 +171,7 @@ function checkReplacement(settings: DurableSettings, names: EntityNames, before:
     const without = JSON.stringify(state, function (key, value) {
       return this === holder && key === field ? undefined : value
     })
-    return orUndefined(() => JSON.stringify(load(without))) === JSON.stringify(loaded)
+    return orUndefined(() => isDeepStrictEqual(load(without), loaded)) === true
   }
   const early =
     Object.keys(state).find((field) => Object.hasOwn(migrated, field) && !Object.hasOwn(stored ?? {}, field)) ??
@@ -184,7 +185,9 @@ function checkReplacement(settings: DurableSettings, names: EntityNames, before:
 function overwrittenFields(given: object, stored: unknown, loaded: object): readonly Field[] {
   return Object.entries(given).flatMap(([field, value]): readonly Field[] => {
     const [old, next] = [Object(stored)[field], Reflect.get(loaded, field)]
-    if (Object(value) === value && Object(next) === next) return overwrittenFields(value, old, next)
-    return old === undefined && next !== undefined && next !== value ? [[given, field]] : []
+    const own: Field[] = old === undefined && next !== undefined && next !== value ? [[given, field]] : []
+    if (Object(value) !== value || Object(next) !== next) return own
+    // A migration that sets an empty list or object overwrites nothing within it.
+    return [...overwrittenFields(value, old, next), ...(Object.keys(value).some((key) => !(key in next)) ? own : [])]
   })
 }
