@@ -94,6 +94,8 @@ HEAD = {
     "partitions": 32, "startedAt": NEW_YEAR,
 }
 END = {"kind": "end", "isSnapshot": True}
+FEEDS = [{"topic": "deposits", "groupId": "mandate-feed-accounts", "clusterId": "c1", "offsets": ["9007199254740993", None]}]
+FED = {"fedTopics": {"deposits": NEW_YEAR - 7000, "refunds": None}, "hasAllFedTopics": True}
 BODY = '{"version":0,"body":1}'
 RECORDS = [
     {"kind": "state", "entity": "acme", "value": '{"balance":70}'},
@@ -131,6 +133,8 @@ def files():
         ("live", [HEAD, *again]),
         ("with terms", [HEAD, {**END, "termsBelow": 2**40, "fleetTopicId": "5f0c1d2e3a4b4c5d8e6f708192a3b4c5"}]),
         ("with terms of a topic without an id", [HEAD, {**END, "termsBelow": 0}]),
+        ("with feeds", [HEAD, {**END, "feeds": FEEDS, **FED}]),
+        ("live with fed topics", [HEAD, {**END, "isSnapshot": False, **FED, "wasImported": True}]),
     ):
         text = encode_file(entries)
         expect(name, read_file(text.replace("\n", "\r\n")), f"{HEAD['id']}-{text[-11:-3]}")
@@ -165,8 +169,13 @@ def records():
 
 
 def imports():
-    for name, is_done in (("unfinished", False), ("finished", True)):
-        fields = {"file": "7Zk2pQ0aLx9RtB4w-0a1b2c3d", "partitions": 64, "isDone": is_done}
+    origin = {"fleet": "accounts", "startedAt": NEW_YEAR, "feeds": FEEDS, **FED}
+    for name, rest in (
+        ("unfinished", {"isDone": False}),
+        ("finished", {"isDone": True}),
+        ("with an origin", {"isDone": True, "origin": origin}),
+    ):
+        fields = {"file": "7Zk2pQ0aLx9RtB4w-0a1b2c3d", "partitions": 64, **rest}
         yield {"name": name, "fields": fields, "text": compact({"version": 0, **fields})}
 
 
