@@ -6,6 +6,7 @@ import { CoordinationClient } from '../../src/client/client.js'
 import { defineEntity } from '../../src/entities/define.js'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/dev-broker/dev-broker.js'
+import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
 import { compiledProgram } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { kafkaAt } from '../support/kafkajs.js'
@@ -135,5 +136,25 @@ describe.each(['current', '0.7.0'])('with an owner of the release: %s', (release
     expect(delivered).not.toContain('repaired')
     await asPrinted(stderr, 'retry')
     await eventually(() => delivered.filter((one) => one === 'repaired').length === 2)
+  })
+
+  test.each(['forget', '--set'])('%s succeeds if it cannot read the waiting messages, and says so', async (kind) => {
+    const entity = `unread ${kind}`
+    await pauseWithMessages(entity)
+    const { digest } = await json('state', name, entity)
+    let hasWritten = false
+    // The outcome is read from the request's offset on, so only the search for messages begins at 0 after the write.
+    const isSearch = ({ clientId, request }: ArrivedRequest): boolean => {
+      if (clientId !== 'operator') return false
+      hasWritten ||= request.api === 'Produce'
+      const partitions = request.api === 'Fetch' ? request.topics.flatMap((topic) => topic.partitions) : []
+      return hasWritten && partitions.some(({ offset }) => offset === 0n)
+    }
+    const denial = broker.cluster.rule({ when: isSearch, times: 1_000 }, { do: 'answer', errorCode: 29 })
+    const words = kind === 'forget' ? [kind, name, entity] : ['state', name, entity, kind, '-', '--digest', digest]
+    const ended = await fleetCommand([...words, '--client-id', 'operator', ...patient], '{"paused":false}')
+    denial.remove()
+    expect([ended.code, JSON.parse(ended.stdout).outcome]).toEqual([0, kind === 'forget' ? 'erased' : 'replaced'])
+    expect(ended.stderr).toMatch(/Check for waiting messages with `mandate fleet messages`\. Reading failed: Read on/)
   })
 })

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { savedOffset } from '../../src/fleet/feeds/start-rules.js'
 import type { FeedOptions } from '../../src/fleet/index.js'
 import { entriesOf, exported, imported } from '../fleet/backup/backups.js'
-import { ask, createTopics, numbers, recordOf, write } from '../support/input-topic.js'
+import { ask, createTopics, numbers, openTransaction, recordOf, write } from '../support/input-topic.js'
 import { clock, cluster, pause } from '../support/memory.js'
 import { defineAccount, processOf, served, stateTopic, useAccounts } from './accounts.js'
 
@@ -243,6 +243,17 @@ describe('the command of a refused feed skips no record', { timeout: 60_000 }, (
     await imported((await exported({}, 'between')).text)
     await obey('copy', await run('copy'), withApplied(waiting))
     expect(await run('copy')).toBe(balance)
+  })
+
+  test('of those in a transaction that is open during the backup, for which the export waits within its timeout', async () => {
+    await applyFour()
+    const end = await openTransaction('other', { partition: 0, values: ['x'] })
+    const hurried = await exported({ timeoutMs: 2_000 }, 'accounts')
+    expect(hurried.feedProblems).toEqual([expect.stringContaining('lacks the time of the oldest unapplied record')])
+    expect(entriesOf(hurried.text).at(-1)).toMatchObject({ feeds: [{ offsets: ['2', '2'] }], fedTopics: { in: null } })
+    await end(true)
+    const { text } = await exported({}, 'accounts')
+    expect(entriesOf(text).at(-1)).toMatchObject({ fedTopics: { in: Number(recordOf('x').timestamp) } })
   })
 
   test('of those that the feed applies during a live backup', async () => {

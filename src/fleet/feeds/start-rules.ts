@@ -109,14 +109,11 @@ function resetFor(facts: StartFacts): readonly [flags: string, effect: string] {
   const { origin, topic } = facts
   if (isNewTopic(facts)) return ['--to-earliest', 'the oldest record, because the backup has applied none']
   const noted = origin?.fedTopics?.[topic]
-  const at = typeof noted === 'number' ? noted : origin?.startedAt
-  const flags = `--to-datetime ${at === undefined ? 'TIME' : dateOf(at).toISOString()}`
-  return typeof noted === 'number'
-    ? [flags, 'the oldest record that the backup had not applied. That may repeat records']
-    : [
-        flags,
-        'the time of the backup. That may repeat or skip records, so choose an earlier time if the feed was behind',
-      ]
+  const resetTo = (at?: number): string => `--to-datetime ${at === undefined ? 'TIME' : dateOf(at).toISOString()}`
+  if (typeof noted === 'number')
+    return [resetTo(noted), 'the oldest record that the backup had not applied. That may repeat records']
+  const risk = 'That may repeat or skip records, so choose an earlier time if the feed was behind'
+  return [resetTo(origin?.startedAt), `the time of the backup. ${risk}`]
 }
 
 /** Undefined for any other record of a state topic. */
