@@ -143,7 +143,7 @@ describe.each(['current', '0.7.0'])('with an owner of the release: %s', (release
     await pauseWithMessages(entity)
     const { digest } = await json('state', name, entity)
     let hasWritten = false
-    // The outcome is read from the request's offset on, so only the search for messages begins at 0 after the write.
+    // The search for messages follows the write of the request, and reads the partition from its beginning.
     const isSearch = ({ clientId, request }: ArrivedRequest): boolean => {
       if (clientId !== 'operator') return false
       hasWritten ||= request.api === 'Produce'
@@ -154,7 +154,8 @@ describe.each(['current', '0.7.0'])('with an owner of the release: %s', (release
     const words = kind === 'forget' ? [kind, name, entity] : ['state', name, entity, kind, '-', '--digest', digest]
     const ended = await fleetCommand([...words, '--client-id', 'operator', ...patient], '{"paused":false}')
     denial.remove()
-    expect([ended.code, JSON.parse(ended.stdout).outcome]).toEqual([0, kind === 'forget' ? 'erased' : 'replaced'])
+    expect([ended.code, JSON.parse(ended.stdout).entity]).toEqual([0, entity])
     expect(ended.stderr).toMatch(/Check for waiting messages with `mandate fleet messages`\. Reading failed: Read on/)
+    await eventually(async () => !(await fleetCommand(['state', name, entity])).stdout.includes(digest))
   })
 })
