@@ -38,7 +38,7 @@ function isPrefix(keys: readonly string[], of: readonly string[]): boolean {
 }
 
 /** A deep copy of what a codec has decoded may have lost its classes. */
-function isSameData(a: unknown, b: unknown): boolean {
+export function isSameData(a: unknown, b: unknown): boolean {
   if (isDeepStrictEqual(a, b)) return true
   try {
     return isDeepStrictEqual(structuredClone(a), structuredClone(b))

@@ -1,6 +1,5 @@
 /** Carries out the commands for one entity, and deletes each with its outcome. No message of the entity runs meanwhile. */
 
-import { isDeepStrictEqual } from 'node:util'
 import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { orUndefined } from '../../base/thrown.js'
 import { utf8 } from '../../format/bytes.js'
@@ -23,6 +22,7 @@ import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { decoded } from '../../topics/table/rows.js'
 import { decodeState, type EntityNames, encodeState, named, type ShapedState } from '../durable/encoding.js'
 import type { DurableSettings, EntityTurn } from '../durable/options.js'
+import { isSameData } from '../durable/returned-state.js'
 import { currentState } from '../durable/shapes.js'
 import { mailboxRecords } from '../durable/state-records.js'
 import { controlOf } from '../durable/turn.js'
@@ -171,7 +171,7 @@ function checkReplacement(settings: DurableSettings, names: EntityNames, before:
     const without = JSON.stringify(state, function (key, value) {
       return this === holder && key === field ? undefined : value
     })
-    return orUndefined(() => isDeepStrictEqual(load(without), loaded)) === true
+    return orUndefined(() => isSameData(load(without), loaded)) === true
   }
   const early =
     Object.keys(state).find((field) => Object.hasOwn(migrated, field) && !Object.hasOwn(stored ?? {}, field)) ??
