@@ -13,6 +13,7 @@ import {
   Account,
   type Accounts,
   defineAccount,
+  leaseMs,
   processOf,
   script,
   served,
@@ -159,6 +160,30 @@ describe('at the bound', () => {
     expect([runs.length, runs[2]]).toEqual([4, 'bob'])
   })
 
+  test.each(['shutdown', 'lost lease'])('a %s costs no attempt, and is not taken for timeouts', async (trouble) => {
+    const [old, definition] = [processOf('a'), defineAccount({ concurrency: 12, retry: { pausesMs: [1_000] } })]
+    let [hangs, begun] = [true, 0]
+    const method = script((_, turn) => {
+      begun += 1
+      if (!hangs) return void turn.send(record(`${turn.name} ${turn.attempt}`))
+      return new Promise((_, reject) => turn.signal.addEventListener('abort', () => reject(turn.signal.reason)))
+    })
+    await send(await served(old, {}, definition), toEach(100, method))
+    await clock.advance(3_000)
+    expect(begun).toBe(12)
+    if (trouble === 'shutdown') await clock.settle(old.client.close())
+    hangs = false
+    if (trouble === 'shutdown') await served(processOf('b'), {}, definition)
+    else clock.leap(2 * leaseMs)
+    await advanceUntil(() => values().length === 100, 20_000)
+    expect([...values()].sort()).toEqual(
+      numbers(100)
+        .map((name) => `${name} 1`)
+        .sort(),
+    )
+    expect(old.warnings.filter((line) => line.includes('the option concurrency'))).toEqual([])
+  })
+
   test('a commit that waits holds no slot', async () => {
     const accounts = await served(undefined, {}, defineAccount({ concurrency: 1 }))
     const times: number[] = []
@@ -212,13 +237,22 @@ describe('an entity with 10 synchronous messages a second', () => {
     { own: 0, others: 0 },
     { own: 50_000, others: 0 },
     { own: 0, others: 20_000 },
-  ])('waits 2 s at most beside 1,000 backlogs, with states of %j bytes', async ({ own, others }) => {
+    { own: 0, others: 0, isMixed: true, each: 8 },
+    // Fewer large states have a slot, so a round takes 1.5 s, and batches wait for the event loop.
+    { own: 0, others: 100_000, each: 6, longestMs: 4_000 },
+  ])('keeps up beside 1,000 backlogs: %j', async ({ own, others, isMixed, each = 12, longestMs = 2_000 }) => {
     const initial = (name: string) => ({ balance: 0, filler: 'x'.repeat(name === 'busy' ? own : others) })
     const accounts = await served(undefined, {}, defineAccount({ initial }))
     const [slow, waits] = [script(() => pause(600)), [] as number[]]
+    const quickOnes = isMixed
+      ? toEach(
+          1_000,
+          script(() => undefined),
+        )
+      : []
     await send(
       accounts,
-      numbers(12).flatMap(() => toEach(1_000, slow)),
+      numbers(each).flatMap(() => [...toEach(1_000, slow), ...quickOnes]),
     )
     for (let sent = 0; sent < 100; sent++) {
       const since = clock.monotonicNow()
@@ -226,10 +260,10 @@ describe('an entity with 10 synchronous messages a second', () => {
       void accounts.get('sender').run(script((_, turn) => turn.send(quick)))
       await clock.advance(100)
     }
-    await clock.advance(2_000)
+    await clock.advance(longestMs)
     tell(`The longest wait: ${Math.max(...waits)} ms`)
     expect(waits).toHaveLength(100)
-    expect(Math.max(...waits)).toBeLessThanOrEqual(2_000)
+    expect(Math.max(...waits)).toBeLessThanOrEqual(longestMs)
   })
 })
 

@@ -57,7 +57,7 @@ export interface BatchFailure {
   readonly hasNewIds?: boolean | undefined
 }
 
-/** A batch receives no further message after this long, because the entity's other updates wait for it. */
+/** A batch ends when its methods have run for this long, because the entity's other updates wait for it. */
 const batchMs = 100
 /** A `receive` that is pending for so long is not quick. */
 const quickMs = 10
@@ -76,7 +76,7 @@ export class Batch implements Delivery {
   #last: Update | undefined
   #returns = 0
   #beganAt = 0
-  #firstMs = 0
+  #methodsMs = 0
   #firstRejected: { readonly index: number; readonly error: unknown } | undefined
 
   constructor(context: BatchContext, owner: BatchOwner, messages: readonly LoadedMessage[], before: Attempts) {
@@ -103,10 +103,10 @@ export class Batch implements Delivery {
         // A mailbox that a handover has closed stores no failure, but the next owner needs the new inner ids.
         if (this.#owner.isClosed && message && last?.fault && last.method?.hasCompensated(last.fault.error))
           this.#context.attempts.renewIds(message, last.fault.error)
-        this.#owner.isSlow = this.#calls === 1 && this.#firstMs >= (last?.holdsMessages ? quickMs : batchMs)
+        this.#owner.isSlow = this.#calls === 1 && this.#methodsMs >= (last?.holdsMessages ? quickMs : batchMs)
         if (last?.fault && last.signal.aborted) this.#context.health.noteTimeout()
         // A method that has timed out never returns, and its failure has yet to be stored.
-        this.#context.slots.noteWriting(this.#owner, this.#firstMs)
+        this.#context.slots.noteWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
         handle.end('its messages are processed')
         resolve(result)
       }
@@ -124,16 +124,16 @@ export class Batch implements Delivery {
   }
 
   returned(): void {
-    if (this.#returns === 0 && this.#calls > 0) this.#firstMs = this.#context.runtime.monotonicNow() - this.#beganAt
-    if (++this.#returns === this.#messages.length) this.#context.slots.noteWriting(this.#owner, this.#firstMs)
+    if (this.#returns < this.#calls) this.#methodsMs += this.#context.runtime.monotonicNow() - this.#beganAt
+    if (++this.#returns === this.#messages.length)
+      this.#context.slots.noteWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
   }
 
   #mayReceive(index: number): boolean {
     if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
     if (this.#last?.holdsMessages === true) return false
-    const now = this.#context.runtime.monotonicNow()
-    if (index === 0) this.#beganAt = now
-    return now < this.#beganAt + batchMs
+    this.#beganAt = this.#context.runtime.monotonicNow()
+    return this.#methodsMs < batchMs
   }
 
   /** The result of `receive` is passed on, because an update warns of a returned state. */

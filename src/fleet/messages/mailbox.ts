@@ -260,8 +260,9 @@ export class Mailbox implements BatchOwner {
       if (failure !== undefined) return await this.#afterFailure(left[0], failure, batch.length)
       if (postponedUntil !== undefined) return await this.#postpone(left[0], postponedUntil)
       this.#endTrial()
-      // One that has caught up begins as a new one does, because its next round may be long.
-      this.#batchSize = Math.max(2 * received, received === loaded.length && received < size ? firstBatchSize : 1)
+      // The next round may be long, so only a batch that was cut short makes the next one smaller.
+      const least = received < size ? firstBatchSize : this.#batchSize
+      this.#batchSize = Math.max(2 * received, received === loaded.length ? least : 1)
       return undefined
     } catch (error) {
       const failure = { error, isOfFirst: false, isCaused: false }

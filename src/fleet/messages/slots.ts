@@ -133,7 +133,7 @@ export class Slots implements Workload {
     return isAlone || (this.#running.has(holder) && !this.#options.search.stopsOthers)
   }
 
-  /** Call it when the holder only waits for its commit. `methodMs` is how long its first method took. */
+  /** Call it when the holder only waits for its commit. `methodMs` is the mean time of its methods. */
   noteWriting(holder: SlotHolder, methodMs: number): void {
     holder.isReceiving = false
     this.#endCalling(holder, methodMs)
