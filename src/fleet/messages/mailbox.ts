@@ -261,8 +261,7 @@ export class Mailbox implements BatchOwner {
       if (postponedUntil !== undefined) return await this.#postpone(left[0], postponedUntil)
       this.#endTrial()
       // The next round may be long, so only a batch that was cut short makes the next one smaller.
-      const least = received < size ? firstBatchSize : this.#batchSize
-      this.#batchSize = Math.max(2 * received, received === loaded.length ? least : 1)
+      this.#batchSize = Math.max(2 * received, received === loaded.length ? this.#batchSize : 1)
       return undefined
     } catch (error) {
       const failure = { error, isOfFirst: false, isCaused: false }
