@@ -70,6 +70,8 @@ export interface ClientServices extends Services {
   readonly removedBrokers: RemovedBrokers
   readonly health: HealthRegistry
   readonly memory: RoleMemory
+  /** The clocks of a group renew together: at the monotonic instant `at`, and at whole intervals from it. */
+  readonly renewalGroups: Set<{ readonly at: number; readonly intervalMs: number; readonly clocks: Set<object> }>
   close(): void
 }
 
@@ -178,6 +180,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     userWork: new UserWork(),
     backlog: new Backlog(runtime, settings.maxBacklogBytes),
     memory,
+    renewalGroups: new Set(),
     notes: new NotesLog({ settings, cluster, diagnostics, follow }),
     firstReads,
     log: ({ signal }) => log.create(signal),

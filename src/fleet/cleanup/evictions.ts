@@ -138,8 +138,7 @@ export class Evictions {
     const peers = [...log.view.members.newest.keys()].filter(
       (peer) => peer !== member && sessionOf(log.view, peer) !== undefined,
     )
-    const phaseMs = hashOf(log.view.fleet) % renewIntervalMs
-    this.#options.roleTerm()?.setRenewalPhase(peers.length >= manyPeers ? phaseMs : undefined)
+    this.#options.roleTerm()?.setRenewalPhase(peers.length >= manyPeers ? hashOf(log.view.fleet) : undefined)
     const deadline = services.cluster.deadline(1, this.#stopping.signal)
     const coordination = await services.log(deadline)
     this.#coordination = coordination

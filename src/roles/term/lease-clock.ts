@@ -1,12 +1,13 @@
 /**
  * The times of one term on its holder's monotonic clock: until when the lease lasts, when the next renewal is due, and how long a transaction
- * may take.
+ * may take. The terms of one client renew in small groups.
  *
  * It says when to renew and when to stop, and does neither. Clocks never decide whether a write counts (I6).
  */
 import { type Instant, longestSince, type Runtime, type Timer } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { renewalReserveMs } from '../../options/timeouts.js'
+import type { ClientServices } from '../../services/services.js'
 
 /** Each may be called more than once. */
 export interface LeaseClockEvents {
@@ -18,6 +19,12 @@ export interface LeaseClockEvents {
 
 /** The wall clock counts whole ms, so a renewal that is on time can seem a little early. */
 const roundingMs = 2
+/** At most. Renewals that begin together share wake-ups and Fetches, but a write may have to wait for all of them. */
+const groupSize = 8
+
+/** By how much `ms` lies behind a multiple of the interval. */
+const behindMs = (ms: number, intervalMs: number): number =>
+  Math.max(0, ms - Math.floor((ms + roundingMs) / intervalMs) * intervalMs)
 
 export class LeaseClock {
   /** If set, renewals move to the times of the wall clock that lie this far behind a multiple of the interval. */
@@ -25,6 +32,7 @@ export class LeaseClock {
   readonly #runtime: Runtime
   readonly #policy: LeasePolicy
   readonly #events: LeaseClockEvents
+  readonly #group: { readonly at: number; readonly intervalMs: number; readonly clocks: Set<object> }
   /** Just before the newest confirmed lease was sent, which is earlier than anybody else saw it. */
   #sentAt: Instant
   #confirmedAt: number
@@ -34,15 +42,26 @@ export class LeaseClock {
   #deadlineTimer: Timer | undefined
   #state: 'ready' | 'renewing' | 'ending' | 'stopped' = 'ready'
 
-  constructor(runtime: Runtime, policy: LeasePolicy, sentAt: Instant, events: LeaseClockEvents) {
+  constructor(services: ClientServices, policy: LeasePolicy, sentAt: Instant, events: LeaseClockEvents) {
+    const { runtime, renewalGroups: groups } = services
+    const intervalMs = policy.renewIntervalMs
     this.#runtime = runtime
     this.#policy = policy
     this.#events = events
     this.#sentAt = sentAt
     this.#confirmedAt = runtime.monotonicNow()
-    // Roles that are won together must not be renewed together. A first lease that was confirmed late leaves no time for that.
-    const spreadAt = this.#confirmedAt + policy.renewIntervalMs * (0.5 + runtime.random() / 2)
-    this.#renewAt = Math.min(spreadAt, sentAt.monotonic + policy.renewIntervalMs)
+    // The first renewal falls into the second half of the interval, so joining a group costs no renewal.
+    const latest = sentAt.monotonic + intervalMs
+    const halfMs = intervalMs / 2
+    for (const group of groups) if (group.clocks.size === 0) groups.delete(group)
+    const alike = [...groups].filter((group) => group.intervalMs === intervalMs)
+    const open = alike.find(({ at, clocks }) => clocks.size < groupSize && behindMs(latest - at, intervalMs) < halfMs)
+    // A random start keeps processes out of step. Steps of the golden ratio keep any number of groups evenly apart.
+    const nextAt = (alike.at(-1)?.at ?? latest + runtime.random() * halfMs) + 0.618_033_988_7 * halfMs
+    this.#group = open ?? { at: latest - behindMs(latest - nextAt, halfMs), intervalMs, clocks: new Set() }
+    this.#group.clocks.add(this)
+    groups.add(this.#group)
+    this.#renewAt = latest - behindMs(latest - this.#group.at, intervalMs)
   }
 
   /** Monotonic instant until which the lease lasts. */
@@ -95,8 +114,8 @@ export class LeaseClock {
 
   stop(): void {
     this.#state = 'stopped'
-    this.#renewTimer?.cancel()
-    this.#deadlineTimer?.cancel()
+    this.#group.clocks.delete(this)
+    this.#arm()
   }
 
   /**
@@ -104,11 +123,10 @@ export class LeaseClock {
    * this one was late. So the renewals of many roles spread out again after a standstill that made all of them due at once.
    */
   confirm(sentAt: Instant, startedAt: number): void {
-    const { renewIntervalMs } = this.#policy
     const lateMs = this.#lateMs(startedAt, sentAt.wall - (sentAt.monotonic - startedAt))
     this.#sentAt = sentAt
     this.#confirmedAt = this.#runtime.monotonicNow()
-    this.#renewAt = startedAt + renewIntervalMs - lateMs
+    this.#renewAt = startedAt + this.#policy.renewIntervalMs - lateMs
     this.#isLate = false
     this.#arm()
   }
@@ -120,12 +138,13 @@ export class LeaseClock {
 
   /** Never negative, so the wall clock cannot delay a renewal. */
   #lateMs(startedAt: number, wallStartedAt: number): number {
-    const { renewIntervalMs } = this.#policy
+    const intervalMs = this.#policy.renewIntervalMs
     // This lease went with a write. A holder that writes gains nothing from a phase.
     if (startedAt < this.#renewAt) return 0
-    if (this.phaseMs === undefined) return (startedAt - this.#renewAt) % renewIntervalMs
-    const behindMs = ((wallStartedAt - this.phaseMs + roundingMs) % renewIntervalMs) - roundingMs
-    return Math.min(Math.max(0, behindMs), renewIntervalMs / 4)
+    if (this.phaseMs !== undefined) return Math.min(behindMs(wallStartedAt - this.phaseMs, intervalMs), intervalMs / 4)
+    // A write or a retry moves a term away from its group. It returns in small steps, because each step shortens an interval.
+    const awayMs = this.#group.clocks.size > 1 ? behindMs(this.#renewAt - this.#group.at, intervalMs) : 0
+    return ((startedAt - this.#renewAt) % intervalMs) + Math.min(awayMs, intervalMs / 100)
   }
 
   #arm(): void {
@@ -136,8 +155,7 @@ export class LeaseClock {
     if (this.#state === 'renewing') {
       this.#renewTimer = this.#runtime.setTimer(this.#renewAt - now, () => this.#events.renewalDue())
     }
-    const lateAt = this.#confirmedAt + this.#policy.leaseMs / 2
-    const next = this.#isLate ? this.deadline : Math.min(this.deadline, lateAt)
+    const next = this.#isLate ? this.deadline : Math.min(this.deadline, this.#confirmedAt + this.#policy.leaseMs / 2)
     this.#deadlineTimer = this.#runtime.setTimer(next - now, () => this.#deadlineIsNear())
   }
 

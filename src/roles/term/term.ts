@@ -68,7 +68,7 @@ export class Term {
     this.#onEnd = onEnd
     this.stalls = new Stalls({ role: won.role }, runtime, services.diagnostics)
     const firstNumber = Math.floor(runtime.random() * 2 ** 16)
-    this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
+    this.#clock = new LeaseClock(services, won.policy, won.leaseSentAt, {
       renewalDue: () => this.producer.wake(),
       late: (sinceConfirmedMs) =>
         services.diagnostics.emit('renewal-late', { ...this.#state.fields, sinceConfirmedMs }),

@@ -10,6 +10,7 @@ import { entityMeasures } from './fleet/measures.js'
 import { httpMeasures } from './http/measures.js'
 import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
+import { leadingMeasures } from './leading.js'
 import { leaseMeasures } from './leases.js'
 import { loadingMeasure } from './loading.js'
 import type { Measure } from './measure.js'
@@ -27,6 +28,7 @@ import { writeMeasures } from './writes.js'
 export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
+  ...leadingMeasures,
   loadingMeasure,
   ...entityMeasures,
   ...updateMeasures,

@@ -20,7 +20,7 @@ const renewalsOfRound = 200
 const idleMs = 10_000
 
 /** CPU time of this process in ms. */
-async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
+export async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
   const before = process.cpuUsage()
   await work()
   const { user, system } = process.cpuUsage(before)
@@ -28,7 +28,7 @@ async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
 }
 
 /** Begins `work` for one element after the other. */
-async function inTurn<T>(all: readonly T[], everyMs: number, work: (one: T) => Promise<unknown>): Promise<void> {
+export async function inTurn<T>(all: readonly T[], everyMs: number, work: (one: T) => Promise<unknown>): Promise<void> {
   const startedAt = performance.now()
   const begun: Promise<unknown>[] = []
   for (const one of all) {
