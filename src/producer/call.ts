@@ -120,7 +120,8 @@ export class Call {
     let messageCount = 0
     for (const { messages } of sends) messageCount += messages.length
     this.messageCount = messageCount
-    this.topics = (sends.length === 1 ? sends[0]?.topic : undefined) ?? sends.map(({ topic }) => topic)
+    const first = sends[0]?.topic
+    this.topics = first && sends.every(({ topic }) => topic === first) ? first : sends.map(({ topic }) => topic)
     this.promise = new Promise((resolve, reject) => {
       this.resolve = resolve
       this.reject = reject

@@ -121,6 +121,7 @@ export class SendQueue {
 }
 
 function sendsLike({ topics }: Call): string {
-  const names = [...new Set(typeof topics === 'string' ? [topics] : topics)].map((topic) => `'${topic}'`)
+  if (typeof topics === 'string') return `sends to '${topics}'`
+  const names = [...new Set(topics)].map((topic) => `'${topic}'`)
   return names.length === 0 ? 'sends without records' : `sends to ${names.join(' and ')}`
 }

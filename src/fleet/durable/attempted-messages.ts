@@ -8,15 +8,13 @@ export class AttemptedMessages {
   readonly #byEntity = new Map<EntityName, readonly MessageKey[]>()
   /** By id, those that may be gone. A cancelled timer leaves its record, and so does a message that 0.4.0 has received. */
   readonly #mayBeGone = new Map<string, MessageKey>()
-  readonly #isIndexed: (message: MessageKey) => boolean
+  /** By the offset of its own record, so that no tombstone's key has to be parsed. It stays until that is replaced. */
+  readonly #byOffset = new Map<number, MessageKey>()
+  readonly #offsetOf: (message: MessageKey) => number | undefined
 
-  /** The index does not know the ids of named timers, so `isIndexed` is not asked about them. */
-  constructor(isIndexed: (message: MessageKey) => boolean) {
-    this.#isIndexed = isIndexed
-  }
-
-  get isEmpty(): boolean {
-    return this.#ids.size === 0
+  /** The index does not know the ids of named timers, so `offsetOf` is not asked about them. */
+  constructor(offsetOf: (message: MessageKey) => number | undefined) {
+    this.#offsetOf = offsetOf
   }
 
   has(id: string): boolean {
@@ -33,7 +31,7 @@ export class AttemptedMessages {
     const isKnown = this.#ids.has(id)
     this.#ids.add(id)
     if (!isKnown) this.#byEntity.set(entity, [...this.of(entity), message])
-    if (isNamed ? isKnown : this.#isIndexed(message)) return false
+    if (isNamed ? isKnown : this.#locate(message)) return false
     this.#mayBeGone.set(id, message)
     return true
   }
@@ -46,8 +44,11 @@ export class AttemptedMessages {
     else this.#byEntity.set(entity, others)
   }
 
-  noteDeleted(message: MessageKey): void {
-    if (this.has(message.id)) this.#mayBeGone.set(message.id, message)
+  /** Call it when a tombstone or a copy has replaced the record of a message at this offset. */
+  noteReplaced(offset: number): void {
+    const message = this.#byOffset.get(offset)
+    this.#byOffset.delete(offset)
+    if (message !== undefined && this.has(message.id)) this.#mayBeGone.set(message.id, message)
   }
 
   /** Call it with the new value of an entity's record of named timers. */
@@ -56,21 +57,22 @@ export class AttemptedMessages {
     if (attempted === undefined) return
     const timers = value === null ? [] : timersOrUnknown(value, 0)
     for (const timer of attempted)
-      if (timer.isNamed && !timers.some(({ id }) => id === timer.id)) this.noteDeleted(timer)
+      if (timer.isNamed && !timers.some(({ id }) => id === timer.id)) this.#mayBeGone.set(timer.id, timer)
   }
 
   /** Takes out a message that seems to be gone, but whose record of attempts is left. */
   takeGone(): MessageKey | undefined {
     for (const [id, message] of this.#mayBeGone) {
       this.#mayBeGone.delete(id)
-      if (message.isNamed || !this.#isIndexed(message)) return message
+      if (message.isNamed || !this.#locate(message)) return message
     }
     return undefined
   }
 
-  clear(): void {
-    this.#ids.clear()
-    this.#byEntity.clear()
-    this.#mayBeGone.clear()
+  /** False if the index lacks the message. */
+  #locate(message: MessageKey): boolean {
+    const offset = this.#offsetOf(message)
+    if (offset !== undefined) this.#byOffset.set(offset, message)
+    return offset !== undefined
   }
 }

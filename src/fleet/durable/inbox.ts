@@ -92,7 +92,7 @@ export class Inbox {
   readonly forgotten: EntityName[] = []
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
-  readonly #attempted = new AttemptedMessages((message) => this.#offsetOf(message) !== undefined)
+  #attempted = new AttemptedMessages((message) => this.#offsetOf(message))
   /** By the offset of a record of named timers, how many it holds. The usual count of 1 is left out. */
   readonly #timerCounts = new Map<number, number>()
   /** By offset, the messages that have come back below the mark. */
@@ -185,7 +185,7 @@ export class Inbox {
     this.#waiting = new MessageQueue()
     this.#held.clear()
     this.#discards.clear()
-    this.#attempted.clear()
+    this.#attempted = new AttemptedMessages((message) => this.#offsetOf(message))
     this.commands.clear()
     this.#timerCounts.clear()
   }
@@ -194,7 +194,8 @@ export class Inbox {
   take(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     if (keyKind(key) === 'discard') return void this.#takeDiscard(key, record)
     if (replaced !== undefined && !this.#stopped.delete(replaced) && !this.#ignored.delete(replaced)) this.count -= 1
-    if (record.value === null) return void this.#takeTombstone(key, record)
+    if (replaced !== undefined) this.#attempted.noteReplaced(replaced)
+    if (record.value === null) return void this.#takeTombstone(record)
     const message = this.#parse(key, record)
     if (message === undefined) return void this.#ignored.add(Number(record.offset))
     const { isTimer, dueAt, offset } = timingOf(message, record)
@@ -404,10 +405,8 @@ export class Inbox {
     if (due.size === longQueue) this.#long.set(message.entity, due)
   }
 
-  #takeTombstone(key: Uint8Array, record: SettledRecord): void {
+  #takeTombstone(record: SettledRecord): void {
     this.noteDeleted(Number(record.offset), Number(record.appendTime ?? -1))
-    const message = this.#attempted.isEmpty ? undefined : parseMessageKey(this.#options.fleet, key)
-    if (message !== undefined) this.#attempted.noteDeleted(message)
     this.#dropSpareRefs()
   }
 

@@ -67,6 +67,7 @@ export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
   isReceiving = false
+  mayBeQueued = false
   isSlow = false
   isClosed = false
   lastRun = 0
@@ -124,8 +125,9 @@ export class Mailbox implements BatchOwner {
   }
 
   /** Queues for a slot, whatever the mailbox waits for. A command, or a past that may show a lone suspect, is looked at early. */
-  admit(mayPass: boolean = this.#hasCommands || this.#context.inbox.attemptedOf(this.entity).length > 0): void {
-    if (!this.#isRunning) this.#context.slots.admit(this, mayPass)
+  admit(isUrgent: boolean = this.#hasCommands): void {
+    const { slots, inbox } = this.#context
+    if (!this.#isRunning) slots.admit(this, () => isUrgent || inbox.attemptedOf(this.entity).length > 0)
   }
 
   /** Call it when a planned pause is over. Thousands may end at once, so they leave the queue `retry` free. */

@@ -84,6 +84,22 @@ describe('turn.attempt', () => {
     await clock.advance(1_000)
     expect(await attemptKeys()).toEqual([])
   })
+
+  test.each([0, 1])('has its record deleted if another writer deletes the message, after %i copies', async (copies) => {
+    await receiving('a')
+    const write = async (key: string, value: string | null): Promise<void> => {
+      await overwrite(key, value, keyPartition(Buffer.from('x'), partitions))
+      await clock.advance(1_000)
+    }
+    const [key, value] = ['/m/3600000/id/x', '{"version":1,"body":1}']
+    await write(key, value)
+    await write('/a/3600000/id/x', 'anything')
+    if (copies > 0) await write(key, value)
+    expect(await attemptKeys()).toHaveLength(1)
+    await write(key, null)
+    await clock.advance(10_000)
+    expect(await attemptKeys()).toEqual([])
+  })
 })
 
 describe('a message that ends its process', () => {

@@ -1,5 +1,5 @@
 /** A `receive` that hangs, throws or computes harms its own entity, and no other. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { clock, durationOf, pause, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { outcomes, type Pod } from '../durable/wallets.js'
@@ -96,6 +96,27 @@ describe('a receive that throws', () => {
     isBroken = false
     await clock.advance(10_000)
     expect(statsOf(a)?.pending).toBe(0)
+  })
+
+  test('makes the member decode no more keys for a good message', async () => {
+    const receive: Receive = (state, body, turn) => {
+      if (body === 'bad') throw new Error('not deployed yet')
+      note(state, body, turn)
+    }
+    const [a, leader] = [await receiving('a', { receive }), await sender()]
+    const decodesForEach = async (stuck: number): Promise<number> => {
+      const good = Array.from({ length: 1_000 }, (_, n) => a.fleet.message(`beside${stuck}-${n}`, 'good'))
+      using decode = vi.spyOn(TextDecoder.prototype, 'decode')
+      await clock.settle(leader.send(good))
+      await until(() => (statsOf(a)?.pending ?? 0) > stuck)
+      await until(() => statsOf(a)?.pending === stuck)
+      return decode.mock.calls.length / good.length
+    }
+    const alone = await decodesForEach(0)
+    await clock.settle(leader.send(toMany(a, 50, 'bad')))
+    await clock.advance(1_000)
+    expect(alone).toBeGreaterThanOrEqual(1)
+    expect(await decodesForEach(50)).toBeLessThan(alone + 0.5)
   })
 
   test("or sends to a missing topic aborts none of its entity's updates after the first attempt", async () => {

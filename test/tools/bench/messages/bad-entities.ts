@@ -20,7 +20,7 @@ type BadEntities = Readonly<Record<'throws' | 'hangs' | 'refused', number>>
 const accounts = 10_000
 const perSend = 5_000
 const warmUpMs = 5_000
-/** Longer than the default lease and `durable.timeoutMs`, so the calls that hang are given up and begin again. */
+/** Longer than the default lease and `durable.timeoutMs`, so the calls that hang are given up. */
 const timedMs = 45_000
 const maxRecordBytes = 1_000
 
