@@ -94,7 +94,7 @@ export interface Workload {
   terms?(): Iterable<TermControl>
   /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
   endAll(signal: AbortSignal, graceMs: number, last: LeaveDeadline): Promise<void>
-  close(): void
+  close(): Promise<void> | void
 }
 
 /** A member, with the objects that work for it until it leaves. */
@@ -533,7 +533,7 @@ async function vacate<State>(
   reconciler.close()
   balancer.stop()
   await member.leave(signal)
-  for (const workload of workloads) workload.close()
+  await Promise.all([...workloads].map((workload) => workload.close()))
 }
 
 /** Whether the membership has ended for a cause that concerns this process alone. */

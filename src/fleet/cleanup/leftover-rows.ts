@@ -55,14 +55,14 @@ const rowsPerTransaction = 1_000
  * Lists what `pick` returns for each leftover, with pauses for the event loop. The entities of the members in `dead` are
  * listed as if those were evicted.
  */
-export async function leftoverRows(
+export async function leftoverRows<T>(
   log: FleetLog,
   runtime: Runtime,
-  pick: (leftover: LeftoverRows) => LeftoverRows | undefined,
+  pick: (leftover: LeftoverRows) => T | undefined,
   dead: ReadonlySet<string | undefined> = new Set(),
-): Promise<readonly LeftoverRows[]> {
+): Promise<readonly T[]> {
   const { view } = log
-  const leftovers = [...barsIn(view), ...requestsIn(view)].flatMap((leftover) => pick(leftover) ?? [])
+  const leftovers: T[] = [...barsIn(view), ...requestsIn(view)].flatMap((leftover) => pick(leftover) ?? [])
   let seen = 0
   for (const [entity, { row, offset }] of view.entities.newest) {
     const owner = ownerOf(view, entity)
@@ -110,15 +110,16 @@ export async function rewriteRows(
   runtime: Runtime,
   leftovers: readonly LeftoverRows[],
   commit: (rows: RowCommit) => Promise<unknown>,
-): Promise<readonly LeftoverRows[]> {
+): Promise<readonly Leftover[]> {
   const rows = rowWriter(log.view.fleet, runtime)
-  const done: LeftoverRows[] = []
+  const done: Leftover[] = []
   for (let first = 0; first < leftovers.length; first += rowsPerTransaction) {
     const batch = leftovers.slice(first, first + rowsPerTransaction).map((leftover) => ({
       leftover,
       records: leftover.found.map(({ key }) => recordOf(rows, key, leftover.replacement)),
     }))
-    for (const { leftover } of await commitUntouched(log, batch, commit)) done.push(leftover)
+    const written = await commitUntouched(log, batch, commit)
+    for (const { leftover } of written) done.push({ kind: leftover.kind, name: leftover.name })
   }
   return done
 }

@@ -111,9 +111,9 @@ export class ClaimedEntities<State> extends Entities<State> {
     )
   }
 
-  override close(): void {
-    super.close()
+  override close(): Promise<void> {
     this.#turnedDown.clear()
+    return super.close()
   }
 
   protected mayForget(entity: EntityName): boolean {

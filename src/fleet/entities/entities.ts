@@ -136,12 +136,11 @@ export abstract class Entities<State> {
     })
   }
 
-  close(): void {
-    for (const { name, over } of this.served.existing(({ isParked }) => !isParked)) this.#linger(name, over)
-    this.served.close()
+  async close(): Promise<void> {
     this.#sweeper?.stop()
     this.#forgetter?.stop()
     this.options.durables?.close()
+    await this.served.close()
   }
 
   /** Makes one attempt, and returns whether the entity was erased. An operator's request waits for no `start` or `finish`. */

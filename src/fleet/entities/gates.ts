@@ -9,7 +9,7 @@ export interface Gate {
 }
 
 /** Limits a slice where the clock stands still, and where steps leave their work to promises that run afterwards. */
-export const costPerSlice = 5_000
+const costPerSlice = 5_000
 /** Relative costs of a step: looking at an entity, dropping or creating its term, and calling `start` or `finish`. */
 export const costs = { look: 1, term: 5, call: 20 } as const
 

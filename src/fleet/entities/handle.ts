@@ -87,6 +87,8 @@ export interface HandleTools {
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
+  checkLease?(): void
+  beAlert?(): void
 }
 
 /** Why a handle ended: an error, or the message for a `CLOSED` error. */
@@ -123,17 +125,24 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   }
 
   get signal(): AbortSignal {
+    this.#tools.beAlert?.()
     this.#controller ??= new AbortController()
     this.#abortIfStopped()
     return this.#controller.signal
   }
 
+  get hasSignal(): boolean {
+    return this.#controller !== undefined
+  }
+
   send(records: Sendable, options?: SendOptions): Promise<readonly RecordPosition[]> {
+    this.#tools.checkLease?.()
     if (this.#closed !== undefined) return Promise.reject(this.#errorOf(this.#closed))
     return this.#tools.send(records, options)
   }
 
   async update<Answer>(change: EntityChange<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
+    this.#tools.checkLease?.()
     if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
     this.#updates += 1
     try {
@@ -178,11 +187,13 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   }
 
   async renew(): Promise<void> {
+    this.#tools.checkLease?.()
     if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
     await this.#tools.renew()
   }
 
   remainingMs(): number {
+    this.#tools.checkLease?.()
     return this.#closed === undefined ? this.#tools.remainingMs() : 0
   }
 

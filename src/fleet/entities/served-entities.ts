@@ -19,7 +19,7 @@ import { withinTime } from '../../kafka/requests/deadline.js'
 import { type FleetView, sessionOf } from '../log/fleet-view.js'
 import { lastTermIn } from '../log/last-term.js'
 import { unused } from './ending.js'
-import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
+import { costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
 import { IdleStates } from './idle-states.js'
 import type { Phase } from './phases.js'
@@ -66,7 +66,6 @@ interface Handoff<State> {
 // limits that wait: 250 ms if the grace period is 5 s.
 const noticePartOfGrace = 1 / 20
 
-const scannedInTurn = 50_000
 /** A fleet with millions of entities would otherwise keep all that were used within `idleMs`. */
 const maxCheapIdle = 10_000
 /** How often `mustKeep` is asked again for an entity that it has kept. */
@@ -87,13 +86,14 @@ export class ServedEntities<State> {
   readonly #slices: Slices
   readonly #endings: EndingGate
   readonly #idle: IdleList<ServedEntity<State>>
-  readonly #cheapIdle: IdleList<ServedEntity<State>>
   readonly #kept: IdleList<ServedEntity<State>>
   readonly #idleStates: IdleStates
+  readonly #idleLists: readonly Pick<IdleList<ServedEntity<State>>, 'delete' | 'clear'>[]
   readonly #starts: Throttle
   readonly #finishes: Throttle
   readonly #handoffs = new Set<Handoff<State>>()
   readonly #unlisten: readonly (() => void)[]
+  #losing: Promise<void> | undefined
   #unreported = 0
   #isLeaving = false
 
@@ -109,9 +109,10 @@ export class ServedEntities<State> {
       } else served.end(unused)
     }
     this.#idle = new IdleList(runtime, idleMs, release, this.#endings)
-    this.#cheapIdle = new IdleList(runtime, idleMs, release, this.#endings)
+    const cheapIdle = new IdleList(runtime, idleMs, release, this.#endings)
     this.#kept = new IdleList(runtime, keptMs, release, this.#endings)
     this.#idleStates = new IdleStates(runtime, options.durables?.settings.cacheBytes ?? 0)
+    this.#idleLists = [this.#idle, cheapIdle, this.#kept, this.#idleStates]
     this.#starts = new Throttle(runtime, this.#slices)
     this.#finishes = new Throttle(runtime, this.#endings)
     this.#keeper = {
@@ -119,17 +120,18 @@ export class ServedEntities<State> {
       deadlines: new Deadlines(runtime, (waiter) => waiter.settle({ error: waiter.late() })),
       endings: this.#endings,
       idleStates: this.#idleStates,
+      alert: new Set(),
+      lease: {},
       used: (served) => {
-        this.#idle.delete(served)
-        this.#cheapIdle.delete(served)
-        this.#kept.delete(served)
-        this.#idleStates.delete(served)
+        this.#keeper.alert.add(served)
+        for (const list of this.#idleLists) list.delete(served)
       },
       unused: (served) => {
+        if (served.isAtRest) this.#keeper.alert.delete(served)
         this.#idleStates.add(served)
         if (!served.isCheapToRestart) return this.#idle.add(served)
-        this.#cheapIdle.add(served)
-        this.#cheapIdle.limitTo(maxCheapIdle)
+        cheapIdle.add(served)
+        cheapIdle.limitTo(maxCheapIdle)
       },
       release,
       over: (served) => this.#remove(served),
@@ -152,7 +154,7 @@ export class ServedEntities<State> {
   get longestWait(): { readonly entity: EntityName; readonly ms: number } | undefined {
     const now = this.#options.runtime.monotonicNow()
     let longest: { entity: EntityName; ms: number } | undefined
-    for (const { name, waitingSince = now } of this.#served.values()) {
+    for (const { name, waitingSince = now } of this.#keeper.alert) {
       if (now - waitingSince > (longest?.ms ?? 0)) longest = { entity: name, ms: now - waitingSince }
     }
     return longest
@@ -270,10 +272,10 @@ export class ServedEntities<State> {
     // Each move is built at its turn. Building all first would use up much of the time, with 300,000 entities.
     const end = async (isWanted: (phase: Phase) => boolean): Promise<void> => {
       const turns: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
-      let seen = 0
       for (const served of this.values()) {
         if (isWanted(served.phase)) turns[turnOf(served)].push(served)
-        if (++seen % scannedInTurn === 0) await this.#afterScan()
+        const pause = this.#slices.pause(costs.look)
+        if (pause !== undefined) await pause
       }
       const [unserved, used] = [turns[0].length, turns[1].length]
       const moveOf = (served: ServedEntity<State>, index: number): Omit<Move, 'entity'> => {
@@ -291,34 +293,27 @@ export class ServedEntities<State> {
     void end((phase) => phase !== 'serving')
     const expiresAt = runtime.monotonicNow() + graceMs * noticePartOfGrace
     await withinTime(runtime, arrived, { expiresAt, signal }).catch(() => undefined)
-    await this.#afterScan()
     stopWork?.()
-    const passes = [end(() => true), arrived.then(() => this.#afterScan()).then(endDormant)]
+    const passes = [end(() => true), arrived.then(endDormant)]
     await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)
     if (signal.aborted && last !== undefined) await this.#writeLastNotes(last)
-    await this.#afterScan()
     const entity = this.longestWait?.entity ?? (signal.aborted ? this.#served.keys().next().value : undefined)
     if (entity === undefined) return
     const message = `Leaving the fleet timed out. Entities released before their work had ended: ${this.#served.size}, such as '${entity}'. Look for work of that entity that is slow or hangs`
     this.#options.warn(entity, undefined, message)
-    await this.#afterScan()
   }
 
-  close(): void {
+  /** Resolves when all lost terms have been told, so that each skipped `finish` is reported. */
+  async close(): Promise<void> {
+    const { alert, abandoned } = this.#keeper
+    for (const term of alert) if (term.waitingSince !== undefined) abandoned?.(term.name, term.over)
     for (const unlisten of this.#unlisten) unlisten()
     for (const { grace } of this.#handoffs) grace.clear()
     this.#endings.setShut(false)
-    this.#idle.clear()
-    this.#cheapIdle.clear()
-    this.#kept.clear()
-    this.#idleStates.clear()
+    for (const list of this.#idleLists) list.clear()
     this.#starts.clear()
     this.#finishes.clear()
-  }
-
-  /** Two scans of very many terms must not share a turn of the event loop. */
-  #afterScan(): Promise<void> | undefined {
-    return this.#served.size > costPerSlice ? this.#slices.pause(this.#served.size * costs.look) : undefined
+    await this.#losing
   }
 
   #turnFor({ phase }: ServedEntity<State>): Promise<void> | undefined {
@@ -331,7 +326,7 @@ export class ServedEntities<State> {
     this.#idle.clear()
     this.#kept.clear()
     for (const { rows } of this.#handoffs) rows.lift()
-    const finishing = [...this.existing(({ hasCalledFinish, isLost }) => hasCalledFinish && !isLost)]
+    const finishing = [...this.#keeper.alert].filter((term) => term.finishCalledAt !== undefined && !term.isLost)
     await withSignal(Promise.all(finishing.map(({ over }) => over)), forFinish).catch(() => undefined)
     await withSignal(this.#endings.written(), forMembership).catch(() => undefined)
   }
@@ -339,6 +334,7 @@ export class ServedEntities<State> {
   #remove(served: ServedEntity<State>): void {
     const { session, ended } = this.#options.membership
     this.#served.delete(served.name)
+    this.#keeper.alert.delete(served)
     if (session === undefined) {
       if (served.term >= 0n && ended === undefined) this.#interrupted.set(served.name, served)
     } else this.#takeUp(served.name, served)
@@ -442,19 +438,23 @@ export class ServedEntities<State> {
     this.#interrupted.clear()
   }
 
-  // All handles end before anything else runs, because other members may own the entities by now.
+  // Other members may own the entities by now. So every signal aborts and all work ends before anything else runs. Terms
+  // at rest are told in slices, and refuse every call meanwhile.
   async #lose(error: CoordinationError): Promise<void> {
-    const terms = [...this.#served.values()]
-    const ending = { why: error.message }
+    this.#keeper.lease.loss = [error, { why: error.message }]
+    this.#keeper.lease = {}
     this.#unseen = undefined
-    for (const served of terms) served.lose(error, ending)
-    this.#idle.clear()
-    this.#cheapIdle.clear()
-    this.#idleStates.clear()
+    this.#losing = this.#forLost(() => undefined)
+    for (const served of this.#keeper.alert) served.checkLease()
+    for (const list of this.#idleLists) list.clear()
     // The other listeners must hear of the loss before the first term is over.
-    await Promise.resolve()
-    for (const served of terms) {
-      served.unpark()
+    await this.#losing
+    await this.#forLost((served) => served.unpark())
+  }
+
+  async #forLost(step: (served: ServedEntity<State>) => void): Promise<void> {
+    for (const served of this.#served.values()) {
+      if (served.isLost) step(served)
       const pause = this.#slices.pause(costs.term)
       if (pause !== undefined) await pause
     }

@@ -73,6 +73,10 @@ export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<OpenWaiter>
   readonly endings: Pick<EndingGate, 'countUnwritten'>
   readonly idleStates: Pick<IdleStates, 'add'>
+  /** The terms that must hear of a lost lease at once. It includes all that are not `isAtRest`. */
+  readonly alert: Set<ServedEntity<State>>
+  /** Shared by all terms that begin between two losses of the member's lease, so that one assignment loses them all. */
+  lease: { loss?: readonly [CoordinationError, Ending] }
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
   /** Like `unused`, but skips the idle time. */
@@ -105,6 +109,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   readonly name: EntityName
   readonly #keeper: TermKeeper<State>
   readonly #partition: EntityPartition | undefined
+  readonly #lease: TermKeeper<State>['lease']
   #phase: Phase = 'dormant'
   #term: bigint
   #last: LastTerm | undefined
@@ -116,6 +121,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
+  /** The term was lost while none of the user's functions ran, and only `unpark` is left to do. */
   #isParked = false
   #waitingSince: number | undefined
   /** The handles passed to `start` and `finish`. They are not in `#handles`, so the entity can still go idle. */
@@ -153,6 +159,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   ) {
     this.name = name
     this.#keeper = keeper
+    this.#lease = keeper.lease
     this.#term = owned?.term ?? -1n
     this.#last = owned?.last
     this.#handoffReason = owned?.handoffReason
@@ -182,6 +189,11 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return this.#partition?.isBare === true && cell?.hasIdRecords !== true && cell?.isAtRest !== false
   }
 
+  /** Whether nothing runs for an idle term and nobody has its signal, so that only a call could notice its loss. */
+  get isAtRest(): boolean {
+    return !this.isInUse && this.#cell?.isAtRest !== false && this.#ownership?.hasSignal !== true
+  }
+
   get heldBytes(): number {
     return this.#cell?.bytes ?? 0
   }
@@ -203,6 +215,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   get phase(): Phase {
+    this.checkLease()
     return this.#phase
   }
 
@@ -217,20 +230,13 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   get isEnding(): boolean {
+    this.checkLease()
     return this.#ending !== undefined
   }
 
   get isLost(): boolean {
+    this.checkLease()
     return this.#lost !== undefined
-  }
-
-  /** Whether the term was lost while none of the user's functions ran, and only `unpark` is left to do. */
-  get isParked(): boolean {
-    return this.#isParked
-  }
-
-  get hasCalledFinish(): boolean {
-    return this.#finishing !== undefined
   }
 
   /** When `finish` was first called, in monotonic ms. */
@@ -324,7 +330,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
 
   /** Calls `start` if the entity is owned but not started. Never rejects: errors go to those awaiting `changed()`. */
   async wake(): Promise<void> {
-    if (this.#phase === 'dormant') await this.#start()
+    if (this.phase === 'dormant') await this.#start()
   }
 
   /**
@@ -346,6 +352,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
           this.#dismiss(waiter)
         },
       }
+      this.beAlert()
       this.#waiters ??= new Set()
       this.#waiters.add(waiter)
       this.#keeper.deadlines.add(waiter)
@@ -376,7 +383,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
 
   /** Begins to end the term, unless it is already ending. `finish` runs once no handle is open any more. */
   end(ending: Ending): void {
-    if (this.#phase === 'over') return
+    if (this.phase === 'over') return
     if (this.#ending !== undefined) {
       // `forget` replaces an earlier ending, so that `finish` is no longer retried. For a deleted entity `finish` might
       // fail every time, and the term would never end.
@@ -393,7 +400,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
 
   /** Lets a term that nobody uses end after the idle time. */
   beIdle(): void {
-    if (!this.isInUse && (this.#phase === 'dormant' || this.#phase === 'serving')) this.#keeper.unused(this)
+    if (!this.isInUse && (this.phase === 'dormant' || this.phase === 'serving')) this.#keeper.unused(this)
   }
 
   /** If the term is ending, ends the handles that callers have not closed yet, so that `finish` can run. */
@@ -409,6 +416,16 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.end({ why })
     this.#endAllHandles(why)
     this.#abandon?.()
+  }
+
+  /** Applies a loss of the lease. A term at rest hears of it late, so whatever uses a term must call this first. */
+  checkLease(): void {
+    if (this.#lease.loss !== undefined && this.#phase !== 'over') this.lose(...this.#lease.loss)
+  }
+
+  /** Call it before anything begins that a lost lease must end at once. */
+  beAlert(): void {
+    if (this.phase !== 'over') this.#keeper.alert.add(this)
   }
 
   /**
@@ -443,19 +460,16 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
-    const { membership, durables } = this.#keeper
-    if (durables === undefined) throw notDurableError(this.name)
-    membership.traffic.workFor(this.name)
-    const cell = this.#cell ?? durables.cellOf(this)
-    this.#cell = cell
+    const cell = this.#useCell()
+    if (cell === undefined) throw notDurableError(this.name)
+    this.#keeper.membership.traffic.workFor(this.name)
     const answer = this.#traced('update', () => cell.update(change, options, caller), true)
     // The handle that `start` got can load or enlarge the state while the entity is idle.
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
   read<T>(use: (state: object) => T): Promise<T> {
-    this.#cell ??= this.#keeper.durables?.cellOf(this)
-    return this.#cell?.read(use) ?? Promise.reject(notDurableError(this.name))
+    return this.#useCell()?.read(use) ?? Promise.reject(notDurableError(this.name))
   }
 
   dropState(): boolean {
@@ -467,15 +481,12 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   /** Deletes the entity's expired ids. That neither starts the entity nor counts as its use. @throws the error of the write */
   async deleteExpiredIds(): Promise<void> {
     const mayWrite = (): boolean => this.#term >= 0n && !this.isEnding
-    if (!mayWrite()) return
-    this.#cell ??= this.#keeper.durables?.cellOf(this)
-    await this.#cell?.deleteExpiredIds(mayWrite)
+    if (mayWrite()) await this.#useCell()?.deleteExpiredIds(mayWrite)
   }
 
   /** As `Cell.whileUnloaded`. It does not start the entity. */
   whileUnloaded<T>(write: () => Promise<T>): Promise<T> {
-    this.#cell ??= this.#keeper.durables?.cellOf(this)
-    return this.#cell?.whileUnloaded(write) ?? write()
+    return this.#useCell()?.whileUnloaded(write) ?? write()
   }
 
   get hasSends(): boolean {
@@ -509,9 +520,15 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     else this.#keeper.unused(this)
   }
 
+  #useCell(): Cell | undefined {
+    this.beAlert()
+    this.#cell ??= this.#keeper.durables?.cellOf(this)
+    return this.#cell
+  }
+
   #reportUnfinished(): void {
     const isDue = this.#started !== undefined && this.#last?.isClean === false && this.#ending?.isForgotten !== true
-    if (isDue && !this.#isForced && !this.isLost) this.#keeper.unfinished?.(this.name)
+    if (isDue && !this.#isForced && this.#lost === undefined) this.#keeper.unfinished?.(this.name)
   }
 
   #countIdleState(): void {

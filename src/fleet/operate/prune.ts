@@ -38,13 +38,9 @@ export async function listLeftovers(
   const logs = await logsOf(client, source, deadline)
   if (logs === undefined) return []
   const silent = await silentIn(logs, deadline)
-  const rows = await leftoverRows(
-    logs.log,
-    client.services.runtime,
-    (one) => one,
-    new Set(silent.map(({ name }) => name)),
-  )
-  return [...silent, ...rows].filter(({ name }) => name.includes(contains)).map(shown)
+  const pick = ({ kind, name }: Leftover) => (name.includes(contains) ? { kind, name } : undefined)
+  const rows = await leftoverRows(logs.log, client.services.runtime, pick, new Set(silent.map(({ name }) => name)))
+  return silent.flatMap((one) => pick(one) ?? []).concat(rows)
 }
 
 export async function prune(
@@ -60,7 +56,7 @@ export async function prune(
   const members = await removeDead(logs, (await silentIn(logs, deadline)).filter(isWanted), deadline)
   await readRemovals(logs.log, members, deadline)
   const rows = await leftoverRows(logs.log, client.services.runtime, (one) => (isWanted(one) ? one : undefined))
-  return [...members, ...(await removeRows(client, logs, rows, deadline))].map(shown)
+  return Array.from<Leftover>(members).concat(await removeRows(client, logs, rows, deadline))
 }
 
 async function logsOf(client: ClientInternals, source: LogSource, deadline: Deadline): Promise<FleetLogs | undefined> {
@@ -129,8 +125,4 @@ async function removeRows(
   } finally {
     await leadership.resign()
   }
-}
-
-function shown({ kind, name }: Leftover): Leftover {
-  return { kind, name }
 }

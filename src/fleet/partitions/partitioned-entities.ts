@@ -143,12 +143,12 @@ export class PartitionedEntities<State> extends Entities<State> {
     this.stopSweep()
   }
 
-  override close(): void {
+  override close(): Promise<void> {
     this.#scheduler.close()
-    super.close()
-    this.#strays.close()
+    void this.#strays.close()
     for (const unlisten of this.#unlisten) unlisten()
     this.partitions.changes.notify()
+    return super.close()
   }
 
   protected mayForget(entity: EntityName): boolean {

@@ -158,7 +158,7 @@ export class Shards {
     this.#closed.abort(coordinationError('CLOSED', message, {}))
     for (const unlisten of this.#unlisten) unlisten()
     this.#nextRound?.cancel()
-    this.#terms.close()
+    void this.#terms.close()
   }
 
   get #isLeaving(): boolean {

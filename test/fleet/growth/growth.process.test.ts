@@ -3,14 +3,16 @@
 import { expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
 import { Program } from '../../support/program.js'
+import { projectRoot } from '../../support/project-root.js'
 import type { Figures, Scenario } from './programs/scenario.js'
 
 const large = isLongForm ? 300_000 : 20_000
 /** Caches and the collector make each entity of a larger heap dearer. Quadratic cost would give 100. */
 const mostCpuRatio = 25
 
-async function run(scenario: Scenario, count: number): Promise<Figures> {
-  const program = new Program('build/test/fleet/growth/programs/scenario.js', undefined, [scenario, String(count)])
+async function run(scenario: Scenario, count: number, ...mode: readonly ['steps'] | []): Promise<Figures> {
+  const args = [scenario, String(count), projectRoot, ...mode]
+  const program = new Program('build/test/fleet/growth/programs/scenario.js', undefined, args)
   expect(await program.ended, program.output).toBe(0)
   return JSON.parse(program.lines.at(-1) ?? '')
 }
@@ -45,5 +47,11 @@ test.each(Object.keys(outcomes) as Scenario[])('%s', async (scenario) => {
   outcomes[scenario](large, whole)
   expect(whole.cpuMs / tenth.cpuMs).toBeLessThan(mostCpuRatio)
   expect(whole.callsInTurn / tenth.callsInTurn).toBeLessThan(3)
-  if (isLongForm) expect(whole.stallMs).toBeLessThan(100)
+})
+
+test.each(['lost lease', 'prune'] as const)('%s makes no pass over all entities in one turn', async (scenario) => {
+  const tenth = await run(scenario, large / 10, 'steps')
+  const whole = await run(scenario, large, 'steps')
+  outcomes[scenario](large, whole)
+  expect(whole.stepsInTurn / tenth.stepsInTurn).toBeLessThan(3)
 })

@@ -89,6 +89,11 @@ export async function loadMetrics(folder: string): Promise<typeof import('../../
   return await import(pathToFileURL(join(folder, 'dist', 'metrics', 'index.js')).href)
 }
 
+/** As `loadLibrary`, for `mandate/testing`. */
+export async function loadTesting(folder: string): Promise<typeof import('../../../src/testing/index.js')> {
+  return await import(pathToFileURL(join(folder, 'dist', 'testing', 'index.js')).href)
+}
+
 /** As `loadLibrary`, for what the package does not export. */
 export async function loadInternals(folder: string): Promise<typeof import('../../../src/client/internals.js')> {
   return await import(pathToFileURL(join(folder, 'dist', 'client', 'internals.js')).href)

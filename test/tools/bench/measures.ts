@@ -13,6 +13,7 @@ import { latencyMeasures } from './latency.js'
 import { leadingMeasures } from './leading.js'
 import { leaseMeasures } from './leases.js'
 import { loadingMeasure } from './loading.js'
+import { longestTurn } from './longest-turn.js'
 import type { Measure } from './measure.js'
 import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
@@ -31,6 +32,7 @@ export const measures: readonly Measure[] = [
   ...leadingMeasures,
   loadingMeasure,
   ...entityMeasures,
+  longestTurn,
   ...updateMeasures,
   ...recoveryMeasures,
   followingMeasure,

@@ -1,12 +1,15 @@
-/** Runs one scenario with a given number of entities, on virtual time, and prints its `Figures` as JSON. */
+/**
+ * Runs one scenario with a given number of entities, on virtual time, and prints its `Figures` as JSON:
+ * `node scenario.js SCENARIO COUNT LIBRARY [steps]`. With `steps` it counts the steps of each turn, which slows them down.
+ */
 import { existsSync, readFileSync } from 'node:fs'
-import { Fleet, type FleetOptions } from '../../../../src/fleet/index.js'
+import { GCProfiler } from 'node:v8'
+import type { Fleet, FleetOptions } from '../../../../src/fleet/index.js'
 import { decodeEntityRow } from '../../../../src/format/fleet/entity.js'
 import { decodeFleetKey } from '../../../../src/format/fleet/key.js'
-import { CoordinationClient } from '../../../../src/index.js'
-import { ManualClock } from '../../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
 import { warningsTo } from '../../../support/logger.js'
+import { countSteps } from '../../../support/steps.js'
+import { loadFleet, loadLibrary, loadTesting } from '../../../tools/bench/measure.js'
 
 export type Scenario =
   | 'leave'
@@ -21,10 +24,12 @@ export type Scenario =
 
 export interface Figures {
   readonly cpuMs: number
-  /** The most CPU time that one turn of the event loop took. */
+  /** The most CPU time that one turn of the event loop took, without the collector's pauses. */
   readonly stallMs: number
   /** The most calls of `start`, `finish` and the clock in one turn. Unlike times, it is the same on every machine. */
   readonly callsInTurn: number
+  /** The most steps through arrays, maps and sets in one turn. It is the same on every machine too. */
+  readonly stepsInTurn: number
   readonly virtualMs: number
   readonly started: number
   readonly finished: number
@@ -37,7 +42,10 @@ export interface Figures {
   readonly warnings: readonly string[]
 }
 
-const [scenario = '', size = ''] = process.argv.slice(2)
+const [scenario = '', size = '', library = '', mode] = process.argv.slice(2)
+const { CoordinationClient } = await loadLibrary(library)
+const fleets = await loadFleet(library)
+const { ManualClock, MemoryCluster } = await loadTesting(library)
 const count = Number(size)
 const hour = 3_600_000
 const counted = { calls: 0, started: 0, finished: 0, removed: 0 }
@@ -69,13 +77,13 @@ async function join(memberId: string, options: Partial<FleetOptions<undefined>> 
     counted.calls += 1
     counted.started += 1
   }
-  const fleet = new Fleet({ client, name: 'many', placement: 'here', idleMs: hour, start, finish, ...options })
+  const fleet = new fleets.Fleet({ client, name: 'many', placement: 'here', idleMs: hour, start, finish, ...options })
   await clock.settle(fleet.join())
   return { fleet, client, link }
 }
 
 function observer(): Fleet {
-  return new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name: 'many' })
+  return new fleets.Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name: 'many' })
 }
 
 function finish(): string {
@@ -154,6 +162,8 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
   },
   'lost lease': async () => {
     const { link } = await loaded()
+    // The balancer's next measurement sums up all that was opened since its last one.
+    if (mode === 'steps') await clock.advance(5_000)
     return async () => {
       link.cut()
       await clock.advance(30_000)
@@ -175,6 +185,8 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
     await kill(await loaded())
     await clock.advance(40_000)
     const fleet = observer()
+    // One Fetch holds more rows than the smaller fleet has.
+    if (mode === 'steps') await clock.settle(fleet.members())
     return async () => {
       counted.removed = (await clock.settle(fleet.prune())).length
     }
@@ -182,24 +194,33 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
 }
 
 async function measure(run: () => Promise<unknown>) {
-  const began = { cpuMs: cpuMs(), virtualMs: clock.monotonicNow() }
-  const most = { stallMs: 0, callsInTurn: 0 }
-  let last = began.cpuMs
+  const takeSteps = mode === 'steps' ? countSteps() : () => 0
+  const collections = new GCProfiler()
+  const began = { cpuMs: cpuMs(), wallMs: performance.now(), virtualMs: clock.monotonicNow() }
+  const most = { stallMs: 0, callsInTurn: 0, stepsInTurn: 0 }
+  let last = { cpuMs: began.cpuMs, wallMs: began.wallMs }
   const turn = (): void => {
-    const now = cpuMs()
-    most.stallMs = Math.max(most.stallMs, now - last)
+    const now = { cpuMs: cpuMs(), wallMs: performance.now() }
+    const pausedMs = collections.stop().statistics.reduce((sum, { cost }) => sum + cost / 1_000, 0)
+    // Pauses are known only in wall time. Both terms are at least the CPU time outside the pauses.
+    const stallMs = Math.min(now.cpuMs - last.cpuMs, now.wallMs - last.wallMs - pausedMs)
+    most.stallMs = Math.max(most.stallMs, stallMs)
     most.callsInTurn = Math.max(most.callsInTurn, counted.calls)
-    last = now
+    most.stepsInTurn = Math.max(most.stepsInTurn, takeSteps())
     counted.calls = 0
+    last = { cpuMs: now.cpuMs, wallMs: performance.now() }
+    collections.start()
     next = setImmediate(turn)
   }
   let next = setImmediate(turn)
   Object.assign(counted, { calls: 0, started: 0 })
+  collections.start()
   await run()
   clearImmediate(next)
   turn()
   clearImmediate(next)
-  return { ...most, cpuMs: last - began.cpuMs, virtualMs: clock.monotonicNow() - began.virtualMs }
+  collections.stop()
+  return { ...most, cpuMs: last.cpuMs - began.cpuMs, virtualMs: clock.monotonicNow() - began.virtualMs }
 }
 
 const times = await measure(await scenarios[scenario as Scenario]())
