@@ -198,6 +198,8 @@ export class Inbox {
     if (record.value === null) return void this.#takeTombstone(record)
     const message = this.#parse(key, record)
     if (message === undefined) return void this.#ignored.add(Number(record.offset))
+    // Its record of attempts may have come first, when the message had no offset.
+    if (this.#attempted.has(message.id)) this.#attempted.add(message)
     const { isTimer, dueAt, offset } = timingOf(message, record)
     this.count += 1
     this.#waiting.add({ isTimer, dueAt, offset, hash: this.hashOf(key) })
