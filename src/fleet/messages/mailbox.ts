@@ -67,7 +67,6 @@ export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
   isReceiving = false
-  mayBeQueued = false
   isSlow = false
   isClosed = false
   lastRun = 0

@@ -16,8 +16,6 @@ export interface SlotHolder {
   bytes: number
   /** Set while its batch may run methods. They count towards `concurrency` also during the grace of a handover. */
   isReceiving: boolean
-  /** Set by the slots if it may be in a queue, so that the others search none. */
-  mayBeQueued: boolean
   /** Called at its turn. It must `take` its slot at once. */
   resume(): void
 }
@@ -155,20 +153,17 @@ export class Slots implements Workload {
   /** Call it for a holder that has got new work from the inbox. With `mayPass` it goes ahead of those that wait for `concurrency`. */
   admit(holder: SlotHolder, mayPass: () => boolean): void {
     if (this.hasRoom && (this.#isAtBound ? mayPass() : this.#queues.turn.size === 0)) return void holder.resume()
-    holder.mayBeQueued = true
     this.#queues.turn.add(holder)
     this.#new.add(holder)
   }
 
   enqueue(holder: SlotHolder, queue: SlotQueue): void {
-    holder.mayBeQueued = true
     this.#queues[queue].add(holder)
     this.grant()
   }
 
   leaveQueue(holder: SlotHolder): void {
-    if (holder.mayBeQueued) for (const queue of this.#allQueues) queue.delete(holder)
-    holder.mayBeQueued = false
+    for (const queue of this.#allQueues) queue.delete(holder)
   }
 
   noteBytes(holder: SlotHolder, bytes: number): void {
