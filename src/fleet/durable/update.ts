@@ -178,8 +178,9 @@ export function overdueError(
 ): Error {
   const [plain, subject] = isReceive ? ['`receive`', 'this attempt'] : ['The function of an update', 'it']
   const what = isDefinition ? 'A method' : plain
+  const ifShared = isReceive ? '; if it waits for a connection pool, set or lower the option concurrency' : ''
   return abortedError(
     names,
-    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was aborted and has no effect; pass turn.signal to what it awaits, or raise the option timeoutMs`,
+    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was aborted and has no effect; pass turn.signal to what it awaits, or raise the option timeoutMs${ifShared}`,
   )
 }

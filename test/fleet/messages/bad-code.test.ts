@@ -31,6 +31,13 @@ describe('a receive that hangs', () => {
     expect(await outcomes([add(a, 'x', 0), add(a, 'other', 0)])).toEqual([101, 100])
   })
 
+  test('is reported with the options that may help', async () => {
+    const [a, leader] = [await receiving('a', { receive: forEver, timeoutMs: 1_000 }), await sender()]
+    await clock.settle(leader.send(a.fleet.message('x', 1)))
+    await until(() => a.fleet.health().problem !== undefined, 120_000)
+    expect(a.fleet.health().problem).toMatch(/option timeoutMs.*option concurrency/)
+  })
+
   test('each time lets the updates of its entity run between its attempts', async () => {
     const receive: Receive = (_state, _body, { signal }) => sleep(clock, 3_600_000, signal)
     const [a, leader] = [await receiving('a', { receive, timeoutMs: 5_000 }), await sender()]
