@@ -4,7 +4,7 @@
  * The lane decides when a renewal runs.
  */
 
-import type { Deferred } from '../../base/deferred.js'
+import { type Deferred, deferred } from '../../base/deferred.js'
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { Job } from '../../producer/lane.js'
@@ -14,14 +14,12 @@ import { traced } from '../../telemetry/tracing.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'
 
-type RenewalCaller = Omit<Deferred<void>, 'promise'>
-
 export class Renewals {
   readonly #services: Services
   readonly #clock: LeaseClock
   readonly #state: TermState
   readonly #transactions: Transactions
-  readonly #callers: RenewalCaller[] = []
+  #asked: Deferred<void> | undefined
   #failures = 0
 
   constructor(services: Services, clock: LeaseClock, state: TermState, transactions: Transactions) {
@@ -33,38 +31,38 @@ export class Renewals {
 
   /** Resolves after a renewal that begins later than this call. */
   next(): Promise<void> {
-    return new Promise((resolve, reject) => this.#callers.push({ resolve, reject }))
+    this.#asked ??= deferred()
+    return this.#asked.promise
   }
 
   /** A renewal for the lane; undefined where none is due and nobody has asked for one. */
   job(): Job | undefined {
     if (!this.#state.isUp) return undefined
-    if (this.#callers.length === 0 && !this.#clock.isRenewalDue) return undefined
-    const callers = this.#callers.splice(0)
-    const refuse = (error: unknown): void => {
-      for (const { reject } of callers) reject(error)
-    }
-    return { run: () => this.#renewOnce(callers, refuse), refuse }
+    const asked = this.#asked
+    if (asked === undefined && !this.#clock.isRenewalDue) return undefined
+    this.#asked = undefined
+    return { run: () => this.#renewOnce(asked), refuse: (error) => asked?.reject(error) }
   }
 
   /** Rejects the callers whose renewal has not begun. */
   refuse(error: unknown): void {
-    for (const { reject } of this.#callers.splice(0)) reject(error)
+    this.#asked?.reject(error)
+    this.#asked = undefined
   }
 
-  async #renewOnce(callers: readonly RenewalCaller[], refuse: (error: unknown) => void): Promise<void> {
+  async #renewOnce(asked: Deferred<void> | undefined): Promise<void> {
     try {
       // An empty transaction carries the lease.
       const renew = (): Promise<void> => this.#transactions.run(this.#clock.deadline, async () => undefined)
       // Each caller of `renew` has a span of its own.
-      if (callers.length > 0) await renew()
+      if (asked !== undefined) await renew()
       else await traced(this.#services.diagnostics, 'renew', { ...this.#state.fields, isBackground: true }, renew)
       this.#failures = 0
       this.#state.noteSuccess()
-      for (const { resolve } of callers) resolve()
+      asked?.resolve()
     } catch (failure) {
       const error = await this.#transactions.explain(failure)
-      refuse(error)
+      asked?.reject(error)
       if (isCoordinationError(error) && isPermanent(error)) this.#state.end(error)
       // The lease still lasts: try again until it has expired.
       this.#clock.renewIn(backoffMs(this.#services.runtime, this.#failures++))

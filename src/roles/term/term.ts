@@ -130,7 +130,7 @@ export class Term {
   }
 
   renew(): Promise<void> {
-    return this.#traced('renew', async () => {
+    return traced(this.#services.diagnostics, 'renew', this.#state.fields, async () => {
       this.producer.throwIfClosed('renew')
       try {
         const renewed = this.#renewals.next()
@@ -157,7 +157,7 @@ export class Term {
         }),
       )
     }
-    this.#resigning ??= this.#traced('resign', () => this.#resign())
+    this.#resigning ??= traced(this.#services.diagnostics, 'resign', this.#state.fields, () => this.#resign())
     return this.#resigning
   }
 
@@ -212,10 +212,6 @@ export class Term {
   /** Ends the term because something that it wrote is in doubt; the next mint decides. */
   abandonInDoubt(why: string, cause: unknown): void {
     this.#state.endInDoubt(why, cause)
-  }
-
-  #traced<T>(name: 'renew' | 'resign', operation: () => Promise<T>): Promise<T> {
-    return traced(this.#services.diagnostics, name, this.#state.fields, operation)
   }
 
   #renewNow(): void {
