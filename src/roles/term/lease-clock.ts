@@ -38,6 +38,7 @@ export class LeaseClock {
   #confirmedAt: number
   #renewAt: number
   #isLate = false
+  #isRescheduled = false
   #renewTimer: Timer | undefined
   #deadlineTimer: Timer | undefined
   #state: 'ready' | 'renewing' | 'ending' | 'stopped' = 'ready'
@@ -128,23 +129,28 @@ export class LeaseClock {
     this.#confirmedAt = this.#runtime.monotonicNow()
     this.#renewAt = startedAt + this.#policy.renewIntervalMs - lateMs
     this.#isLate = false
+    this.#isRescheduled = false
     this.#arm()
   }
 
   renewIn(delayMs: number): void {
     this.#renewAt = this.#runtime.monotonicNow() + delayMs
+    this.#isRescheduled = true
     this.#arm()
   }
 
   /** Never negative, so the wall clock cannot delay a renewal. */
   #lateMs(startedAt: number, wallStartedAt: number): number {
-    const intervalMs = this.#policy.renewIntervalMs
+    const { at, intervalMs, clocks } = this.#group
     // This lease went with a write. A holder that writes gains nothing from a phase.
     if (startedAt < this.#renewAt) return 0
     if (this.phaseMs !== undefined) return Math.min(behindMs(wallStartedAt - this.phaseMs, intervalMs), intervalMs / 4)
-    // A write or a retry moves a term away from its group. It returns in small steps, because each step shortens an interval.
-    const awayMs = this.#group.clocks.size > 1 ? behindMs(this.#renewAt - this.#group.at, intervalMs) : 0
-    return ((startedAt - this.#renewAt) % intervalMs) + Math.min(awayMs, intervalMs / 100)
+    const lateMs = (startedAt - this.#renewAt) % intervalMs
+    if (clocks.size < 2) return lateMs
+    // An outage or a jump of the wall clock brings all terms together, so they return to their groups in one step.
+    if (this.#isRescheduled) return Math.max(lateMs, behindMs(startedAt - at, intervalMs))
+    // After a write, a term returns in small steps, because each step shortens an interval and the next write undoes it.
+    return lateMs + Math.min(behindMs(this.#renewAt - at, intervalMs), intervalMs / 100)
   }
 
   #arm(): void {

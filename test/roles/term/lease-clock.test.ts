@@ -72,6 +72,7 @@ class HeldTerm {
   #isBusy = false
   /** By how much renewals may still move. Less than one interval for each write or retry, and nothing without one. */
   #mayMoveMs = 0
+  #isRetry = false
 
   constructor(process: Process, intervalMs: number, confirmMs: number) {
     this.#process = process
@@ -106,6 +107,7 @@ class HeldTerm {
     if (this.#isBusy) return
     this.#noteDue(() => this.clock.renewIn(delayMs))
     this.#mayMoveMs = this.intervalMs
+    this.#isRetry = true
   }
 
   end(): void {
@@ -125,10 +127,12 @@ class HeldTerm {
       if (!process.terms.has(this)) return
       const isWrite = startedAt < this.dueAt
       const alone = startedAt + intervalMs - (isWrite ? 0 : (startedAt - this.dueAt) % intervalMs)
+      const stepMs = this.#isRetry ? alone - startedAt : intervalMs / 100
+      this.#isRetry = false
       this.#noteDue(() => this.clock.confirm(sentAt, startedAt))
       if (this.clock.phaseMs !== undefined)
         this.#judge('a renewal in phase', startedAt + 0.75 * intervalMs, startedAt + intervalMs)
-      else this.#judge('a renewal', alone - (isWrite ? 0 : Math.min(this.#mayMoveMs, intervalMs / 100)), alone)
+      else this.#judge('a renewal', alone - (isWrite ? 0 : Math.min(this.#mayMoveMs, stepMs)), alone)
       this.#mayMoveMs = isWrite ? intervalMs : this.#mayMoveMs - (alone - this.dueAt)
     })
   }
@@ -209,6 +213,22 @@ test.each([3_500, 13_500])('10,000 terms renew in full groups, also after a stal
   process.now += stallMs
   process.run(10_000)
   expect(process.points()).toEqual(before)
+})
+
+test.each([
+  ['a jump of the wall clock', 0],
+  ['retries after an outage', 1_000],
+])('terms are back in their groups one renewal after %s', (_, longestPauseMs) => {
+  const process = new Process(1)
+  process.win(1_000, 10_000)
+  process.run(12_000)
+  const before = process.points()
+  for (const term of process.terms) term.renewIn(process.random() * longestPauseMs)
+  process.run(11_500)
+  expect(largestOf(process)).toBe(largestGroup)
+  // A term that was forced to renew within the rounding of its group's time stays there.
+  const moved = [...process.points()].filter(([point]) => !before.has(point))
+  expect(moved.reduce((sum, [, terms]) => sum + terms, 0)).toBeLessThanOrEqual(largestGroup)
 })
 
 test.each(seeds)('seed %d: terms that come and go one by one keep their groups nearly full', (seed) => {
