@@ -13,7 +13,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { StateStore } from '../durable/state-store.js'
 import type { Ownership } from '../entities/handle.js'
-import type { ServedEntities } from '../entities/served-entities.js'
+import type { Move, ServedEntities } from '../entities/served-entities.js'
 import type { EntityPartition, ServedEntity } from '../entities/served-entity.js'
 import type { Membership } from '../member/membership.js'
 import type { Mailboxes } from '../messages/mailboxes.js'
@@ -55,7 +55,8 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   readonly name: EntityName
   readonly term: bigint
   readonly isBare: boolean
-  readonly settled: Promise<void>
+  readonly #settled = deferred<void>()
+  readonly settled: Promise<void> = this.#settled.promise
   /** Undefined if the state topic can no longer be used. */
   readonly mailboxes: Mailboxes | undefined
   readonly #options: PartitionContext<State>
@@ -64,7 +65,6 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   /** In monotonic ms. */
   readonly #servedSince: number
   readonly #entities = new Set<ServedEntity<State>>()
-  readonly #end: () => void
   #isOpen = true
   #isEmptied = false
   #haltTimer: Timer | undefined
@@ -76,19 +76,13 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   constructor(options: PartitionContext<State>, { name, term, signal }: Ownership, start: ShardStart) {
     const { membership, runtime, store, scheduler } = options
     const { number: partition, isAfterCrash, replan } = start
-    const { promise, resolve } = deferred<void>()
     this.name = name as EntityName
     this.term = term
     this.isBare = options.isBare
-    this.settled = promise
     this.#options = options
     this.#number = partition
     this.#replan = replan
     this.#servedSince = runtime.monotonicNow()
-    this.#end = () => {
-      store.disown(partition)
-      resolve()
-    }
     const inbox = store.own(partition, () => scheduler.wake())
     const uncleanAt = isAfterCrash ? membership.brokerNow() : undefined
     this.mailboxes = inbox && scheduler.add({ partition, term: { name: this.name, term }, inbox, uncleanAt })
@@ -126,16 +120,15 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   /** Whether the move may begin. The partition is served on while the target reads it ahead. */
   mayGoTo(target: MemberId | undefined): boolean {
     const { membership, runtime, store } = this.#options
-    const partition = this.#number
     const now = runtime.monotonicNow()
     const row = target === undefined ? undefined : membership.log.view.members.newest.get(target)?.row
     const known = this.#targetWait
     const keepsWait = known !== undefined && known.target === target && known.progress === row?.readProgress
     const since = keepsWait ? known : { at: now, target, progress: row?.readProgress }
     this.#targetWait = since
-    const isTargetReady = target === undefined || row?.readyPartitions?.includes(partition)
+    const isTargetReady = target === undefined || row?.readyPartitions?.includes(this.#number)
     // Without its own index this member answers nobody, so waiting would gain nothing.
-    const hasWaited = isTargetReady === true || !store.isIndexed(partition) || now - since.at >= longestWaitMs
+    const hasWaited = isTargetReady === true || !store.isIndexed(this.#number) || now - since.at >= longestWaitMs
     return hasWaited && this.#finishIdle()
   }
 
@@ -178,7 +171,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     if (this.mailboxes !== undefined) this.#options.scheduler.remove(this.mailboxes)
     this.#options.changes.notify()
     this.#haltTimer = this.#options.runtime.setTimer(haltAfterMs, () => this.#force([...this.#entities]))
-    for (const served of this.#entities) if (served.isSpare) served.end({ why: 'its partition moves' })
+    if (this.isBare) for (const served of this.#entities) if (served.isSpare) served.end({ why: 'its partition moves' })
     this.#handOff(this.#entities, () => true)
     this.#settleIfDone()
   }
@@ -190,9 +183,12 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   }
 
   #handOff(entities: ReadonlySet<ServedEntity<State>>, isWanted: (served: ServedEntity<State>) => boolean): void {
-    const to = (): undefined => undefined
-    const moves = [...entities].map((served) => ({ entity: served.name, to, isWanted: () => isWanted(served) }))
-    if (moves.length > 0) void this.#options.terms.handOff(moves, { reason: 'share', graceMs: handlesGraceMs })
+    // `handOff` takes the moves in slices. A lost lease stops all partitions in one turn.
+    function* moves(): Generator<Move> {
+      for (const served of entities)
+        yield { entity: served.name, to: () => undefined, isWanted: () => isWanted(served) }
+    }
+    if (entities.size > 0) void this.#options.terms.handOff(moves(), { reason: 'share', graceMs: handlesGraceMs })
   }
 
   #force(left: readonly ServedEntity<State>[]): void {
@@ -214,8 +210,12 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     if (this.#isOpen || this.#entities.size > 0 || this.#isEmptied) return
     this.#isEmptied = true
     this.#haltTimer?.cancel()
+    const end = (): void => {
+      this.#options.store.disown(this.#number)
+      this.#settled.resolve()
+    }
     const writing = this.mailboxes?.writeLast()
-    if (writing === undefined) this.#end()
-    else void writing.then(this.#end)
+    if (writing === undefined) end()
+    else void writing.then(end)
   }
 }

@@ -7,6 +7,7 @@ import { clock, cluster, failure, record, useCluster, values, watchedClient, wit
 useCluster(withOrders)
 
 type Owned = Ownership & Updatable<{ n: number }>
+type Step = (owned: (name: string) => Owned) => unknown
 
 const expired = { code: 'LEASE_EXPIRED' }
 /** More than one slice holds. */
@@ -14,9 +15,9 @@ const names = Array.from({ length: 1_300 }, (_, index) => `t${index}`)
 
 /**
  * Loses the lease with all entities idle, and stops the pass after its first slice until `resume`. The member then has its
- * lease again, so that only the terms themselves can refuse. `prepare` runs before the loss.
+ * lease again, so that only the terms themselves can refuse. `prepare` runs before the link is cut, and `whileCut` right after.
  */
-async function lostAndBack(prepare: (owned: (name: string) => Owned) => unknown = () => undefined) {
+async function lostAndBack(prepare?: Step, whileCut?: Step) {
   const link = cluster.link()
   let held: Deferred<void> | undefined
   const runtime = new Proxy(clock, {
@@ -48,10 +49,11 @@ async function lostAndBack(prepare: (owned: (name: string) => Owned) => unknown 
   const owned = (name: string): Owned => first.get(name) ?? expect.unreachable()
   await clock.settle(fleet.join())
   for (const handle of await clock.settle(Promise.all(names.map((name) => fleet.open(name))))) await handle.close()
-  await clock.settle(Promise.resolve(prepare(owned)))
+  await clock.settle(Promise.resolve(prepare?.(owned)))
   await clock.advance(10)
   held = deferred<void>()
   link.cut()
+  whileCut?.(owned)
   await clock.advance(30_000)
   link.heal()
   await clock.advance(30_000)
@@ -88,6 +90,22 @@ test('a signal that was taken aborts, and a running update ends, without the pas
     })
   })
   expect([signal?.reason, outcome]).toMatchObject([expired, expired])
+})
+
+test('a send and an update that were under way at the loss fail, and are not written under the next lease', async () => {
+  const outcomes: Promise<unknown>[] = []
+  const { resume } = await lostAndBack(undefined, (owned) => {
+    const update = owned('t1298').update((_, turn) => turn.send(record('of the update')))
+    for (const call of [owned('t1299').send(record('sent')), update])
+      outcomes.push(call.catch((error: unknown) => error))
+  })
+  expect(await clock.settle(Promise.all(outcomes))).toMatchObject([
+    { code: expect.any(String) },
+    { code: expect.any(String) },
+  ])
+  resume()
+  await clock.advance(1_000)
+  expect(values()).toEqual([])
 })
 
 test('`open` begins a new term, which the rest of the pass leaves alone', async () => {

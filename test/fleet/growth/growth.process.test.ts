@@ -36,6 +36,7 @@ const outcomes: Record<Scenario, (count: number, figures: Figures) => void> = {
     expect({ finished, owned }).toEqual({ finished: 0, owned: count })
     expect(warnings.filter((text) => text.includes('does not serve'))).toEqual([expect.stringContaining(`: ${count},`)])
   },
+  'lost partitions': (_, figures) => expect(figures).toMatchObject({ finished: 0, members: ['one'] }),
   'take-over': (count, figures) => expect(figures).toMatchObject({ started: count, members: ['two'], owned: count }),
   prune: (count, figures) => expect(figures).toMatchObject({ removed: count + 1, members: [] }),
 }
@@ -49,9 +50,12 @@ test.each(Object.keys(outcomes) as Scenario[])('%s', async (scenario) => {
   expect(whole.callsInTurn / tenth.callsInTurn).toBeLessThan(3)
 })
 
-test.each(['lost lease', 'prune'] as const)('%s makes no pass over all entities in one turn', async (scenario) => {
-  const tenth = await run(scenario, large / 10, 'steps')
-  const whole = await run(scenario, large, 'steps')
-  outcomes[scenario](large, whole)
-  expect(whole.stepsInTurn / tenth.stepsInTurn).toBeLessThan(3)
-})
+test.each(['lost lease', 'lost partitions', 'prune'] as const)(
+  '%s makes no pass over all entities in one turn',
+  async (scenario) => {
+    const tenth = await run(scenario, large / 10, 'steps')
+    const whole = await run(scenario, large, 'steps')
+    outcomes[scenario](large, whole)
+    expect(whole.stepsInTurn / tenth.stepsInTurn).toBeLessThan(3)
+  },
+)

@@ -8,6 +8,7 @@ const isDefault: Record<Scenario, boolean> = {
   'lost lease': true,
   'leave with too little time': true,
   prune: true,
+  'lost partitions': false,
   leave: false,
   'leave with open handles': false,
   close: false,

@@ -19,6 +19,7 @@ export type Scenario =
   | 'drain'
   | 'idle expiry'
   | 'lost lease'
+  | 'lost partitions'
   | 'take-over'
   | 'prune'
 
@@ -115,6 +116,18 @@ async function kill({ client, link }: Awaited<ReturnType<typeof join>>): Promise
   await clock.settle(client.close({ timeoutMs: 0 }))
 }
 
+async function lostLease(options?: Partial<FleetOptions<undefined>>) {
+  const { link } = await loaded(options)
+  // The balancer's next measurement sums up all that was opened since its last one.
+  if (mode === 'steps') await clock.advance(5_000)
+  return async () => {
+    link.cut()
+    await clock.advance(30_000)
+    link.heal()
+    await clock.advance(30_000)
+  }
+}
+
 /** Each prepares its fleet, and returns what is measured. */
 const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
   leave: async () => {
@@ -160,17 +173,8 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
       await clock.advance(20_000)
     }
   },
-  'lost lease': async () => {
-    const { link } = await loaded()
-    // The balancer's next measurement sums up all that was opened since its last one.
-    if (mode === 'steps') await clock.advance(5_000)
-    return async () => {
-      link.cut()
-      await clock.advance(30_000)
-      link.heal()
-      await clock.advance(30_000)
-    }
-  },
+  'lost lease': () => lostLease(),
+  'lost partitions': () => lostLease({ placement: 'partition', durable: { initial: () => ({}) as never } }),
   'take-over': async () => {
     const { link } = await loaded()
     const { fleet } = await join('two')
