@@ -29,8 +29,6 @@ export type {
   Turn,
   UpdateOptions,
 } from './durable/options.js'
-export type { OpenOptions } from './entities/entities.js'
-export type { DurableEntity, OwnedEntity, Ownership, Updatable, WithUpdate } from './entities/handle.js'
 export type { FedMessages, FedRecord, FeedOptions, ToMessages } from './feeds/options.js'
 export { Fleet } from './fleet.js'
 export type { LastTerm } from './log/last-term.js'
@@ -46,5 +44,7 @@ export type { FleetOptions } from './options.js'
 export type { FleetHealth } from './participation.js'
 export type { Placement } from './placement/placement.js'
 export type { ForwardOptions, ForwardUpgradeOptions } from './routing/forward-options.js'
+export type { OpenOptions } from './serving/entities.js'
+export type { DurableEntity, OwnedEntity, Ownership, Updatable, WithUpdate } from './serving/handle.js'
 export type { Batch, Shard, ShardReadOptions } from './shards/shard.js'
 export type { StoredEntity, StoredOptions } from './stored-entities.js'

@@ -3,13 +3,13 @@ import { type OptionChecks, optionChecker, toleratesAllButNull } from '../base/o
 import { aBoolean, aSignal, aString, ifOwn, msFromZero, rule, tolerated, unchecked } from '../base/option-rules.js'
 import { askTable } from '../client/internals.js'
 import type { AskOptions } from '../index.js'
-import { isDelay } from './durable/named-timers.js'
-import type { OpenOptions } from './entities/entities.js'
+import { isDelay } from './durable/turns/named-timers.js'
 import type { FeedOptions } from './feeds/options.js'
 import type { MessageOptions } from './messages/message-record.js'
 import type { EntityFilter } from './observe/list.js'
 import type { DrainOptions } from './operate/admission.js'
 import type { PruneOptions } from './operate/prune.js'
+import type { OpenOptions } from './serving/entities.js'
 import type { StoredOptions } from './stored-entities.js'
 
 type SignalAlone = Pick<AskOptions, 'signal'>

@@ -19,12 +19,12 @@ import { stateTopic } from '../format/fleet/state.js'
 import type { CoordinationClient } from '../index.js'
 import type { Capacity } from './balance/meter.js'
 import { type DurableOptions, type DurableSettings, durableSettingsOf } from './durable/options.js'
-import type { OwnedEntity, Ownership, WithUpdate } from './entities/handle.js'
-import type { EntityHooks } from './entities/served-entity.js'
 import type { LastTerm } from './log/last-term.js'
 import type { MemberFacts } from './member/member.js'
 import type { Placement } from './placement/placement.js'
 import { originOf } from './routing/trail.js'
+import type { OwnedEntity, Ownership, WithUpdate } from './serving/handle.js'
+import type { EntityHooks } from './serving/served-entity.js'
 
 /** Options of a `Fleet`. */
 export interface FleetOptions<State, Stored = never, Body = unknown> {

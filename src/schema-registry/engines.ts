@@ -5,8 +5,8 @@
  * So the package compiles a trivial schema, without a request, and the result leads to its compiler.
  */
 import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
-import type { Ajv } from './ajv.js'
-import type { Avsc } from './avsc.js'
+import type { Avsc } from './avro/avsc.js'
+import type { Ajv } from './json/ajv.js'
 
 export async function avscOfPackage(): Promise<Avsc> {
   let prototype: object = await compiledByPackage('AVRO', '"null"', {})

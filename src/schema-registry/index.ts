@@ -6,6 +6,6 @@
  */
 
 export type { CodecOptions, SchemaRegistryOptions } from './options.js'
-export type { ProtobufOptions, ProtobufType } from './protobuf-types.js'
+export type { ProtobufOptions, ProtobufType } from './protobuf/types.js'
 export { type RegistryCodec, SchemaRegistry } from './registry.js'
 export type { RecordSource } from './values.js'

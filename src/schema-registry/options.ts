@@ -23,7 +23,7 @@ import { type Runtime, systemRuntime } from '../base/runtime.js'
 import { hideCredentials } from '../base/thrown.js'
 import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import { asLogger, isTextLogger } from '../telemetry/text-logger.js'
-import type { ProtobufOptions } from './protobuf-types.js'
+import type { ProtobufOptions } from './protobuf/types.js'
 
 /** Options of a `SchemaRegistry`. */
 export interface SchemaRegistryOptions {

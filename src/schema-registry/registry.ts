@@ -17,8 +17,8 @@ import {
   registrySettingsOf,
   type SchemaRegistryOptions,
 } from './options.js'
-import { missingTypeError, protobufSchema } from './protobuf-schema.js'
-import { namedTypeOf, type ProtobufOptions } from './protobuf-types.js'
+import { missingTypeError, protobufSchema } from './protobuf/schema.js'
+import { namedTypeOf, type ProtobufOptions } from './protobuf/types.js'
 import { SchemaCache } from './schema-cache.js'
 import type { Schema } from './schemas.js'
 import { decodeValue, encodeValue, type RecordSource, unframe } from './values.js'

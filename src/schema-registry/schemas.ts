@@ -1,6 +1,6 @@
 /** Avro, JSON Schema and Protobuf behind one interface. Pure: a compiled schema needs no registry. */
-import type { AvroType } from './avsc.js'
-import type { Outline } from './protobuf-outline.js'
+import type { AvroType } from './avro/avsc.js'
+import type { Outline } from './protobuf/outline.js'
 
 /** Writes and reads the bytes behind the schema id. Both throw a `Misfit` where they can name the field. */
 export interface Schema {

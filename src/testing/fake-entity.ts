@@ -8,15 +8,15 @@ import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
-import { Cell, cellContext } from '../fleet/durable/cell.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
+import { Cell, cellContext } from '../fleet/durable/turns/cell.js'
 import {
   Handle,
   type HandleTools,
   notDurableError,
   type OwnedEntity,
   type WithUpdate,
-} from '../fleet/entities/handle.js'
+} from '../fleet/serving/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
 import { checkNoNote, type SendOptions } from '../producer/call.js'
 import type { Sendable } from '../producer/codec.js'

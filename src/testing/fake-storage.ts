@@ -1,8 +1,8 @@
 /** The storage of a durable `fakeEntity`. It writes through a fake leadership, and loads what that has committed. */
 import { wallNow } from '../base/runtime.js'
-import { noIds } from '../fleet/durable/remembered-ids.js'
-import { stateSend } from '../fleet/durable/state-records.js'
-import type { EntityStorage, LoadedEntity, StateRecord } from '../fleet/durable/storage.js'
+import { noIds } from '../fleet/durable/turns/remembered-ids.js'
+import { stateSend } from '../fleet/durable/turns/state-records.js'
+import type { EntityStorage, LoadedEntity, StateRecord } from '../fleet/durable/turns/storage.js'
 import type { EntityName, FleetName } from '../format/fleet/names.js'
 import { shapeIn, stateHeader } from '../format/fleet/state.js'
 import { decodeTimers, timersKey } from '../format/fleet/timers.js'

@@ -4,8 +4,8 @@ import { withSignal } from '../base/linked-signal.js'
 import { inNoCallersContext } from '../base/reentrancy.js'
 import type { CoordinationClient } from '../client/client.js'
 import { internalsOf } from '../client/internals.js'
-import { endpointOf } from '../entities/endpoint.js'
-import type { Connection, Responder, WireRequest, WireResponse } from '../entities/network.js'
+import { endpointOf } from '../entities/owner/endpoint.js'
+import type { Connection, Responder, WireRequest, WireResponse } from '../entities/wire/network.js'
 
 export class MemoryNetwork {
   /** Replace it to delay, lose or repeat requests and responses. */

@@ -1,7 +1,7 @@
 /** The library's views of its compacted topics, in one shape: each of a few names has a row with a serial number, or none. */
 import type { Services } from '../../src/client/internals.js'
 import { PositionLookups } from '../../src/consumer/positions.js'
-import { StateStore } from '../../src/fleet/durable/state-store.js'
+import { StateStore } from '../../src/fleet/durable/store/state-store.js'
 import { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import { encodeEntityRow } from '../../src/format/fleet/entity.js'
 import { encodeFleetKey } from '../../src/format/fleet/key.js'

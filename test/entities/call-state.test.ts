@@ -7,8 +7,8 @@ import {
   firstState,
   stepAfter,
   withoutOwner,
-} from '../../src/entities/call-state.js'
-import type { CallHop } from '../../src/entities/exchange.js'
+} from '../../src/entities/caller/call-state.js'
+import type { CallHop } from '../../src/entities/wire/exchange.js'
 import { parseMemberId } from '../../src/format/names.js'
 
 type Ended = Parameters<typeof stepAfter>[1]

@@ -1,7 +1,7 @@
 /** The table of what follows when an inner call's error escapes its method. */
 import { expect, test } from 'vitest'
 import { coordinationError, overloadError, retriableError } from '../../src/base/errors.js'
-import { hasCompensated, type InnerCall, type Obstacle, sequelOf } from '../../src/entities/escape-rules.js'
+import { hasCompensated, type InnerCall, type Obstacle, sequelOf } from '../../src/entities/owner/escape-rules.js'
 
 const [late, overload] = [retriableError('late'), overloadError('full')]
 const [closed, refused] = [

@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/shared-parts.js'
-import { endpointOf } from '../../src/entities/endpoint.js'
-import type { WireRequest } from '../../src/entities/network.js'
+import { endpointOf } from '../../src/entities/owner/endpoint.js'
+import type { WireRequest } from '../../src/entities/wire/network.js'
 import { gracefulShutdown } from '../../src/shutdown/graceful-shutdown.js'
 import { clock, durationOf, pause, type WatchedClient } from '../support/memory.js'
 import {

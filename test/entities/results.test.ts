@@ -1,7 +1,7 @@
 /** The results of calls stay in Kafka, and are read only for a retry. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { noIds, RememberedIds } from '../../src/fleet/durable/remembered-ids.js'
+import { noIds, RememberedIds } from '../../src/fleet/durable/turns/remembered-ids.js'
 import { RecordLookup } from '../../src/topics/read/record-lookup.js'
 import { clock, cluster, failure } from '../support/memory.js'
 import {

@@ -1,7 +1,7 @@
 /** Each call leaves an id for `idMs`, so a busy entity grows for ten minutes. It must not grow after them. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { defineEntity } from '../../src/entities/index.js'
-import { RememberedIds } from '../../src/fleet/durable/remembered-ids.js'
+import { RememberedIds } from '../../src/fleet/durable/turns/remembered-ids.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { tell } from '../support/form.js'
 import { clock, cluster, newClient } from '../support/memory.js'

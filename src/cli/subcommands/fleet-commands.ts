@@ -1,8 +1,8 @@
 /** `mandate fleet retry` and `fleet state --set`: ask an entity's owner to end a pause, or to replace the state. */
 
 import { internalsOf } from '../../client/internals.js'
-import { type Difference, differences } from '../../fleet/durable/differences.js'
-import { encodeState, named } from '../../fleet/durable/encoding.js'
+import { type Difference, differences } from '../../fleet/durable/turns/differences.js'
+import { encodeState, named } from '../../fleet/durable/turns/encoding.js'
 import { headerFactsOf, storedState } from '../../fleet/observe/stored-state.js'
 import { type CommandTarget, commandOutcome, findTarget, sendCommand } from '../../fleet/operate/command.js'
 import { readableShapeOf } from '../../fleet/placement/newest-shape.js'

@@ -9,7 +9,7 @@ import { type Mark, markIn } from '../../format/fleet/mark.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
-import { NewestOffsets } from '../durable/newest-offsets.js'
+import { NewestOffsets } from '../durable/store/newest-offsets.js'
 
 export interface CutOptions {
   readonly follower: Follower

@@ -15,8 +15,8 @@ import { keyText } from '../../topics/table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import { requestedMove } from '../log/requests.js'
-import type { RowCommit } from '../member/row-commit.js'
-import { type RowWriter, rowWriter } from '../member/rows.js'
+import type { RowCommit } from '../log/row-commit.js'
+import { type RowWriter, rowWriter } from '../log/rows.js'
 
 /** Something that a fleet keeps in Kafka although no running process uses it. */
 export interface Leftover {

@@ -5,7 +5,7 @@ import type { MemberId } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { abortHanging } from '../../kafka/requests/hanging.js'
 import type { FleetLog } from '../log/fleet-log.js'
-import { lastRowsOf, rowWriter } from '../member/rows.js'
+import { lastRowsOf, rowWriter } from '../log/rows.js'
 
 export interface FleetLogs {
   readonly services: Services

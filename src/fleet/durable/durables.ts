@@ -7,14 +7,14 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Sendable } from '../../index.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
-import { Cell, type CellContext, cellContext } from './cell.js'
 import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext, type TimerRemoval } from './member-storage.js'
 import type { DurableSettings } from './options.js'
 import { isInForce } from './requested-erasure.js'
 import { SegmentRoller } from './segment-roller.js'
-import { statePlace } from './state-records.js'
-import type { StateStore } from './state-store.js'
+import type { StateStore } from './store/state-store.js'
+import { Cell, type CellContext, cellContext } from './turns/cell.js'
+import { statePlace } from './turns/state-records.js'
 
 export class Durables {
   readonly #context: StorageContext & CellContext

@@ -5,9 +5,9 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { clocksOf, datesOf } from './id-dates.js'
 import { dated, datingOf, headerOf, type StorageContext } from './member-storage.js'
-import { maxTombstonesAtOnce, noIds, storedId } from './remembered-ids.js'
-import { keyOf, type StatePlace } from './state-records.js'
-import type { StateRecord } from './storage.js'
+import { maxTombstonesAtOnce, noIds, storedId } from './turns/remembered-ids.js'
+import { keyOf, type StatePlace } from './turns/state-records.js'
+import type { StateRecord } from './turns/storage.js'
 
 export interface ExpiryCandidate {
   readonly place: StatePlace

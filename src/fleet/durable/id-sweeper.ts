@@ -12,8 +12,8 @@ import { withinTime } from '../../kafka/requests/deadline.js'
 import { VacantWrites } from '../member/vacant-writes.js'
 import { deletionOf, type ExpiryCandidate } from './expired-ids.js'
 import type { StorageContext } from './member-storage.js'
-import { producedRecords, type StatePlace, statePlace } from './state-records.js'
-import type { StateRecord } from './storage.js'
+import { producedRecords, type StatePlace, statePlace } from './turns/state-records.js'
+import type { StateRecord } from './turns/storage.js'
 
 export interface SweeperHooks {
   /** Whether an entity that has no row has no owner either. */

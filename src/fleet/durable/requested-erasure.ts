@@ -6,8 +6,8 @@ import { discardOutcomeHeader, messageNamedBy } from '../../format/fleet/message
 import { parseIdsKey } from '../../format/fleet/state.js'
 import type { GuardedMessage } from '../../index.js'
 import type { Membership } from '../member/membership.js'
-import type { StatePlace } from './state-records.js'
-import type { StateStore } from './state-store.js'
+import type { StateStore } from './store/state-store.js'
+import type { StatePlace } from './turns/state-records.js'
 
 interface ErasureContext {
   readonly store: StateStore

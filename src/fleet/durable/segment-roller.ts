@@ -11,8 +11,8 @@ import { utf8 } from '../../format/bytes.js'
 import { rollKey } from '../../format/fleet/erasure.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { readSettings } from '../../kafka/requests/topic.js'
-import { Erasures } from './erasures.js'
 import type { StorageContext } from './member-storage.js'
+import { Erasures } from './store/erasures.js'
 
 /** A tenth of a segment's time lies between two rounds on average, within these limits. */
 const intervalMs = { least: 200, most: 60_000 }

@@ -2,7 +2,7 @@
 
 import { withSignal } from '../../base/linked-signal.js'
 import { thrownText } from '../../base/thrown.js'
-import type { LoopBudget } from '../durable/loop-budget.js'
+import type { LoopBudget } from '../durable/turns/loop-budget.js'
 import type { Batch, Shard } from '../shards/shard.js'
 import type { BadRecord } from './dead-letters.js'
 import { type Fault, faultOf, markingAdvice } from './faults.js'

@@ -13,9 +13,9 @@ import { recordBytes } from '../../kafka/requests/batches.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { maxBatchBytes, Withdrawn } from '../../topics/table/claims.js'
+import type { RowCommit } from '../log/row-commit.js'
+import type { RowWriter } from '../log/rows.js'
 import type { Membership } from './membership.js'
-import type { RowCommit } from './row-commit.js'
-import type { RowWriter } from './rows.js'
 
 export interface EntityChangesOptions {
   readonly membership: Pick<Membership, 'log' | 'member' | 'session' | 'termOf' | 'receivingSessionOf'>

@@ -13,7 +13,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
-import type { RowCommit } from './row-commit.js'
+import type { RowCommit } from '../log/row-commit.js'
 import type { Traffic } from './traffic.js'
 
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>

@@ -11,8 +11,8 @@ import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import { Withdrawn } from '../../topics/table/claims.js'
 import { firstOpenOffsets, keyText } from '../../topics/table/judge.js'
 import { lastTermIn, vacantRow } from '../log/last-term.js'
+import { rowWriter } from '../log/rows.js'
 import type { Membership } from './membership.js'
-import { rowWriter } from './rows.js'
 
 export interface VacantWrite {
   readonly entity: EntityName

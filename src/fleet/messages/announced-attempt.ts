@@ -1,6 +1,6 @@
 /** Runs an attempt that may end the process. The log says beforehand what a death during the attempt would prove. */
 import type { Runtime, Timer } from '../../base/runtime.js'
-import type { PendingMessage } from '../durable/due-messages.js'
+import type { PendingMessage } from '../durable/store/due-messages.js'
 import type { AttemptLog } from './attempt-log.js'
 import { aloneMsOf } from './attempt-rules.js'
 import type { PartitionTerm } from './partition-write.js'

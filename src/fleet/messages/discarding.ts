@@ -12,9 +12,9 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { GuardedMessage, Sendable } from '../../index.js'
 import type { TimerRemoval } from '../durable/member-storage.js'
 import type { EntityTurn } from '../durable/options.js'
-import { mailboxRecords } from '../durable/state-records.js'
-import { UpdateTurn } from '../durable/turn.js'
-import type { Handle } from '../entities/handle.js'
+import { mailboxRecords } from '../durable/turns/state-records.js'
+import { UpdateTurn } from '../durable/turns/turn.js'
+import type { Handle } from '../serving/handle.js'
 import { type LoadingContext, namedTimersOf } from './message-loading.js'
 
 /** How a mailbox reaches its entity. */

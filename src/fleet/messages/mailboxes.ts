@@ -1,7 +1,7 @@
 /** Receives the messages of one partition during one term. Only an entity with due messages has a mailbox. */
 import type { DueEntity } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { Inbox } from '../durable/inbox.js'
+import type { Inbox } from '../durable/store/inbox.js'
 import { AttemptLog, type AttemptLogOptions } from './attempt-log.js'
 import { type InboxStatus, Mailbox, type MailboxContext } from './mailbox.js'
 import { MarkWriter, type MarkWriterOptions } from './mark-writer.js'

@@ -5,7 +5,7 @@
  * whoever writes it and however late.
  */
 import { covers, type Mark, maxExceptions } from '../../format/fleet/mark.js'
-import { type MessageRef, type RefVisitor, rankOf } from '../durable/message-queue.js'
+import { type MessageRef, type RefVisitor, rankOf } from '../durable/store/message-queue.js'
 
 export type MarkBounds = Pick<Mark, 'offset' | 'dueAt'>
 

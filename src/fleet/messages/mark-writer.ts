@@ -3,7 +3,7 @@ import { shortestRetentionMs } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { encodeMark, type Mark, markKey, markKeyBytes } from '../../format/fleet/mark.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import { type Inbox, unmarked } from '../durable/inbox.js'
+import { type Inbox, unmarked } from '../durable/store/inbox.js'
 import { isBeyond, type MarkBounds, nextMark } from './mark-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 

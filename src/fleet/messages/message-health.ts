@@ -16,8 +16,8 @@ import {
 } from '../../format/fleet/message-report.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { Inbox } from '../durable/inbox.js'
 import type { DurableSettings } from '../durable/options.js'
+import type { Inbox } from '../durable/store/inbox.js'
 import type { PartitionTerm } from './partition-write.js'
 import { isExhausted } from './retry-policy.js'
 

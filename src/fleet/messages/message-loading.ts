@@ -5,9 +5,9 @@ import { methodIn } from '../../format/fleet/method-body.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { keyOfTimer, type StoredTimer, timersKey, timersOrUnknown } from '../../format/fleet/timers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import type { PendingMessage } from '../durable/due-messages.js'
-import type { Inbox } from '../durable/inbox.js'
-import type { StateStore } from '../durable/state-store.js'
+import type { PendingMessage } from '../durable/store/due-messages.js'
+import type { Inbox } from '../durable/store/inbox.js'
+import type { StateStore } from '../durable/store/state-store.js'
 import type { AttemptLog } from './attempt-log.js'
 
 export interface LoadingContext {

@@ -4,8 +4,8 @@ import type { MessageRecord } from '../../client/internals.js'
 import { encodeMessageKey, encodeMessageValue } from '../../format/fleet/message.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
-import { encodeBody } from '../durable/encoding.js'
 import type { DurableSettings } from '../durable/options.js'
+import { encodeBody } from '../durable/turns/encoding.js'
 
 /** Options of `message`. */
 export interface MessageOptions {

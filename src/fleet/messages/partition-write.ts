@@ -1,7 +1,7 @@
 /** Commits records that belong to a partition's term, and to no entity. The partition can do without them. */
 import type { GuardedMessage, RecordPosition } from '../../index.js'
-import { mailboxRecords } from '../durable/state-records.js'
-import type { StateStore } from '../durable/state-store.js'
+import type { StateStore } from '../durable/store/state-store.js'
+import { mailboxRecords } from '../durable/turns/state-records.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 
 export interface PartitionTerm {

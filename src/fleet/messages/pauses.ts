@@ -1,6 +1,6 @@
 /** The mailboxes of one partition whose pauses are planned. They need no timer, and no work until a pause ends. */
 import type { EntityName } from '../../format/fleet/names.js'
-import { MessageHeap } from '../durable/message-queue.js'
+import { MessageHeap } from '../durable/store/message-queue.js'
 import type { Mailbox } from './mailbox.js'
 
 /** The ends of cancelled pauses stay in the heap until they outnumber the others by so many. */

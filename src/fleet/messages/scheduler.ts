@@ -1,8 +1,8 @@
 /** Gives the partitions of a member their turns to begin due messages, and to write their marks. */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { nextTurnOf, type Timer } from '../../base/runtime.js'
-import type { LoopBudget } from '../durable/loop-budget.js'
 import type { DurableSettings } from '../durable/options.js'
+import type { LoopBudget } from '../durable/turns/loop-budget.js'
 import type { AttemptLogOptions } from './attempt-log.js'
 import type { Recipients } from './discarding.js'
 import { Mailboxes, type MailboxesOptions } from './mailboxes.js'

@@ -7,8 +7,8 @@
  */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
-import type { LoopBudget } from '../durable/loop-budget.js'
-import { IdleList } from '../entities/idle-list.js'
+import type { LoopBudget } from '../durable/turns/loop-budget.js'
+import { IdleList } from '../serving/idle-list.js'
 import type { Search, Workload } from './search.js'
 
 export interface SlotHolder {

@@ -13,7 +13,7 @@ import type { FleetLogs } from '../cleanup/take-down.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
-import { commitRows } from '../member/row-commit.js'
+import { commitRows } from '../log/row-commit.js'
 
 /** Options of `prune`. */
 export interface PruneOptions {

@@ -8,7 +8,7 @@ import { Notifier } from '../../base/notifier.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityName, partitionSet, partitionShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { Ownership } from '../entities/handle.js'
+import type { Ownership } from '../serving/handle.js'
 import type { MoveRules, SetDefinition, ShardStart } from '../shards/shard-set.js'
 import { type PartitionContext, ServedPartition } from './served-partition.js'
 

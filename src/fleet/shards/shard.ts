@@ -5,8 +5,8 @@ import { uncharged } from '../../base/loop-time.js'
 import { batchesOf, Commits, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import type { ConsumedMessage, GroupBatch, GroupReadOptions, RecordPosition } from '../../index.js'
-import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
+import type { Ownership } from '../serving/handle.js'
 import type { ShardReading } from './shard-reading.js'
 
 /** Committed messages from the shard's partition of one topic. A batch has at least one message. */

@@ -2,7 +2,7 @@
 
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { termOf } from '../../../src/client/internals.js'
-import { rowWriter } from '../../../src/fleet/member/rows.js'
+import { rowWriter } from '../../../src/fleet/log/rows.js'
 import type { EntityReason } from '../../../src/format/fleet/entity.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import { fleetPartitions } from '../../../src/format/fleet/topic.js'

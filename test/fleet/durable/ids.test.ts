@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
-import { type LoadedIds, type RememberedId, RememberedIds } from '../../../src/fleet/durable/remembered-ids.js'
+import { type LoadedIds, type RememberedId, RememberedIds } from '../../../src/fleet/durable/turns/remembered-ids.js'
 import { decodeIdsRecord, decodeStateHeader, type StoredId } from '../../../src/format/fleet/state.js'
 import { clock, cluster, failure, useCluster, withOrders } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'

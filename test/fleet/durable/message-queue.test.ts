@@ -1,7 +1,7 @@
 /** The queue of pending messages against a sorted list. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { MessageQueue, type MessageRef } from '../../../src/fleet/durable/message-queue.js'
+import { MessageQueue, type MessageRef } from '../../../src/fleet/durable/store/message-queue.js'
 
 type Kind = 'timers' | 'undelayed'
 type Step = { add: MessageRef } | { take: Kind | 'earliest' } | { keep: Kind; unlessMultipleOf: number } | 'drain'

@@ -1,6 +1,6 @@
 /** The cache of stored values against a map that keeps everything. */
 import { expect, test } from 'vitest'
-import { PartitionValues, ValueBudget } from '../../../src/fleet/durable/value-cache.js'
+import { PartitionValues, ValueBudget } from '../../../src/fleet/durable/store/value-cache.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 import type { SettledRecord } from '../../../src/topics/read/markers.js'
 

@@ -1,8 +1,8 @@
 /** The inbox finds each record of attempts that has outlasted its message, in whatever order the records come. */
 import { expect, test } from 'vitest'
 import { settledRecord } from '../../../src/cli/vectors/library/logs.js'
-import { Inbox } from '../../../src/fleet/durable/inbox.js'
-import { NewestOffsets } from '../../../src/fleet/durable/newest-offsets.js'
+import { Inbox } from '../../../src/fleet/durable/store/inbox.js'
+import { NewestOffsets } from '../../../src/fleet/durable/store/newest-offsets.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
 
 const steps = ['write', 'delete', 'write attempts', 'delete attempts', 'look'] as const

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
-import { MessageHeap } from '../../../src/fleet/durable/message-queue.js'
+import { MessageHeap } from '../../../src/fleet/durable/store/message-queue.js'
 import type { EntityChange, EntityTurn, TimerOptions } from '../../../src/fleet/index.js'
 import { Slots } from '../../../src/fleet/messages/slots.js'
 import { fakeEntity } from '../../../src/testing/index.js'

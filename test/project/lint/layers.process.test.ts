@@ -14,7 +14,7 @@ const mistakes = [
   ['fleet/package.ts', "import 'kafkajs'", 'not-in-allowed'],
   ['fleet/timers.ts', "import 'node:timers'", 'not-in-allowed'],
   ['fleet/member/back-door.ts', "import type { Term } from '../../roles/term/term.js'", 'not-in-allowed'],
-  ['fleet/entities/requests.ts', "import '../../kafka/requests/transaction.js'", 'not-in-allowed'],
+  ['fleet/serving/requests.ts', "import '../../kafka/requests/transaction.js'", 'not-in-allowed'],
   ['leases/sideways.ts', "import '../fleet/log/fleet-view.js'", 'not-in-allowed'],
   ['format/impure.ts', "import '../base/runtime.js'", 'not-in-allowed'],
   ['format/hash.ts', "import 'murmurhash'", 'not-in-allowed'],

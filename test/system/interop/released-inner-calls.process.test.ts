@@ -1,8 +1,8 @@
 /** A message whose inner call fails moves between release 0.7.0 and this build, in virtual time. */
 import { beforeAll, expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
-import { endpointOf } from '../../../src/entities/endpoint.js'
 import { defineEntity, type MethodTurn } from '../../../src/entities/index.js'
+import { endpointOf } from '../../../src/entities/owner/endpoint.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { processOf, useAccounts } from '../../entities/accounts.js'

@@ -1,6 +1,6 @@
 /** Checks this library against the vectors of durable state, of ownership by partition, and of erasure. */
 
-import { Erasures } from '../../../fleet/durable/erasures.js'
+import { Erasures } from '../../../fleet/durable/store/erasures.js'
 import { emptyFleetFold, ownerOf, takeRecord } from '../../../fleet/log/fleet-view.js'
 import { partitionOf, rowNameOf } from '../../../fleet/log/partitions.js'
 import { hasLapsed, parseReceiptKey, receiptKey } from '../../../format/fleet/erasure.js'

@@ -1,6 +1,6 @@
 /** The rule that judges the option `concurrency`: no message begins while that many others run in its process. */
 import type { Runtime } from '../../../../src/base/runtime.js'
-import { UpdateTurn } from '../../../../src/fleet/durable/turn.js'
+import { UpdateTurn } from '../../../../src/fleet/durable/turns/turn.js'
 import type { EntityTurn } from '../../../../src/fleet/index.js'
 import { searchOf } from '../../../../src/fleet/messages/search.js'
 import type { FleetWorld } from './world.js'

@@ -1,8 +1,14 @@
 /** Carries calls between the processes of one seed. It loses and delays requests and responses, and repeats requests. */
 import { withSignal } from '../../../../../src/base/linked-signal.js'
 import { internalsOf } from '../../../../../src/client/internals.js'
-import { endpointOf } from '../../../../../src/entities/endpoint.js'
-import type { Connection, Flight, Responder, WireRequest, WireResponse } from '../../../../../src/entities/network.js'
+import { endpointOf } from '../../../../../src/entities/owner/endpoint.js'
+import type {
+  Connection,
+  Flight,
+  Responder,
+  WireRequest,
+  WireResponse,
+} from '../../../../../src/entities/wire/network.js'
 import type { SimulatedProcess } from '../../../../support/simulated-process.js'
 import type { FleetWorld, Host } from '../world.js'
 

@@ -7,8 +7,8 @@ import {
   type FailedMethod,
   type MethodTurn,
 } from '../../../../../src/entities/index.js'
-import { UpdateTurn } from '../../../../../src/fleet/durable/turn.js'
-import type { Handle } from '../../../../../src/fleet/entities/handle.js'
+import { UpdateTurn } from '../../../../../src/fleet/durable/turns/turn.js'
+import type { Handle } from '../../../../../src/fleet/serving/handle.js'
 import { boundJudge } from '../bound.js'
 import { methodTimeoutMs } from '../calls/definition.js'
 import { effectsTopic, fleetName } from '../names.js'

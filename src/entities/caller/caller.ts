@@ -1,0 +1,442 @@
+/** Makes the calls of one process to one fleet. It retries each under one id, until the call has an outcome or its deadline. */
+import { AsyncResource } from 'node:async_hooks'
+import { coordinationError, isRetriableTransport, overloadError, thrownMessage } from '../../base/errors.js'
+import { noteNoEffect, noteUnknownEffect } from '../../base/http-errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import { nextTurnOf } from '../../base/runtime.js'
+import type { ClientInternals } from '../../client/internals.js'
+import { checkId, durableDefaults } from '../../fleet/durable/options.js'
+import { encodeInput, named } from '../../fleet/durable/turns/encoding.js'
+import type { FleetInternals } from '../../fleet/internals.js'
+import { refusalText } from '../../fleet/routing/destination.js'
+import type { Hop } from '../../fleet/routing/router.js'
+import { noTrail } from '../../fleet/routing/trail.js'
+import type { CallOutcome, CallRequest } from '../../format/fleet/call.js'
+import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import { hasSubscribers, isTraced, traced } from '../../telemetry/tracing.js'
+import { type Behaviour, isDefinedIn } from '../behaviour.js'
+import { callMsOf, expired, marginOf, stillQueued } from '../call-rules.js'
+import { checkOptionsOf } from '../options.js'
+import { type Endpoint, endpointOf } from '../owner/endpoint.js'
+import type { InnerCall, Obstacle } from '../owner/escape-rules.js'
+import { MethodRun } from '../owner/method-run.js'
+import type { Done, Owner } from '../owner/owner.js'
+import { Places } from '../places.js'
+import type { CallOptions } from '../types.js'
+import type { CallHop, RemoteAttempt } from '../wire/exchange.js'
+import type { Flight } from '../wire/network.js'
+import { RemoteMembers } from '../wire/remote-members.js'
+import { afterResponse, firstState, maxLostOwners, stepAfter, withoutOwner } from './call-state.js'
+import { RetryPauses } from './retry-pauses.js'
+import {
+  type Attempt,
+  cancelAttempts,
+  errorAtEnd,
+  mayHaveEffect,
+  rejectedWith,
+  requestOf,
+  type WaitingCall,
+  whenEnded,
+} from './waiting-call.js'
+import { WaitingCalls } from './waiting-calls.js'
+
+const idBytes = 9
+/** The pause of a call whose owner lacks the method. A move ends it. */
+const deployPauseMs = 2_000
+const gone: CallOutcome = { outcome: 'retry', why: 'its caller has stopped waiting' }
+
+export class Caller {
+  readonly #client: ClientInternals
+  readonly #fleet: FleetName
+  readonly #internals: FleetInternals
+  readonly #members: RemoteMembers
+  readonly #places: Places
+  readonly #pauses: RetryPauses
+  readonly #behaviour: Behaviour | undefined
+  readonly #endpoint: Endpoint
+  readonly #waiting: WaitingCalls<WaitingCall>
+  /** The id of a call is this random text and a count. */
+  readonly #idPrefix: string
+  #count = 0
+  #unlinkClosing: (() => void) | undefined
+  /** Undefined until the first response. Each response corrects this, and the time limit of the waiting calls. */
+  #brokerAheadMs: number | undefined
+  #hasWarnedOfDeploy = false
+
+  /** A caller that knows only the type of the definition has no `behaviour`. */
+  constructor(client: ClientInternals, fleet: FleetInternals, secrets: readonly string[], behaviour?: Behaviour) {
+    const { runtime, settings } = client.services
+    this.#client = client
+    this.#fleet = fleet.settings.fleet
+    this.#internals = fleet
+    this.#places = new Places((entity) => fleet.router.partitionOf(entity as EntityName))
+    this.#pauses = new RetryPauses(runtime, fleet.router)
+    this.#behaviour = behaviour
+
+    this.#idPrefix = Buffer.from(runtime.randomBytes(idBytes)).toString('base64url')
+    this.#endpoint = endpointOf(client)
+
+    const callMs = callMsOf(settings.policy.leaseMs, behaviour?.settings ?? durableDefaults)
+    this.#members = new RemoteMembers(client.services, this.#fleet, this.#endpoint.network, secrets, callMs)
+    this.#waiting = new WaitingCalls(runtime, callMs, (call) =>
+      this.#timeOut(call, `its deadline passed after ${this.#waiting.limitMs} ms`),
+    )
+  }
+
+  /** A `method` of null forgets the entity. */
+  call(entity: EntityName, method: string | null, input: unknown, options: CallOptions): Promise<unknown> {
+    const { diagnostics, settings } = this.#client.services
+    if (!isTraced(diagnostics, 'call')) return this.#call(entity, method, input, options, undefined)
+    const headers = {}
+    const fields = {
+      member: settings.memberId,
+      fleet: this.#fleet,
+      entity,
+      method: method ?? 'forget',
+      isDefined: method === null || isDefinedIn(this.#behaviour, method),
+      isIncoming: false,
+      headers,
+    }
+    return traced(diagnostics, 'call', fields, () =>
+      this.#call(entity, method, input, options, hasSubscribers('call') ? headers : undefined),
+    )
+  }
+
+  untilCallsEnd(): Promise<unknown> {
+    return Promise.all(this.#waiting.all().map((call) => new Promise<void>((resolve) => whenEnded(call, resolve))))
+  }
+
+  // A local call awaits nothing: each promise that lives until the commit costs a few percent of its CPU time.
+  #call(
+    entity: EntityName,
+    method: string | null,
+    given: unknown,
+    options: CallOptions,
+    trace: CallRequest['trace'],
+  ): Promise<unknown> {
+    const run = MethodRun.current
+    let inner: InnerCall | undefined
+    const answer = new Promise((resolve, reject) => {
+      checkOptionsOf.call(options)
+      const { id, signal } = options
+      checkId(id)
+      const input = given === undefined ? undefined : encodeInput({ fleet: this.#fleet, entity }, given)
+      noteNoEffect(signal)
+      signal?.throwIfAborted()
+      this.#client.closing.throwIfAborted()
+      const isRead = method !== null && this.#behaviour?.reads.has(method) === true
+      inner = run?.innerCall(this.#fleet, entity, method, input ?? '', isRead)
+      const place = this.#client.refusesCalls ? undefined : this.#places.take({ entity, input })
+      if (place === undefined) {
+        if (inner !== undefined) run?.release(inner)
+        return resolve(this.#refuse(entity))
+      }
+      const beganAt = this.#client.services.runtime.monotonicNow()
+      const call: WaitingCall = {
+        fleet: this.#fleet,
+        entity,
+        method,
+        input,
+        trace,
+        context: trace && new AsyncResource('mandate'),
+        place,
+        beganAt,
+        id: id ?? inner?.origin,
+        origin: inner?.origin,
+        within: run?.path,
+        outer: run && inner && { run, inner, endsAt: beganAt + run.control.msLeft - marginOf(run.control.msLeft) },
+        isRead,
+        call: this.#nextId(),
+        deadline: expired,
+        isOver: false,
+        older: undefined,
+        newer: undefined,
+        isInDoubt: false,
+        state: firstState,
+        attempt: undefined,
+        onEnd: undefined,
+        resolve,
+        reject,
+      }
+      this.#add(call, signal)
+      this.#attempt(call, beganAt)
+    })
+    return run && inner ? run.follow(inner, answer) : answer
+  }
+
+  #nextId(): string {
+    return this.#idPrefix + (this.#count++).toString(36).padStart(4, '0')
+  }
+
+  async #refuse(entity: EntityName): Promise<never> {
+    const { runtime } = this.#client.services
+    // A caller that repeats at once then does not block the event loop.
+    await nextTurnOf(runtime)
+    if (this.#client.refusesCalls) throw this.#stoppingError()
+    const why = `Too many calls of this process wait for ${named({ fleet: this.#fleet, entity })} or for its owner; limit how many calls are in flight`
+    this.#internals.participation.calls.noteFailed(entity, why, runtime.monotonicNow())
+    throw overloadError(why)
+  }
+
+  #stoppingError(): Error {
+    const message = `A call to '${this.#fleet}' was not made, because this process is stopping; make it from another process, or after the restart`
+    return coordinationError('CLOSED', message, {})
+  }
+
+  #attempt(call: WaitingCall, now: number, earlier?: Attempt): void {
+    const owner = this.#endpoint.ownerOf(this.#fleet)
+    const isLocal = owner?.serves(call.entity) === true
+    const attempt: Attempt = { isSent: false, cancel: undefined, earlier }
+    call.attempt = attempt
+    if (isLocal) this.#learn(owner.now, owner.callMs, now, now)
+    if (!this.#setDeadline(call, now)) return
+    const done = (ended: CallOutcome | undefined): void => {
+      if (ended !== undefined) this.#afterAttempt(call, attempt, ended)
+      else this.#route(call, attempt, owner, now).then(done, (error: unknown) => this.#fail(call, error))
+    }
+    if (isLocal) return void this.#beginHere(call, attempt, owner, done)
+    // Only a retry, or a call without a reachable owner, needs the router's search.
+    const hop = call.state.retries === 0 ? this.#internals.router.hopTo(call.entity) : undefined
+    if (hop === undefined) done(undefined)
+    else this.#send(call, attempt, hop, now, done)
+  }
+
+  /** False if it is too late for an attempt. The owner's deadline comes first, so that it can say that the call did not begin. */
+  #setDeadline(call: WaitingCall, now: number): boolean {
+    const { beganAt, outer } = call
+    const waitMs = Math.min(
+      this.#waiting.limitMs,
+      outer?.run.control.isOpen ? outer.endsAt - beganAt : Number.POSITIVE_INFINITY,
+    )
+    const runMs = waitMs - marginOf(waitMs)
+    // Attempts that may run share their deadline, by which an owner finds the library's id. An inner call has a derived id.
+    if (this.#brokerAheadMs !== undefined && (!call.state.isInDoubt || outer !== undefined)) {
+      call.deadline = Math.max(1, Math.floor((this.#client.testTime?.now ?? beganAt + this.#brokerAheadMs) + runMs))
+    }
+    if (now < beganAt + runMs) return true
+    // The method may yet return, and its call then has more time.
+    if (outer !== undefined) this.#pause(call, 0)
+    return false
+  }
+
+  #beginHere(call: WaitingCall, attempt: Attempt, owner: Owner, done: Done): void {
+    if (!this.#mayGoTo(call, undefined)) return void done(gone)
+    attempt.isSent = true
+    const work = call.context
+      ? call.context.runInAsyncScope(owner.begin, owner, requestOf(call), done, false)
+      : owner.begin(requestOf(call), done, false)
+    if (work === undefined) return
+    attempt.cancel = () => {
+      if (owner.withdraw(work, done)) attempt.isSent = false
+    }
+  }
+
+  async #route(call: WaitingCall, attempt: Attempt, owner: Owner | undefined, sentAt: number): Promise<CallOutcome> {
+    const there = (hop: Hop): Promise<CallOutcome | undefined> =>
+      new Promise((done) => this.#send(call, attempt, hop, sentAt, done))
+    const here =
+      owner &&
+      (() =>
+        new Promise<CallOutcome>((done) => {
+          if (this.#internals.participation.parts !== undefined || this.#brokerAheadMs === undefined)
+            this.#learn(owner.now, owner.callMs, sentAt)
+          this.#beginHere(call, attempt, owner, done)
+        }))
+    try {
+      const delivery = await this.#internals.router.deliver(call.entity, noTrail, here ? { here, there } : { there })
+      if (delivery.kind === 'delivered') return delivery.result
+      return { outcome: 'retry', why: [delivery.why, ...(delivery.refusals ?? []).map(refusalText)].join('. ') }
+    } catch (error) {
+      if (isRetriableTransport(error)) return { outcome: 'retry', why: thrownMessage(error) }
+      throw error
+    }
+  }
+
+  /** `done` gets undefined if nothing was sent. */
+  #send(call: WaitingCall, attempt: Attempt, hop: CallHop, sentAt: number, done: (ended?: CallOutcome) => void): void {
+    if (call.attempt !== attempt || !this.#mayGoTo(call, hop)) return void done(gone)
+    const reply: RemoteAttempt['reply'] = (ended, clock) => {
+      if (ended instanceof Error) return this.#fail(call, ended)
+      if (clock !== undefined) this.#learn(clock.now, clock.callMs, sentAt)
+      if (clock !== undefined) call.state = afterResponse(call.state, hop, ended)
+      else if (ended?.outcome === 'unknown' && call.attempt === attempt && call.deadline !== expired)
+        call.state = { ...call.state, suspect: hop }
+      done(ended)
+    }
+    const silent = (): void => {
+      if (call.isOver || call.attempt !== attempt) return
+      if (call.deadline !== expired) call.state = { ...call.state, isInDoubt: true, suspect: hop }
+      this.#attempt(call, this.#client.services.runtime.monotonicNow(), attempt)
+    }
+    this.#members.send({ hop, request: requestOf(call), flight: attempt, reply, silent })
+  }
+
+  /** Ends a call that has lost too many owners. `next` is undefined for this process. */
+  #mayGoTo(call: WaitingCall, next: CallHop | undefined): boolean {
+    const { suspect } = call.state
+    if (suspect !== undefined && (suspect.silence?.aborted === true || suspect.calls?.token !== next?.calls?.token))
+      call.state = withoutOwner(call.state, this.#internals.router.wasHandedOverBy(suspect.member, call.entity))
+    if (call.state.lostOwners < maxLostOwners) return !call.isOver
+    const why = `${maxLostOwners} owners crashed or lost their lease while handling it, so check whether it crashes or blocks the process`
+    call.state = { ...call.state, isInDoubt: true }
+    this.#giveUp(call, why)
+    return false
+  }
+
+  #afterAttempt(call: WaitingCall, attempt: Attempt, ended: CallOutcome): void {
+    // The failure of an earlier attempt says nothing of its repeat.
+    if (call.isOver || (call.attempt !== attempt && ended.outcome !== 'returned')) return
+    attempt.isSent = false
+    attempt.cancel = undefined
+    const { participation, router } = this.#internals
+    if (ended.outcome === 'returned') {
+      participation.calls.noteResponded(call.entity)
+      if (call.outer !== undefined && !call.isRead && (ended.isMethod ?? this.#behaviour))
+        call.outer.inner.effect = 'committed'
+      return void this.#remove(call, true)?.resolve(ended.result)
+    }
+    const isMember = this.#endpoint.ownerOf(this.#fleet) !== undefined
+    const step = stepAfter(call.state, ended, {
+      probe: call.deadline !== expired ? undefined : this.#brokerAheadMs === undefined ? 'unanswered' : 'answered',
+      hasOwnId: call.id !== undefined && !call.isRead,
+      isDefined: isDefinedIn(this.#behaviour, call.method ?? ''),
+      hasOutlivedFleet: this.#client.isShuttingDown() && isMember && !router.hasMembers,
+    })
+    call.state = step.needsNewId ? { ...step.state, newId: this.#nextId() } : step.state
+    switch (step.next) {
+      case 'reject':
+        if (Object(step.error.details).overloaded !== true) participation.calls.noteResponded(call.entity)
+        return void this.#remove(call)?.resolve(rejectedWith(step.error, call.state.hasCalled === true))
+      case 'repeat':
+        cancelAttempts(attempt)
+        return void this.#attempt(call, this.#client.services.runtime.monotonicNow())
+      case 'retry':
+        return void (this.#mayGoTo(call, call.state.suspect) && this.#pause(call, 0))
+      case 'awaitDeploy': {
+        const message = `A call waits for a deploy, because ${call.state.why}. It is retried until its deadline; deploy the new code to all members`
+        if (!this.#hasWarnedOfDeploy) this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
+        this.#hasWarnedOfDeploy = true
+        return void this.#pause(call, deployPauseMs)
+      }
+      case 'stop':
+        return void this.#fail(call, this.#stoppingError())
+    }
+  }
+
+  #pause(call: WaitingCall, leastMs: number): void {
+    const retry = (): void => this.#attempt(call, this.#client.services.runtime.monotonicNow())
+    cancelAttempts(call.attempt)
+    const { retries } = call.state
+    call.state = { ...call.state, retries: retries + 1 }
+    const cancel = this.#pauses.begin(call.entity, retries, leastMs, retry)
+    call.attempt = { isSent: false, earlier: undefined, cancel }
+  }
+
+  /** The owner has read its clock at some time between the request and the response. */
+  #learn(now: number, callMs: number, sentAt: number, receivedAt = this.#client.services.runtime.monotonicNow()): void {
+    const least = now - receivedAt
+    this.#brokerAheadMs = Math.min(Math.max(this.#brokerAheadMs ?? least, least), now - sentAt)
+    this.#waiting.limitMs = callMs
+  }
+
+  #add(call: WaitingCall, signal: AbortSignal | undefined): void {
+    const unlink = signal && whenAborted(signal, () => this.#abort(call, signal))
+    if (unlink !== undefined) whenEnded(call, unlink)
+    if (call.outer !== undefined) whenEnded(call, this.#watch(call, call.outer))
+    this.#client.busyCallers.add(this)
+    this.#waiting.add(call)
+    if (this.#waiting.size === 1) this.#unlinkClosing = whenAborted(this.#client.closing, this.#failAll)
+  }
+
+  /** A closure in `#add` would keep the first call for as long as any other waits. */
+  readonly #failAll = (): void => {
+    for (const call of this.#waiting.all()) this.#fail(call, this.#client.closing.reason)
+  }
+
+  /** Ends an inner call with its method's time or abort. Until then, it probes the owner: often at first and last, and rarely between. */
+  #watch(call: WaitingCall, { run, inner, endsAt }: NonNullable<WaitingCall['outer']>): () => void {
+    const { runtime } = this.#client.services
+    const marginMs = marginOf(Math.min(endsAt - call.beganAt, this.#waiting.limitMs))
+    let flight: Flight | undefined
+    const probe = (): void => {
+      if (!run.control.isOpen) return
+      flight?.cancel?.()
+      flight = this.#probe(call, inner)
+      const now = runtime.monotonicNow()
+      const leftMs = Math.min(endsAt, call.beganAt + this.#waiting.limitMs) - now
+      if (leftMs > marginMs) timer = runtime.setTimer(Math.min(now - call.beganAt, leftMs / 2), probe)
+      else timer = runtime.setTimer(endsAt - now, end)
+    }
+    const end = (): void => {
+      if (run.control.isOpen) this.#timeOut(call, 'the method that made it has no time left')
+    }
+    let timer = runtime.setTimer(marginMs, probe)
+    const unlink = whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError()))
+    return () => {
+      inner.isOpen = false
+      unlink()
+      timer.cancel()
+      flight?.cancel?.()
+    }
+  }
+
+  /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
+  #probe(call: WaitingCall, inner: InnerCall): Flight {
+    const note = (found: Obstacle): void => {
+      inner.findings = [...inner.findings.slice(-1), found]
+      inner.isProbing = false
+    }
+    const reply: RemoteAttempt['reply'] = (ended, clock) => {
+      const isThere = call.attempt?.isSent === true || call.state.why.startsWith(stillQueued)
+      if (clock === undefined || ended === undefined || ended instanceof Error || ended.isDown) note('outage')
+      else note(ended.isBusy && isThere ? 'slow' : 'other')
+    }
+    if (inner.isProbing) note('outage')
+    inner.isProbing = true
+    const request = { ...requestOf(call), input: undefined, deadline: expired }
+    const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
+    const flight: Flight = { isSent: false, cancel: undefined }
+    if (hop !== undefined) this.#members.send({ hop, request, flight, reply, silent: () => undefined })
+    else if (owner !== undefined) owner.begin(request, (ended) => reply(ended, owner), false)
+    else note('outage')
+    return flight
+  }
+
+  /** Undefined if the call has ended before. */
+  #remove(call: WaitingCall, hasReturned = false): WaitingCall | undefined {
+    if (!this.#waiting.delete(call)) return undefined
+    this.#places.release(call, call.place)
+    cancelAttempts(call.attempt)
+    if (call.outer !== undefined && !call.isRead) {
+      const { run, inner } = call.outer
+      if (!hasReturned && !call.state.hasCalled && !mayHaveEffect(call)) run.release(inner)
+      else run.idMs = Math.min(run.idMs, this.#behaviour?.settings.idMs ?? 2 * this.#waiting.limitMs)
+    }
+    if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
+    if (this.#waiting.size > 0) return call
+    this.#client.busyCallers.delete(this)
+    this.#unlinkClosing?.()
+    this.#unlinkClosing = undefined
+    return call
+  }
+
+  #abort(call: WaitingCall, signal: AbortSignal): void {
+    this.#remove(call)?.reject(signal.reason)
+    if (mayHaveEffect(call) || call.state.hasCalled) noteUnknownEffect(signal)
+    else noteNoEffect(signal)
+  }
+
+  #timeOut(call: WaitingCall, why: string): void {
+    if (call.outer !== undefined) call.outer.inner.hasTimedOut = true
+    this.#giveUp(call, `${why}: ${call.state.why}`)
+  }
+
+  #giveUp(call: WaitingCall, why: string): void {
+    this.#internals.participation.calls.noteFailed(call.entity, why, call.beganAt)
+    this.#remove(call)?.reject(errorAtEnd(call, why))
+  }
+
+  #fail(call: WaitingCall, error: unknown): void {
+    this.#remove(call)?.reject(errorAtEnd(call, thrownMessage(error), error))
+  }
+}

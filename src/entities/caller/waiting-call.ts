@@ -1,0 +1,91 @@
+/** A call in its caller, and the errors with which it ends if no owner gives it an outcome. */
+import type { AsyncResource } from 'node:async_hooks'
+import { coordinationError, retriableError } from '../../base/errors.js'
+import { named } from '../../fleet/durable/turns/encoding.js'
+import type { CallError, CallRequest } from '../../format/fleet/call.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import { errorFrom, expired, raisedByLibrary, withInnerCalls } from '../call-rules.js'
+import type { InnerCall } from '../owner/escape-rules.js'
+import type { MethodRun } from '../owner/method-run.js'
+import type { Place } from '../places.js'
+import type { Flight } from '../wire/network.js'
+import { type CallState, firstState } from './call-state.js'
+import type { Waiting } from './waiting-calls.js'
+
+/** In its first state, a call is also its own request, which saves an object. `requestOf` gives that of any state. */
+export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
+  readonly fleet: string
+  readonly entity: EntityName
+  readonly isRead: boolean
+  readonly place: Place
+  /** The async context of a traced call. A retry begins in another one. */
+  readonly context: AsyncResource | undefined
+  /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */
+  readonly outer: { readonly run: MethodRun; readonly inner: InnerCall; readonly endsAt: number } | undefined
+  deadline: number
+  state: CallState
+  attempt: Attempt | undefined
+  /** Each is called when the call ends. */
+  onEnd: (() => void)[] | undefined
+  resolve(result: unknown): void
+  reject(error: unknown): void
+}
+
+export interface Attempt extends Flight {
+  /** An attempt without a response. It stays open beside this one, so that the call keeps its place at the owner. */
+  readonly earlier: Attempt | undefined
+}
+
+export function requestOf(first: WaitingCall): CallRequest {
+  if (first.state === firstState) return first
+  const { entity, method, input, call, id, deadline, trace, within } = first
+  const { isInDoubt, hasCalled, newId } = first.state
+  // An origin tells the next owner that its run may be a repeat.
+  const origin = first.origin ?? (hasCalled || newId !== undefined ? call : undefined)
+  return { entity, method, input, call: newId ?? call, id, deadline, isInDoubt, trace, origin, within }
+}
+
+export function whenEnded(call: WaitingCall, callback: () => void): void {
+  call.onEnd = [...(call.onEnd ?? []), callback]
+}
+
+export function cancelAttempts(newest: Attempt | undefined): void {
+  for (let attempt = newest; attempt !== undefined; attempt = attempt.earlier) attempt.cancel?.()
+}
+
+/** Call it after `cancelAttempts`, which can show that an attempt has not begun. */
+export function mayHaveEffect({ state, attempt, deadline, isRead }: WaitingCall): boolean {
+  return !isRead && (state.isInDoubt || (attempt?.isSent === true && deadline !== expired))
+}
+
+/** `cause` is the error to give if the call is certain to have had no effect. */
+export function errorAtEnd(call: WaitingCall, why: string, cause?: unknown): unknown {
+  const { fleet, entity, method, id } = call
+  const subject = `The call ${method ?? 'forget'} of ${named(call)}`
+  const mayStand = cause === undefined && !call.isRead && call.outer?.run.mayBeRepeat === true
+  if (!mayHaveEffect(call) && !mayStand) {
+    const error = cause ?? retriableError(`${subject} had no effect, because ${why}. Retry the call`)
+    return call.state.hasCalled ? errorOfOwner(raisedByLibrary(error), true) : error
+  }
+  const remedy =
+    id === undefined || id === call.origin
+      ? 'Give calls an id, so that you can retry them'
+      : 'Retry it with the same id'
+  return coordinationError(
+    'COMMIT_UNKNOWN',
+    `${subject} may have taken effect; ${why}. ${remedy}`,
+    { role: `${fleet}/${entity}` },
+    { cause },
+  )
+}
+
+/** As `rejectedWithCallerLines`: the error is created late enough for its stack to name the code that awaits the call. */
+export async function rejectedWith(error: CallError, hasCalled: boolean): Promise<never> {
+  await Promise.resolve()
+  await Promise.resolve()
+  throw errorOfOwner(error, hasCalled)
+}
+
+function errorOfOwner(error: CallError, hasCalled: boolean): Error {
+  return hasCalled ? Object.assign(errorFrom(withInnerCalls(error)), { innerCallsStand: true }) : errorFrom(error)
+}

@@ -1,0 +1,363 @@
+/**
+ * Runs the calls of one definition in a member. A local attempt and a remote one both enter through `begin`.
+ *
+ * Work that nobody waits for does not begin: a call leaves its queue at its deadline, or when its last attempt is
+ * withdrawn. A call in doubt fails only once that failure is stored, so that "no effect" is certain.
+ */
+
+import { Deadlines } from '../../base/deadlines.js'
+import {
+  coordinationError,
+  isCoordinationError,
+  overloadError,
+  retriableError,
+  thrownMessage,
+} from '../../base/errors.js'
+import { httpErrorOf } from '../../base/http-errors.js'
+import { noOptions } from '../../base/option-checks.js'
+import type { Services } from '../../client/internals.js'
+import type { EntityTurn } from '../../fleet/durable/options.js'
+import { type EntityNames, named } from '../../fleet/durable/turns/encoding.js'
+import type { MethodCall } from '../../fleet/durable/turns/methods.js'
+import { isFinalRefusal } from '../../fleet/durable/turns/update.js'
+import type { FleetInternals } from '../../fleet/internals.js'
+import type { Participation } from '../../fleet/participation.js'
+import type { Handle } from '../../fleet/serving/handle.js'
+import {
+  type CallError,
+  type CallOutcome,
+  type CallRequest,
+  failureIdOf,
+  fingerprintOf,
+} from '../../format/fleet/call.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import { type Method, type Read, unknownMethodError } from '../behaviour.js'
+import { callMsOf, expired, isInTime, raisedByLibrary, stillQueued } from '../call-rules.js'
+import { type Place, Places } from '../places.js'
+import { BlockWatch } from './block-watch.js'
+import { Ended, Invoker } from './invoker.js'
+import { MethodRun, type RunHost, runBehind } from './method-run.js'
+
+export type Done = (ended: CallOutcome) => void
+
+/** A call in this member, from the arrival of an attempt until its outcome. Further attempts join it. */
+export interface Work extends MethodCall {
+  readonly request: CallRequest
+  readonly place: Place
+  readonly isRemote: boolean
+  /** One for each attempt that waits. */
+  waiters: readonly Done[]
+  isInDoubt: boolean
+  failure: CallError | undefined
+  /** Rises when a step is abandoned, so that its outcome is ignored. */
+  step: number
+  /** When it leaves its queue, in monotonic ms. 0 if it has no timer. */
+  deadline: number
+  run: MethodRun | undefined
+  blocks: number
+}
+
+const forget: Method = (_state, _input, turn) => turn.forget()
+const late: CallOutcome = {
+  outcome: 'retry',
+  why: "by the brokers' clock, its deadline has passed or is too far ahead",
+}
+const overdue = { outcome: 'retry', why: stillQueued } as const
+const behindMethod = `${stillQueued}, where it waited behind another method that calls entities; if methods call each other, send a message instead`
+const dropped = new Ended(overdue)
+const callEnded = 'its call has ended'
+/** A caller has at most a few attempts of one call open. */
+const maxWaiters = 16
+/** Nothing shows whether a call is awaited, so a ring gets this long to open by itself. */
+const ringMs = 1_000
+
+export class Owner {
+  readonly callMs: number
+  readonly #services: Services
+  readonly #host: RunHost
+  readonly #participation: Participation<unknown>
+  readonly #invoker: Invoker
+  readonly #places: Places
+  readonly #deadlines: Deadlines<Work>
+  readonly #blocks: BlockWatch
+  /** By the library's id. A local caller has one attempt at a time. */
+  readonly #remote = new Map<string, Work>()
+
+  constructor(services: Services, host: RunHost, { participation, router }: FleetInternals) {
+    const { leaseMs } = services.settings.policy
+    this.callMs = callMsOf(leaseMs, host.behaviour.settings)
+    this.#services = services
+    this.#host = host
+    this.#participation = participation
+    this.#invoker = new Invoker(services, host.behaviour.fleet, this.callMs)
+    this.#places = new Places((entity) => router.partitionOf(entity as EntityName))
+    this.#deadlines = new Deadlines(services.runtime, (work) => this.#expire(work))
+    this.#blocks = new BlockWatch(services.runtime, leaseMs, () => this.#places.taken > 0)
+  }
+
+  /** Whether the process is a member, or is becoming one. */
+  get isActive(): boolean {
+    return this.#participation.isActive
+  }
+
+  /** The brokers' time, or the best guess of a process that does not know it. */
+  get now(): number {
+    const now = this.#participation.parts?.member.latestBrokerNow() ?? Number.NaN
+    return Math.ceil(Number.isFinite(now) ? now : this.#services.runtime.wallNow())
+  }
+
+  serves(entity: EntityName): boolean {
+    return this.#participation.serves(entity)
+  }
+
+  /** Returns the argument of `withdraw`, unless it has called `done` at once. */
+  begin(request: CallRequest, done: Done, isRemote: boolean): Work | undefined {
+    const { now } = this
+    const { timeError } = this.#participation
+    if (timeError)
+      return void done(request.isInDoubt ? { outcome: 'retry', why: timeError.message } : failed(timeError))
+    if (request.deadline === expired && request.within !== undefined) return void done(this.#probed(request.entity))
+    if (!isInTime(request.deadline, now, this.#host.behaviour.settings.idMs)) return void done(late)
+    const known = isRemote ? this.#remote.get(request.call) : undefined
+    if (known !== undefined) return join(known, request, done)
+    const place = this.#places.take(request)
+    if (place === undefined) return void done(this.#overload(request))
+    const work: Work = {
+      request,
+      place,
+      isRemote,
+      waiters: [done],
+      isInDoubt: request.isInDoubt,
+      failureId: failureIdOf(request.call),
+      ownDeadline: request.id === undefined ? request.deadline : undefined,
+      // A caller corrects the deadline after an attempt that was refused.
+      latestDeadline: request.deadline + Math.ceil(this.callMs / 2),
+      ignoresState: request.method === null,
+      failure: undefined,
+      hasStoredFailure: false,
+      dequeue: undefined,
+      step: 0,
+      deadline: 0,
+      run: undefined,
+      blocks: 0,
+    }
+    if (isRemote) this.#remote.set(request.call, work)
+    const refusal = this.#refusalOf(request, work)
+    if (refusal === undefined) this.#take(work, (ended) => this.#settle(work, ended))
+    else this.#settle(work, refusal)
+    if (work.waiters.length === 0) return undefined
+    // A local caller withdraws its call at the deadline, but an inner call must hear what it has waited for.
+    if (work.run === undefined && (isRemote || work.isInDoubt || request.within !== undefined)) {
+      work.deadline = this.#services.runtime.monotonicNow() + request.deadline - now
+      this.#deadlines.add(work)
+    }
+    return work
+  }
+
+  /** The attempt gets no outcome. Returns true if that has dropped the call, which had not begun. */
+  withdraw(work: Work, done: Done): boolean {
+    if (!work.waiters.includes(done)) return false
+    work.waiters = work.waiters.filter((waiter) => waiter !== done)
+    if (work.waiters.length > 0 || !dequeue(work)) return false
+    this.#end(work, overdue)
+    return true
+  }
+
+  /** A method may itself wait for an outage, so what its own probes have found is passed on. */
+  #probed(entity: string): CallOutcome {
+    if (!this.#participation.isInTurn(entity) || this.#services.failures.isSilent) return { ...late, isDown: true }
+    const open = this.#host.calling.get(entity)?.calls?.filter((call) => call.isOpen) ?? []
+    return open.every(({ findings }) => (findings.at(-1) ?? 'slow') === 'slow') ? { ...late, isBusy: true } : late
+  }
+
+  #expire(work: Work): void {
+    if (!dequeue(work)) return
+    const ended = this.#host.calling.has(work.request.entity) ? { ...overdue, why: behindMethod } : overdue
+    if (!this.#mustStoreFailure(work)) return void this.#end(work, ended)
+    const error = raisedByLibrary(
+      retriableError(
+        `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`,
+      ),
+    )
+    this.#storeFailure(work, error, { ...ended, isSettled: true })
+  }
+
+  /** Undefined if the attempt may open its entity. */
+  #refusalOf(request: CallRequest, work: Work): CallOutcome | undefined {
+    if (this.#readOf(request) !== undefined) return undefined
+    const run = runBehind(this.#host, request)
+    if (run !== undefined && run.origin === request.within?.at(-1)) return ring(this.#namesOf(request))
+    if (run !== undefined) this.#refuseIfStuck(work, request, Math.min(ringMs, request.deadline - this.now))
+    // The id may be known from a member that has the method.
+    return (this.#methodOf(request) ?? request.id) === undefined ? this.#unknown(request) : undefined
+  }
+
+  #refuseIfStuck(work: Work, request: CallRequest, afterMs: number): void {
+    work.ringTimer = this.#services.runtime.setTimer(afterMs, () => {
+      const open = runBehind(this.#host, request)?.calls?.filter((call) => call.isOpen)
+      const isStuck = open?.some(({ origin }) => request.within?.includes(origin))
+      if (isStuck && dequeue(work)) this.#settle(work, ring(this.#namesOf(request)))
+    })
+  }
+
+  #overload(request: CallRequest): CallOutcome {
+    const why = `Too many calls wait for ${named(this.#namesOf(request))} or for its owner; retry later`
+    this.#participation.calls.noteFailed(request.entity, why, this.#services.runtime.monotonicNow())
+    // The failure of a call in doubt would have to be stored, and so would need a place too.
+    return request.isInDoubt ? { outcome: 'retry', why } : failed(overloadError(why))
+  }
+
+  /** Opens the entity, and takes one step: the read, the method, or the storing of `work.failure`. */
+  #take(work: Work, end: Done): void {
+    const { request, step } = work
+    let handle: Handle<unknown> | undefined
+    const use = (opened: Handle<unknown>): Promise<unknown> => {
+      handle = opened
+      if (work.step !== step) throw dropped
+      const read = this.#readOf(request)
+      if (read !== undefined) return opened.read((state) => work.step === step && this.#read(request, read, state))
+      // Later, the entity may have forgotten the id of an attempt that has run.
+      if (work.failure !== undefined && this.now > request.deadline + this.#host.behaviour.settings.idMs / 8)
+        throw dropped
+      const fingerprint = request.id === undefined ? undefined : fingerprintOf(request)
+      return opened.run(work, (state, turn) => this.#run(work, state, turn), {
+        id: request.id ?? request.call,
+        fingerprint,
+      })
+    }
+    const returned = (result: unknown): void => {
+      handle?.end(callEnded)
+      if (work.step !== step) return
+      end(work.hasStoredFailure ? { outcome: 'failed', error: result as CallError } : { outcome: 'returned', result })
+    }
+    const threw = (error: unknown): void => {
+      handle?.end(callEnded)
+      if (work.step !== step) return
+      work.hasStoredFailure = false
+      if (error instanceof Ended) end(error.outcome)
+      else end(work.run?.control.hasCaused(error) ? failed(error) : outcomeOfError(this.#namesOf(request), error))
+    }
+    work.hasStoredFailure = false
+    try {
+      const opening = this.#open(request)
+      const result = opening instanceof Promise ? opening.then(use) : use(opening)
+      result.then(returned, threw)
+    } catch (error) {
+      threw(error)
+    }
+  }
+
+  #settle(work: Work, ended: CallOutcome): void {
+    if (ended.outcome !== 'failed' || work.hasStoredFailure || !this.#mustStoreFailure(work)) this.#end(work, ended)
+    else this.#storeFailure(work, ended.error, ended)
+  }
+
+  #mustStoreFailure({ isInDoubt, request }: Work): boolean {
+    return isInDoubt && this.#readOf(request) === undefined
+  }
+
+  /** A late duplicate then fails too. If an earlier attempt has an outcome, that one holds. */
+  #storeFailure(work: Work, error: CallError, ifStored: CallOutcome): void {
+    work.failure = error
+    this.#take(work, (ended) => {
+      if (ended.outcome === 'failed' && ended.error === error) return this.#end(work, ifStored)
+      const isCertain =
+        ended.outcome === 'failed'
+          ? work.hasStoredFailure || Object(ended.error.details).option === 'fingerprint'
+          : ended.outcome === 'returned'
+      this.#end(work, isCertain ? ended : { outcome: 'retry', why: error.message })
+    })
+  }
+
+  #end(work: Work, outcome: CallOutcome): void {
+    const { request, run, waiters } = work
+    let ended = outcome
+    if (run !== undefined && ended.outcome !== 'returned') {
+      if (run.calls?.some(({ effect }) => effect !== 'none')) ended = { ...ended, hasCalled: true }
+      if (this.#blocks.hasBlockedSince(work.blocks)) ended = { ...ended, hasBlocked: true }
+    } else if (request.within !== undefined && !this.#readOf(request)) ended = { ...ended, isMethod: true }
+    work.waiters = []
+    if (work.isRemote) this.#remote.delete(request.call)
+    work.ringTimer?.cancel()
+    if (work.deadline !== 0) this.#deadlines.delete(work)
+    this.#places.release(request, work.place)
+    if (work.isRemote && ended.outcome === 'returned') this.#participation.calls.noteResponded(request.entity)
+    for (const done of waiters) done(ended)
+  }
+
+  #open({ entity }: CallRequest): Handle<unknown> | Promise<Handle<unknown>> {
+    const entities = this.#participation.parts?.entities
+    if (entities === undefined) throw retriableError('its member is joining, or has left; try again')
+    return entities.open(entity, noOptions) as Handle<unknown> | Promise<Handle<unknown>>
+  }
+
+  /** The entity calls this only if it knows no outcome of the call. */
+  #run(work: Work, state: unknown, turn: EntityTurn): unknown {
+    const { request } = work
+    const method = this.#methodOf(request)
+    if (!isInTime(request.deadline, this.now, this.#host.behaviour.settings.idMs)) throw dropped
+    if (method === undefined) throw new Ended(this.#unknown(request))
+    work.blocks = this.#blocks.begin()
+    work.run = new MethodRun(this.#host, turn, request)
+    return this.#invoker.method(request, method, state, work.run)
+  }
+
+  #read(request: CallRequest, read: Read, state: object): unknown {
+    const inbox = { name: request.entity, due: 0, attempts: 0, ...this.#participation.inboxOf(request.entity) }
+    return this.#invoker.read(request, read, state, inbox)
+  }
+
+  #methodOf({ method }: CallRequest): Method | undefined {
+    return method === null ? forget : this.#host.behaviour.methods.get(method)
+  }
+
+  #readOf({ method }: CallRequest): Read | undefined {
+    return method === null ? undefined : this.#host.behaviour.reads.get(method)
+  }
+
+  #unknown({ method }: CallRequest): CallOutcome {
+    const { fleet, methods, reads } = this.#host.behaviour
+    return {
+      ...failed(unknownMethodError(fleet, String(method), [...methods.keys(), ...reads.keys()])),
+      isSettled: true,
+    }
+  }
+
+  #namesOf({ entity }: CallRequest): EntityNames {
+    return { fleet: this.#host.behaviour.fleet, entity }
+  }
+}
+
+function join(work: Work, request: CallRequest, done: Done): Work | undefined {
+  if (work.waiters.length >= maxWaiters || work.request.entity !== request.entity) {
+    return void done({ outcome: 'retry', why: 'other attempts with the same id are already waiting' })
+  }
+  work.waiters = [...work.waiters, done]
+  work.isInDoubt = true
+  return work
+}
+
+/** Abandons the step of a call that has not begun. False for any other. */
+function dequeue(work: Work): boolean {
+  if (work.run !== undefined || work.failure !== undefined) return false
+  work.step += 1
+  work.dequeue?.(dropped)
+  return true
+}
+
+function failed(error: unknown): CallOutcome {
+  return { outcome: 'failed', error: raisedByLibrary(error) }
+}
+
+function ring(names: EntityNames): CallOutcome {
+  const message = `A method of ${named(names)} has called the same entity, directly or through others, and would wait for itself; change the state directly, or send the entity a message`
+  return failed(coordinationError('CONFIG', message, { option: 'entity' }))
+}
+
+/** For an error that the method has not caused. */
+function outcomeOfError(names: EntityNames, error: unknown): CallOutcome {
+  if (isCoordinationError(error, 'CONFIG') && error.option === 'update') return ring(names)
+  const { status } = httpErrorOf(error)
+  if (status < 502 || isFinalRefusal(error)) return failed(error)
+  return { outcome: status === 502 ? 'unknown' : 'retry', why: thrownMessage(error) }
+}

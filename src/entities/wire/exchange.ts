@@ -1,0 +1,202 @@
+/** One request to a member, with the attempts that it carries. It believes only what the member has signed. */
+
+import { coordinationError, thrownMessage } from '../../base/errors.js'
+import type { Hop } from '../../fleet/routing/router.js'
+import {
+  type CallOutcome,
+  type CallRequest,
+  callPath,
+  decodeCallResponse,
+  isSignedWith,
+  type OwnerClock,
+  refusalSubject,
+  signatureOf,
+} from '../../format/fleet/call.js'
+import { partReader, type Withdrawal } from '../../format/fleet/call-batch.js'
+import type { Flight, Network, WireResponse } from './network.js'
+
+export type CallHop = Pick<Hop, 'member' | 'url' | 'calls' | 'silence' | 'warnUnreachable'>
+
+/** An attempt of a call on its way to another member. */
+export interface RemoteAttempt {
+  readonly hop: CallHop
+  readonly request: CallRequest
+  readonly flight: Flight
+  /** `ended` is undefined if nothing was sent. Only an outcome that the member has signed has its `clock`. */
+  reply(ended: CallOutcome | Error | undefined, clock?: OwnerClock): void
+  /** The response may have been lost. `reply` may still follow. */
+  silent(): void
+}
+
+/** The member, as its requests see it. */
+export interface ExchangeTarget {
+  readonly fleet: string
+  readonly network: Network
+  readonly key: string
+  /** Called after each piece of a streamed response. */
+  heard(exchange: Exchange): void
+  withdraw(withdrawal: Withdrawal): void
+  warn(why: string): void
+}
+
+export class Exchange {
+  /** How many bytes of the response have come, and how many outcomes. */
+  bytes = 0
+  outcomes = 0
+  /** When the last bytes came, in monotonic ms. Its target keeps this. */
+  heardAt: number | undefined
+  /** From the newest part. */
+  clock: OwnerClock | undefined
+  readonly #target: ExchangeTarget
+  readonly #hop: CallHop
+  readonly #batch: string | undefined
+  /** By index, those that still wait. */
+  readonly #attempts: (RemoteAttempt | undefined)[]
+  readonly #flight: Flight = { isSent: false, cancel: undefined }
+  /** A withdrawal waits until the first part has come or is overdue, because it could otherwise overtake its call. */
+  readonly #withdrawals: Withdrawal[] = []
+  #left: number
+  #isClosed = false
+  #isRepeated = false
+
+  /** `batch` is undefined for a member of 0.6.0. */
+  constructor(target: ExchangeTarget, hop: CallHop, batch: string | undefined, attempts: readonly RemoteAttempt[]) {
+    this.#target = target
+    this.#hop = hop
+    this.#batch = batch
+    this.#attempts = [...attempts]
+    this.#left = attempts.length
+    attempts.forEach(({ flight }, index) => {
+      flight.isSent = true
+      flight.cancel = () => this.#withdraw(index)
+    })
+  }
+
+  get isAwaited(): boolean {
+    return this.#left > 0
+  }
+
+  /** Resolves when the connection is done with. Never rejects. An `await` here would keep the body. */
+  run(body: Uint8Array): Promise<void> {
+    const { fleet, network, key } = this.#target
+    const path = callPath(fleet, this.#hop.member)
+    const signature = signatureOf(key, path, body)
+    const take = this.#batch === undefined ? undefined : this.#readerFor(signature)
+    return this.#finish(network.send(this.#hop, { path, signature, body }, this.#flight, take), signature, take)
+  }
+
+  async #finish(sent: Promise<WireResponse>, signature: string, take?: (bytes: Uint8Array) => void): Promise<void> {
+    try {
+      const response = await sent
+      if (response.status === 200) take?.(response.body)
+      if (this.isAwaited) this.#takeWhole(response, signature)
+    } catch (error) {
+      if (this.#flight.isSent) this.#breakOff(thrownMessage(error))
+      else this.#endAll(undefined, error as Error)
+    }
+  }
+
+  /** Lets each call that still waits make a further attempt. */
+  repeat(): void {
+    this.#isRepeated = true
+    this.#sendWithdrawals()
+    for (const attempt of this.#attempts) attempt?.silent()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#flight.cancel?.()
+  }
+
+  #readerFor(signature: string): (bytes: Uint8Array) => void {
+    const read = partReader(this.#target.key, signature, (part) => {
+      this.clock = { now: part.now, callMs: part.callMs }
+      this.outcomes += part.outcomes.length
+      for (const [index, ended] of part.outcomes) this.#remove(index)?.reply(ended, this.clock)
+    })
+    return (bytes) => {
+      if (this.#isClosed || bytes.length === 0) return
+      this.bytes += bytes.length
+      try {
+        read(bytes)
+      } catch (error) {
+        this.#breakOff(thrownMessage(error))
+        this.close()
+      }
+      this.#sendWithdrawals()
+      this.#target.heard(this)
+    }
+  }
+
+  /** For a response that has ended without the outcomes of a stream. */
+  #takeWhole(response: WireResponse, requestSignature: string): void {
+    const { member, url, calls } = this.#hop
+    const { status, body, signature = '', refusal = '' } = response
+    if (this.#batch === undefined && isSignedWith(this.#target.key, requestSignature, body, signature)) {
+      const decoded = decodeCallResponse(body)
+      this.#remove(0)?.reply(decoded.ended, decoded)
+    } else if (
+      calls !== undefined &&
+      isSignedWith(calls.token, refusalSubject(refusal, requestSignature), body, signature)
+    ) {
+      this.#endAll(refusalError(this.#target, member, response))
+    } else if (this.clock !== undefined) this.#breakOff('its response has ended early')
+    else {
+      const why = `${url.origin} has responded with the status ${status} and without the signature of '${member}'; check its address, and with listen: false that its handler is mounted first`
+      // A proxy may have passed the request on.
+      this.#endAll({ outcome: 'unknown', why }, new Error(why))
+    }
+  }
+
+  #breakOff(reason: string): void {
+    const why = `the request to '${this.#hop.member}' at ${this.#hop.url.origin} broke off: ${reason}`
+    if (this.isAwaited) this.#target.warn(`${why}; if this repeats, check that member and the network to it`)
+    this.#endAll({ outcome: 'unknown', why })
+  }
+
+  #endAll(ended: CallOutcome | Error | undefined, unreachable?: Error): void {
+    for (const index of this.#attempts.keys()) {
+      const attempt = this.#remove(index)
+      if (attempt === undefined) continue
+      if (ended === undefined || ended instanceof Error) attempt.flight.isSent = false
+      if (unreachable !== undefined) attempt.hop.warnUnreachable(unreachable, true)
+      attempt.reply(ended)
+    }
+  }
+
+  #withdraw(index: number): void {
+    const attempt = this.#remove(index)
+    if (attempt === undefined) return
+    if (!this.isAwaited) {
+      // The member drops all calls of a connection that closes.
+      attempt.flight.isSent = this.#flight.isSent
+      this.close()
+    } else if (this.#batch !== undefined) {
+      this.#withdrawals.push([this.#batch, index])
+      this.#sendWithdrawals()
+    }
+  }
+
+  #sendWithdrawals(): void {
+    if (this.clock !== undefined || this.#isRepeated)
+      for (const withdrawal of this.#withdrawals.splice(0)) this.#target.withdraw(withdrawal)
+  }
+
+  #remove(index: number): RemoteAttempt | undefined {
+    const attempt = this.#attempts[index]
+    if (attempt === undefined) return undefined
+    this.#attempts[index] = undefined
+    this.#left -= 1
+    return attempt
+  }
+}
+
+function refusalError({ fleet }: ExchangeTarget, member: string, { refusal, body }: WireResponse): Error {
+  const subject = `The member '${member}' of '${fleet}'`
+  if (refusal === 'signature') {
+    const message = `${subject} has refused the secret; give callers and members the same secret. With a list, each member must have the caller's first one`
+    return coordinationError('UNAUTHORIZED', message, { operation: 'Call', resource: fleet })
+  }
+  const message = `${subject} cannot read the call; upgrade members before their callers. ${Buffer.from(body).toString().trim()}`
+  return coordinationError('FORMAT', message, { part: 'call', offset: 0 })
+}

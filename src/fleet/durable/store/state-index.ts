@@ -1,0 +1,306 @@
+/** Maps each key of one partition of a state topic to the offset of its newest committed record. */
+import { type CoordinationError, coordinationError, retriableError } from '../../../base/errors.js'
+import { type Runtime, sleep } from '../../../base/runtime.js'
+import { isMessageOrDiscard, keyKind } from '../../../format/fleet/key-kind.js'
+import { markIn } from '../../../format/fleet/mark.js'
+import { isUndelayedKey } from '../../../format/fleet/message.js'
+import type { FleetName } from '../../../format/fleet/names.js'
+import type { Deadline } from '../../../kafka/requests/deadline.js'
+import { SharedRequests } from '../../../kafka/requests/shared-requests.js'
+import type { Follower } from '../../../topics/read/follower.js'
+import { oldestOpenOffset, type SettledRecord } from '../../../topics/read/markers.js'
+import type { FoundRecord } from '../../../topics/read/record-lookup.js'
+import { keyText } from '../../../topics/table/judge.js'
+import { Erasures } from './erasures.js'
+import { Inbox, type InboxOptions } from './inbox.js'
+import { KeyOffsets } from './key-offsets.js'
+import { NewestOffsets } from './newest-offsets.js'
+import type { SoleWriter } from './sole-writer.js'
+import type { PartitionValues } from './value-cache.js'
+
+export interface IndexOptions {
+  readonly follower: Follower
+  readonly fleet: FleetName
+  readonly partition: number
+  readonly partitionCount: number
+  /** When any index of the member last saw a message or a timer, in monotonic ms. Undefined without `receive`. */
+  readonly lastMessage: { at: number } | undefined
+  readonly runtime: Runtime
+  readonly values: PartitionValues | undefined
+  /** Keeps the bodies of undelayed messages, which are due at once. */
+  readonly bodies: PartitionValues | undefined
+  /** Gives the deadline of one read to the end. */
+  deadline(): Deadline
+  ended(error: CoordinationError): void
+  completed(): void
+  /** Called when a complete index shows an erasure that is new to it. */
+  erased(): void
+  /** Called if a record about the topic's layout is written after the index is complete. */
+  layoutChanged(): void
+  misplaced: InboxOptions['misplaced']
+}
+
+/** By `keyText`, the records whose transactions had no marker when the partition was read to its end. */
+type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
+
+const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
+/** A mark's own record and its commit marker follow it, and call for no further mark. */
+const offsetsOfMark = 2
+
+/** After so long without a message, the owner no longer fetches after each of its own commits. */
+const quietMs = 5_000
+
+export class StateIndex {
+  /** Set while this member owns the partition. */
+  soleWriter: SoleWriter | undefined
+  /** Spares a fleet without named timers the search for them. It is never cleared. */
+  mayHaveTimers = false
+  /** Indexes that nobody waits for are built in the order of their ranks. */
+  rank = 0
+  readonly inbox: Inbox
+  readonly erasures: Erasures = new Erasures()
+  readonly #options: IndexOptions
+  readonly #ends: SharedRequests<OpenRecords>
+  /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
+  #next: Promise<OpenRecords> | undefined
+  #offsets = new NewestOffsets(0)
+  #idRecordDates = new KeyOffsets(0)
+  /** False during a read from the earliest offset, when a missing key proves nothing. */
+  #isComplete = false
+  #isClosed = false
+  #undecodable: { readonly offset: bigint; readonly reason: string } | undefined
+
+  constructor(options: IndexOptions) {
+    this.#options = options
+    this.#ends = new SharedRequests(options.runtime, () => this.#readToEnd())
+    this.inbox = new Inbox({
+      ...options,
+      offsets: () => this.#offsets,
+      isReplaced: (key, offset) => this.soleWriter?.hasReplaced(keyText(key), offset) === true,
+      openBatches: () => [...options.follower.openTransactions(options.partition).values()].flat(),
+      changed: () => this.soleWriter?.wake(),
+      settled: (record) => this.#settled(record),
+    })
+    options.follower.follow(options.partition, {
+      started: () => {
+        this.#isComplete = false
+        const seed = Math.floor(options.runtime.random() * 2 ** 31)
+        this.#offsets = new NewestOffsets(seed)
+        this.#idRecordDates = new KeyOffsets(seed)
+        this.#undecodable = undefined
+        this.soleWriter?.doubt()
+        this.inbox.clear()
+        options.values?.clear()
+        options.bodies?.clear()
+      },
+      records: (records, settledBelow) => this.#take(records, Number(settledBelow)),
+      caughtUp: () => {
+        this.#isComplete = true
+        this.inbox.stopCovered()
+        // A hole may be all that is left of a receipt.
+        this.inbox.noteDeleted(Number(options.follower.holesEndOf(options.partition)) - 1 - offsetsOfMark)
+        options.completed()
+        if (this.erasures.lastAt >= 0) options.erased()
+        this.soleWriter?.wake()
+      },
+      topicChanged: options.ended,
+      undecodable: (offset, reason) => {
+        this.#undecodable = { offset, reason }
+      },
+      isPatient: () => this.#isQuiet,
+      rank: () => this.rank,
+    })
+  }
+
+  /** Roughly when each id record was written, in monotonic ms. Undefined while the index is being built. */
+  get idRecordDates(): Pick<KeyOffsets, 'get' | 'keysBelow'> | undefined {
+    return this.#isComplete ? this.#idRecordDates : undefined
+  }
+
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
+  /** No transaction is open below this offset, and a complete index has all committed records below it. */
+  get settledBelow(): number {
+    const { follower, partition } = this.#options
+    return Number(oldestOpenOffset(follower.openTransactions(partition)) ?? follower.positionOf(partition) ?? 0)
+  }
+
+  cached(offset: number, key: Uint8Array): FoundRecord | undefined {
+    return (isMessageOrDiscard(keyKind(key)) ? this.#options.bodies : this.#options.values)?.get(offset, key)
+  }
+
+  get size(): number {
+    return this.#offsets.size
+  }
+
+  /**
+   * Reads the partition to an end that is asked for after this call, and returns the key's offset there. It waits for the
+   * marker of an open transaction only if that has a record of this key.
+   *
+   * @throws as `Follower.readToEnd`; `TOPIC` if a batch that cannot be read may hold the key.
+   */
+  async newestOffsetOf(key: Uint8Array, deadline: Deadline): Promise<bigint | undefined> {
+    const { follower, partition } = this.#options
+    const text = keyText(key)
+    await this.#readPast((open) => open.get(text) ?? [], deadline)
+    const offset = this.offsetOf(key)
+    if (this.#undecodable === undefined || (offset ?? -1n) > this.#undecodable.offset) return offset
+    const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}. An entity is not loaded if that batch may hold its newest state; find out which producer wrote it, and stop it`
+    throw coordinationError('TOPIC', message, { topic: follower.topic })
+  }
+
+  /** Whether `offsetOf` gives what `newestOffsetOf` would. */
+  isCurrent(key: Uint8Array): boolean {
+    return this.#isComplete && this.#undecodable === undefined && this.soleWriter?.isIndexed(keyText(key)) === true
+  }
+
+  /** Reads the partition to its end before any load needs that. Never rejects: a load would meet the same error. */
+  async catchUp(): Promise<void> {
+    await this.#nextEnd().catch(() => undefined)
+  }
+
+  close(): void {
+    const { follower, partition, values, bodies } = this.#options
+    this.#isComplete = false
+    this.#isClosed = true
+    follower.drop(partition)
+    values?.clear()
+    bodies?.clear()
+  }
+
+  /**
+   * Brings the wanted keys up to date. A transaction that looks open may be committed, so it waits for the marker of each
+   * that has such a key. @throws as `newestOffsetOf`
+   */
+  async readPast(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<void> {
+    const wantedIn = (open: OpenRecords): readonly SettledRecord[] =>
+      [...open.values()].flat().filter(({ key }) => key !== null && isWanted(key))
+    await this.#readPast(wantedIn, deadline)
+  }
+
+  /** The wanted keys that have a value as of this call. @throws as `newestOffsetOf` */
+  async newestKeys(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<readonly Uint8Array[]> {
+    await this.readPast(isWanted, deadline)
+    const keys: Uint8Array[] = []
+    for (const key of this.#offsets.keysBelow(Number.POSITIVE_INFINITY)) if (isWanted(key)) keys.push(Buffer.from(key))
+    return keys
+  }
+
+  /** The key's offset as far as the partition was read. */
+  offsetOf(key: Uint8Array): bigint | undefined {
+    const offset = this.#offsets.get(key)
+    return offset === undefined ? undefined : BigInt(offset)
+  }
+
+  /** Reads to an end that is asked for after this call, and on to the markers of the chosen open records. */
+  async #readPast(choose: (open: OpenRecords) => readonly SettledRecord[], deadline: Deadline): Promise<void> {
+    const { follower, partition } = this.#options
+    do {
+      // A later index may follow the same partition, so the follower would go on answering.
+      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} moved to another member; try again`)
+      const open = await this.#nextEnd()
+      for (const { offset, producerId } of choose(open)) {
+        await follower.readTo(partition, offset, deadline, producerId)
+      }
+    } while (!this.#isComplete)
+  }
+
+  /** A message whose marker is still to come counts too, or it would wait for a second rest. */
+  get #isQuiet(): boolean {
+    const { lastMessage, runtime, follower, partition } = this.#options
+    if (lastMessage === undefined) return true
+    if (runtime.monotonicNow() - lastMessage.at < quietMs) return false
+    for (const batches of follower.openTransactions(partition).values()) {
+      if (batches.some(({ records }) => records.some(({ key }) => key !== null && isMail(keyKind(key))))) return false
+    }
+    return true
+  }
+
+  #nextEnd(): Promise<OpenRecords> {
+    this.#next ??= Promise.resolve().then(() => {
+      this.#next = undefined
+      return this.#ends.ask(unlimited)
+    })
+    return this.#next
+  }
+
+  async #readToEnd(): Promise<OpenRecords> {
+    const { follower, partition, deadline } = this.#options
+    const endRead = this.soleWriter?.endAsked()
+    await follower.readToEnd(partition, deadline())
+    const open = new Map<string, SettledRecord[]>()
+    for (const batches of follower.openTransactions(partition).values()) {
+      for (const record of batches.flatMap(({ records }) => records)) {
+        const text = record.key === null ? '' : keyText(record.key)
+        if (record.key !== null && keyKind(record.key) === 'timers') this.mayHaveTimers = true
+        if (open.get(text)?.push(record) === undefined) open.set(text, [record])
+      }
+    }
+    endRead?.(open)
+    return open
+  }
+
+  async #settled({ offset, producerId }: SettledRecord): Promise<void> {
+    const { follower, partition, deadline, runtime } = this.#options
+    // A wait that fails at once must not be repeated at once.
+    await follower
+      .readTo(partition, offset, deadline(), producerId)
+      .catch(() => (this.#isClosed ? undefined : sleep(runtime, 100)))
+  }
+
+  #take(records: readonly SettledRecord[], settledBelow: number): void {
+    const offsets = this.#offsets
+    const { follower, values, layoutChanged, lastMessage } = this.#options
+    const { marked } = this.inbox
+    const erasedAt = this.erasures.lastAt
+    for (const record of records) {
+      const { key } = record
+      if (key === null) continue
+      const offset = Number(record.offset)
+      if (offsets.isOutdated(key, offset)) continue
+      const kind = keyKind(key)
+      if (lastMessage !== undefined && isMail(kind)) lastMessage.at = Math.max(lastMessage.at, record.receivedAt)
+      if (kind === 'ids') this.#date(key, record)
+      else if (this.#isComplete && kind === 'layout') layoutChanged()
+      const replaced = offsets.take(key, offset, record.value === null)
+      if (replaced !== undefined) values?.release(replaced)
+      if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
+      if (isMessageOrDiscard(kind)) this.#takeMessage(key, record, replaced)
+      else if (kind === 'mark') this.inbox.marked = { mark: markIn(record, follower.topicId), offset }
+      else values?.add(offset, record)
+      if (kind === 'attempts') this.inbox.takeAttempts(key, record)
+      else if (kind === 'command') this.inbox.takeCommand(key, record)
+      else if (kind === 'timers') this.#takeTimers(key, record, replaced)
+    }
+    if (this.#isComplete && this.inbox.marked !== marked) this.inbox.stopCovered()
+    this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))
+    if (this.#isComplete && this.erasures.lastAt > erasedAt) this.#options.erased()
+    this.soleWriter?.indexedBelow(settledBelow)
+    offsets.settleBelow(settledBelow)
+  }
+
+  #takeMessage(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
+    const { bodies } = this.#options
+    if (replaced !== undefined) bodies?.release(replaced)
+    if (this.#isComplete && isUndelayedKey(key)) bodies?.add(Number(record.offset), record)
+    this.inbox.take(key, record, replaced)
+  }
+
+  #takeTimers(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
+    this.mayHaveTimers = true
+    this.inbox.takeTimers(key, record, replaced)
+  }
+
+  #date(key: Uint8Array, { value, appendTime, receivedAt }: SettledRecord): void {
+    const { runtime } = this.#options
+    const ageMs = appendTime === undefined ? 0 : runtime.wallNow() - Number(appendTime)
+    if (value === null) this.#idRecordDates.delete(key)
+    else this.#idRecordDates.set(key, Math.min(receivedAt, runtime.monotonicNow() - ageMs))
+  }
+}
+
+function isMail(kind: ReturnType<typeof keyKind>): boolean {
+  return isMessageOrDiscard(kind) || kind === 'timers'
+}

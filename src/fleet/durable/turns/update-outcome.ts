@@ -1,0 +1,63 @@
+/** Derives the outcome of an update from its function's result and changes. */
+
+import type { DurableSettings } from '../options.js'
+import { aTurnOf, type EntityNames, encodeAnswer, type ShapedState } from './encoding.js'
+import type { NewId } from './remembered-ids.js'
+import { looksLikeNewState } from './returned-state.js'
+import type { Update } from './update.js'
+
+export interface UpdateOutcome {
+  /** `repeat`: its id was known. `read`: it changed nothing. */
+  readonly kind: 'wrote' | 'repeat' | 'read' | 'threw'
+  /** The answer, or what the function threw. */
+  readonly result: unknown
+  /** Set if it changed, or has to be written for the sake of `id`. */
+  readonly state?: ShapedState
+  readonly id?: NewId
+}
+
+/** The state that a function got. */
+export interface GivenState {
+  readonly before: ShapedState
+  readonly decoded: object
+  encode(): ShapedState
+}
+
+export interface OutcomeContext {
+  readonly settings: DurableSettings
+  warn(fields: { readonly fleet: string; readonly err?: unknown }, message: string): void
+  hasWarnedOfNewState?: boolean
+}
+
+/** Call it when the function has returned `answer`. */
+export function outcomeOf(
+  context: OutcomeContext,
+  names: EntityNames,
+  update: Update,
+  { before, decoded, encode }: GivenState,
+  answer: unknown,
+): UpdateOutcome {
+  const { id, digest, sends, timers, forgets, change } = update
+  if (update.postponesUntil !== undefined) return { kind: 'read', result: undefined }
+  if (forgets) return { kind: 'wrote', result: answer }
+  try {
+    const state = update.resetsTo ?? encode()
+    if (state === before && context.hasWarnedOfNewState !== true && looksLikeNewState(decoded, answer, change)) {
+      context.hasWarnedOfNewState = true
+      const message = `${aTurnOf(context.settings, names)} returned a changed copy of the state. That is only its result, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as a result, put another field first`
+      context.warn(names, message)
+    }
+    if (id !== undefined) {
+      return {
+        kind: 'wrote',
+        result: answer,
+        state,
+        id: { id, answer: encodeAnswer(names, answer), digest, deadline: update.caller.call?.latestDeadline },
+      }
+    }
+    if (state !== before) return { kind: 'wrote', result: answer, state }
+    return { kind: sends.length > 0 || timers !== undefined ? 'wrote' : 'read', result: answer }
+  } catch (error) {
+    return { kind: 'threw', result: error }
+  }
+}

@@ -1,0 +1,186 @@
+/** One call of `update`, from the call until its caller has an answer. */
+import { rejectedWithCallerLines } from '../../../base/caller-lines.js'
+import { coordinationError } from '../../../base/errors.js'
+import { whenAborted } from '../../../base/linked-signal.js'
+import type { PreparedSend } from '../../../client/internals.js'
+import { fingerprintDigest } from '../../../format/fleet/state.js'
+import type { StoredTimer } from '../../../format/fleet/timers.js'
+import type { DurableSettings, EntityChange, UpdateOptions } from '../options.js'
+import { type EntityNames, named, type ShapedState } from './encoding.js'
+import type { MethodCall, MethodHooks } from './methods.js'
+
+/** The handle through which an update was called. */
+export interface UpdateCaller {
+  /** Set once the library has ended the handle. An update whose function has not returned by then writes nothing. */
+  readonly endError: Error | undefined
+  /** Set if its updates receive messages. */
+  readonly delivery?: Delivery | undefined
+  /** Set if its update is a call of a method. */
+  readonly call?: MethodCall | undefined
+  /** As in `MethodCall`. */
+  readonly ignoresState?: boolean
+}
+
+export interface Delivery {
+  readonly attempt: number
+  /** Rises with each run that the message has ended by itself. A death, a refused write or a slow inner call does not count. */
+  readonly round: number
+  /** No other update of the entity shares the write, so none is aborted with it. */
+  readonly commitsAlone: boolean
+  /** Called when the function of one of its updates has returned or thrown. */
+  returned(): void
+}
+
+export class Update {
+  readonly change: EntityChange<unknown, unknown>
+  readonly id: string | undefined
+  readonly digest: string | undefined
+  readonly caller: UpdateCaller
+  /** In monotonic ms. An id counts as known if it was at this time, however long the update waits. */
+  readonly calledAt: number
+  readonly answer: Promise<unknown>
+  sends: PreparedSend[] = []
+  /** The entity's named timers, if the function has changed them. */
+  timers: readonly StoredTimer[] | undefined
+  /** Set if the function has called `turn.forget`. */
+  forgets = false
+  /** Set if the function is a method of a definition. Its `turn.forget` ends in `resetsTo`, and keeps the ids. */
+  method: MethodHooks | undefined
+  /** Set if the function receives a message. */
+  messageId: string | undefined
+  /** When its function is given up, once that has returned a promise. */
+  overdueAt: number | undefined
+  /** If set, it is stored in place of the state that the function has left. */
+  resetsTo: ShapedState | undefined
+  /** Set if the entity's next message has to wait for this update's commit. */
+  holdsMessages = false
+  /** Set by `turn.postpone`: the end of the pause, which may be infinite. The update then changes nothing. */
+  postponesUntil: number | undefined
+  isSettled = false
+  /** Set once its function has returned, and its change waits for a commit. */
+  isApplied = false
+  /** The error that the update's function threw, or the error of its timeout. */
+  fault: { readonly error: unknown } | undefined
+  /** The size of the encoded state and the named timers that its function got. */
+  stateBytes = 0
+  /** Set if its id was known, so that it resolves with the stored response. */
+  isReplay = false
+  /** Set while an update that its function has called uses its place in the window of `LoopBudget`. */
+  hasLentPlace = false
+  /** Stops listening to the caller's signal. */
+  unlink: (() => void) | undefined
+  #resolve!: (answer: unknown) => void
+  #reject!: (error: unknown) => void
+  #unlinkOuter: (() => void) | undefined
+  #isTurnOpen = false
+  #givenUp: AbortController | undefined
+
+  constructor(change: Update['change'], { id, fingerprint }: UpdateOptions, caller: UpdateCaller, calledAt: number) {
+    this.change = change
+    this.id = id
+    this.digest = fingerprint === undefined ? undefined : fingerprintDigest(fingerprint)
+    this.caller = caller
+    this.calledAt = calledAt
+    this.answer = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  /** Calls `cancel` if `outer` is given up before the function of this update begins. */
+  dependOn(outer: Update, cancel: () => void): void {
+    if (outer.signal.aborted) cancel()
+    else this.#unlinkOuter = whenAborted(outer.signal, cancel)
+  }
+
+  addSend(send: PreparedSend): void {
+    this.sends = appended(this.sends, send)
+  }
+
+  get isTurnOpen(): boolean {
+    return this.#isTurnOpen
+  }
+
+  /** Call it before the function. Its turn takes calls until `endTurn`. */
+  beginTurn(): void {
+    this.#isTurnOpen = true
+    this.#unlinkOuter?.()
+    this.#unlinkOuter = undefined
+  }
+
+  /** From here on the caller's signal no longer cancels the update. */
+  endTurn(): void {
+    this.#isTurnOpen = false
+    this.#unlinkAll()
+  }
+
+  get signal(): AbortSignal {
+    this.#givenUp ??= new AbortController()
+    return this.#givenUp.signal
+  }
+
+  resolve(answer: unknown): void {
+    this.isSettled = true
+    this.#resolve(answer)
+  }
+
+  /** Rejects with `error` itself: callers recognise a signal's reason and their own errors by identity. */
+  reject(error: unknown): void {
+    this.isSettled = true
+    this.#unlinkAll()
+    this.#reject(error)
+    if (!this.#isTurnOpen) return
+    this.#givenUp ??= new AbortController()
+    this.#givenUp.abort(error)
+  }
+
+  /** Rejects with a copy of the library's error whose stack names the caller. */
+  fail(error: unknown): void {
+    this.#unlinkAll()
+    if (this.#isTurnOpen) this.reject(error)
+    else if (!this.isSettled) this.resolve(rejectedWithCallerLines(error))
+  }
+
+  #unlinkAll(): void {
+    this.unlink?.()
+    this.#unlinkOuter?.()
+  }
+}
+
+/** A push onto a short list reserves room for 17 items, and thousands of such lists wait for each commit. */
+export function appended<T>(list: T[], item: T): T[] {
+  if (list.length < 2) return list[0] === undefined ? [item] : [list[0], item]
+  list.push(item)
+  return list
+}
+
+export function abortedError({ fleet, entity }: EntityNames, message: string): Error {
+  return coordinationError('TRANSACTION_ABORTED', message, { role: `${fleet}/${entity}` })
+}
+
+const finalRefusals = new WeakSet<object>()
+
+/** Marks a refusal that is safe to retry, but that the library does not retry: it is one at a limit, or a cancellation. */
+export function finalRefusal(error: Error): Error {
+  finalRefusals.add(error)
+  return error
+}
+
+export function isFinalRefusal(error: unknown): boolean {
+  return finalRefusals.has(Object(error))
+}
+
+/** The error with which a function is given up. */
+export function overdueError(
+  names: EntityNames,
+  { timeoutMs, isDefinition }: DurableSettings,
+  isReceive: boolean,
+): Error {
+  const [plain, subject] = isReceive ? ['`receive`', 'this attempt'] : ['The function of an update', 'it']
+  const what = isDefinition ? 'A method' : plain
+  const ifShared = isReceive ? '; if it waits for a connection pool, set or lower the option concurrency' : ''
+  return abortedError(
+    names,
+    `${what} of ${named(names)} has run for more than ${timeoutMs} ms, so ${subject} was aborted and has no effect; pass turn.signal to what it awaits, or raise the option timeoutMs${ifShared}`,
+  )
+}
