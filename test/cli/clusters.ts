@@ -1,6 +1,6 @@
 /** The command line is tested on one Kafka broker. The long form adds `transaction.version` 0, and three brokers. */
 import { isLongForm } from '../support/form.js'
-import { describeWithKafka } from '../tools/brokers/suites.js'
+import { describeWithKafka } from '../support/kafka-suites.js'
 
 /** A cluster that several suites share: tests must not stop its brokers. */
 export interface Cluster {

@@ -9,9 +9,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient, type Leadership } from '../../src/index.js'
+import { freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { makeTopics } from '../support/topics.js'
-import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
 import {
   bareEnvironment,

@@ -2,10 +2,10 @@
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
+import { newestKafkaVersion, oldestKafkaVersion } from '../../tools/brokers/versions.js'
 import { entries } from '../support/entries.js'
 import { setLocaleForJava } from '../support/java-locale.js'
 import { patience } from '../support/patience.js'
-import { newestKafkaVersion, oldestKafkaVersion } from '../tools/brokers/versions.js'
 import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
 
@@ -17,11 +17,7 @@ const setupFiles = ['test/config/property-seed.ts', 'test/config/cpu-time.ts']
 
 const slow = {
   setupFiles,
-  globalSetup: [
-    'test/config/bundle-programs.ts',
-    'test/config/scratch-folder.ts',
-    'test/tools/brokers/global-setup.ts',
-  ],
+  globalSetup: ['test/config/bundle-programs.ts', 'test/config/scratch-folder.ts', 'test/config/shared-brokers.ts'],
   // Only a test that hangs takes so long: a slow machine must not be taken for a fault.
   testTimeout: patience * 600_000,
   hookTimeout: 600_000,

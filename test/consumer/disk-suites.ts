@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll } from 'vitest'
+import type { KafkaCluster } from '../../tools/brokers/cluster.js'
+import { describeWithOwnKafka } from '../support/kafka-suites.js'
 import { kinds } from '../support/kinds.js'
-import type { KafkaCluster } from '../tools/brokers/cluster.js'
-import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 
 /** A `describe` with one broker of its own for each transaction version. `folder` is its `log.dirs`. */
 export function describeWithDisk(

@@ -5,9 +5,9 @@ import { CoordinationClient, type ReadBatch } from '../../src/index.js'
 import { Pipeline } from '../fleet/shards/pipeline.js'
 import { eventually } from '../support/eventually.js'
 import { startJava } from '../support/java.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { warningsTo, withCause } from '../support/logger.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 function clientOf({ kafka, warnings }: Pipeline): CoordinationClient {
   const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000, runtime: unmeasuredRuntime }

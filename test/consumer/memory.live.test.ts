@@ -1,10 +1,10 @@
 /** The memory use of `read` and `table`, measured in a process of its own. The long form reads more, and prints the sizes. */
 
 import { expect, test } from 'vitest'
+import { type BacklogShape, makeBacklog } from '../../tools/bench/backlog.js'
 import { Child } from '../support/child.js'
 import { isLongForm, rounds, tell, testWhere } from '../support/form.js'
-import { type BacklogShape, makeBacklog } from '../tools/bench/backlog.js'
-import { describeWithKafka } from '../tools/brokers/suites.js'
+import { describeWithKafka } from '../support/kafka-suites.js'
 import type { MemorySetup, MemoryUse } from './programs/memory.js'
 
 describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, (cluster) => {

@@ -8,8 +8,8 @@ import { Child } from '../support/child.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { eventually } from '../support/eventually.js'
 import { rounds, tell } from '../support/form.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { missingServer, postgresql } from '../support/servers.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { Task } from './programs/billing.js'
 
 const timers = rounds(1_000, 10_000)

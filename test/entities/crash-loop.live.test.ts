@@ -3,8 +3,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { defineEntity } from '../../src/entities/index.js'
 import { Child } from '../support/child.js'
 import { freePorts } from '../support/free-ports.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { useLiveClients } from '../support/live.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { Task } from './programs/fragile.js'
 
 describeWithKafka(

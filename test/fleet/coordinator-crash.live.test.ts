@@ -1,11 +1,11 @@
 /** A broker that coordinates a member's transactions crashes. With the default lease the member keeps its entities. */
 import { expect, test } from 'vitest'
 import { tell } from '../support/form.js'
+import { describeWithOwnKafka, freshName } from '../support/kafka-suites.js'
 import { kinds } from '../support/kinds.js'
 import { coordinatorPartition, leadersOf, transactionState } from '../support/placement.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithOwnKafka, freshName } from '../tools/brokers/suites.js'
 import { allServed, checkWrites, endServersAfterEach, startServer } from './servers.js'
 
 const entities = 20

@@ -1,9 +1,9 @@
 /** Processes that share entities on a real broker, stopped, killed and replaced while they write. */
 import { expect, test } from 'vitest'
 import { rounds, tell } from '../support/form.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kinds } from '../support/kinds.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { ServerTask } from './programs/server.js'
 import { allServed, checkWrites, endServersAfterEach, startServer } from './servers.js'
 

@@ -6,11 +6,11 @@ import { appendFileSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { type KafkaCluster, type KafkaNode, startCluster } from '../../tools/brokers/cluster.js'
 import { Child } from '../support/child.js'
 import { rounds, tell } from '../support/form.js'
+import { describeWithBrokers, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { type KafkaCluster, type KafkaNode, startCluster } from '../tools/brokers/cluster.js'
-import { describeWithBrokers, freshName } from '../tools/brokers/suites.js'
 import type { IdleCommand, IdleSetup } from './programs/idle-members.js'
 
 const restMs = rounds(10_000, 60_000)

@@ -4,12 +4,12 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { tell } from '../support/form.js'
+import { describeWithOwnKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { leadersOf } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
-import { describeWithOwnKafka, freshName } from '../tools/brokers/suites.js'
 
 const outageMs = 20_000
 

@@ -9,10 +9,10 @@ import { CoordinationClient, isCoordinationError } from '../../src/index.js'
 import { aborted } from '../support/aborted.js'
 import { eventually } from '../support/eventually.js'
 import { tell } from '../support/form.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 describeWithKafka('a lease of 2 s', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('serves a role, a job, a shard and an entity that starts slowly, beside a send of 20 MB', async () => {

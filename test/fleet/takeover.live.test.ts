@@ -1,8 +1,8 @@
 /** The first promise of a fleet, on both transaction versions. `fleet.live.test.ts` has it with a thousand entities. */
 import { expect, test } from 'vitest'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kinds } from '../support/kinds.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { allServed, checkWrites, endServersAfterEach, startServer } from './servers.js'
 
 const entities = 20

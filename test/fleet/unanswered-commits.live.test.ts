@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { kinds } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 /** Long, so that neither a renewal nor the end of a lease gets into the way. */
 const leaseMs = 120_000

@@ -5,10 +5,10 @@ import fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
 import { parseCron } from '../../src/jobs/cron.js'
 import { TimeZone } from '../../src/jobs/time-zone.js'
+import { findProgram } from '../../tools/brokers/requirements.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { rounds } from '../support/form.js'
 import { projectPath } from '../support/project-root.js'
-import { findProgram } from '../tools/brokers/requirements.js'
 
 const dayMs = 86_400_000
 const packages = projectPath('build', 'python')

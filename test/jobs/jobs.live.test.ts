@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { describeOnClusters } from '../cli/clusters.js'
 import { endRunningAfterEach, startMandate } from '../cli/mandate.js'
+import { freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { freshName } from '../tools/brokers/suites.js'
 
 describeOnClusters('notes and jobs', (cluster) => {
   endRunningAfterEach()

@@ -8,11 +8,11 @@ import { startConsole } from '../../src/cli/console/server.js'
 import { readableRuns } from '../../src/cli/readable-runs.js'
 import { CoordinationClient } from '../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
+import { findProgram } from '../../tools/brokers/requirements.js'
 import { Chromium, describeWithChromium } from '../cli/console/chromium.js'
 import { mandate } from '../cli/mandate.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { projectPath } from '../support/project-root.js'
-import { findProgram } from '../tools/brokers/requirements.js'
 
 describeWithChromium('the console', () => {
   test('shows the runs of a role, and the next due time while there is one', async () => {

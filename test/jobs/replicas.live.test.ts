@@ -8,10 +8,10 @@ import { notesPartitions } from '../../src/format/notes/topic.js'
 import { Child } from '../support/child.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { percentile, rounds, tell } from '../support/form.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { missingServer, redis, startServer } from '../support/servers.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import type { Execution, ReplicaSettings, Way } from './programs/replica.js'
 
 const ways: Record<Way, string> = {

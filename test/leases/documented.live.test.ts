@@ -6,16 +6,16 @@ import ts from 'typescript'
 import { expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
+import type { KafkaClusterOptions } from '../../tools/brokers/cluster.js'
 import { textOf } from '../project/docs/pages.js'
 import { storable } from '../support/acl-names.js'
 import { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { describeWithOwnKafka } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { projectPath } from '../support/project-root.js'
-import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
-import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 
 const withRights: KafkaClusterOptions = {
   nodes: 1,

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { fleetTopic } from '../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../src/index.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { kinds } from '../support/kinds.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { inSpan, pathOfHeader, recordEachTest } from './recorded-spans.js'
 
 for (const { name, kind } of kinds()) {

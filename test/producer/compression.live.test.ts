@@ -5,13 +5,13 @@ import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import type { Compression } from '../../src/kafka/requests/record-types.js'
 import { isSupported } from '../../src/kafka/wire/bytes/compression.js'
+import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { projectPath } from '../support/project-root.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { defaultKafkaVersion, kafkaArtifacts } from '../tools/brokers/artifacts.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 const values = Array.from({ length: 300 }, (_, index) => JSON.stringify({ device: `pump-${index}`, state: 'open' }))
 

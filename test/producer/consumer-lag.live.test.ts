@@ -1,9 +1,9 @@
 /** What the guide says of a consumer's lag on a guarded topic: it comes to rest at 0 where the group commits past the marker. */
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 describeWithKafka('the lag of a kafkajs consumer', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('is 0 at rest with autoCommitThreshold 1', async () => {

@@ -1,9 +1,9 @@
 /** A leader whose producer id a partition has forgotten, on real brokers. */
 import { expect, test } from 'vitest'
+import { describeWithOwnKafka, freshName } from '../support/kafka-suites.js'
 import { LiveClients } from '../support/live.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithOwnKafka, freshName } from '../tools/brokers/suites.js'
 
 const overrides = { 'producer.id.expiration.ms': '500', 'producer.id.expiration.check.interval.ms': '100' }
 

@@ -3,11 +3,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
+import { isKafkaBefore } from '../../tools/brokers/versions.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
-import { isKafkaBefore } from '../tools/brokers/versions.js'
 
 describeWithKafka('the limits of a topic', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const topic = freshName('narrow')

@@ -1,11 +1,11 @@
 /** More guarded records than a quota lets through while a lease lasts: they arrive late, and the role stays. */
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
+import { describeWithOwnKafka } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { warningsTo } from '../support/logger.js'
 import { limitProducers } from '../support/quota.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 
 const bytesPerSecond = 64 * 1024
 const leaseMs = 10_000

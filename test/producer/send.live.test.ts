@@ -13,10 +13,10 @@ import {
   type RecordPosition,
 } from '../../src/index.js'
 import { tell } from '../support/form.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { headerText, type RawRecord, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 const calls = 10_000
 const concurrency = 64

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { GuardedOffsets, GuardedRecord } from '../../src/index.js'
 import { tell } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import {
   committedRecords,
@@ -14,7 +15,6 @@ import {
 import { lookWhenFinished } from '../support/lookup.js'
 import type { Step } from '../support/programs/member.js'
 import { readCommittedLog } from '../support/raw-log.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 /** The offset that a group has committed for partition 0 of the topic; -1 where it has none. */
 async function groupOffset(bootstrap: readonly string[], groupId: string, topic: string): Promise<string | undefined> {

@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { findProgram, javaVersion } from '../../tools/brokers/requirements.js'
 import { projectPath } from '../support/project-root.js'
 import type { ServerKind } from '../support/servers.js'
-import { findProgram, javaVersion } from '../tools/brokers/requirements.js'
 
 const jvmFolder = '/usr/lib/jvm'
 

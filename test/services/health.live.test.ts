@@ -7,9 +7,9 @@ import type { ClientOptions, RoleHealth } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { aborted } from '../support/aborted.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { kinds } from '../support/kinds.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 /** Half of it is the time in which a leader is late and has not lost its lease yet. */
 const short = { leaseMs: 5_000, renewIntervalMs: 500, staggerMs: 300 }

@@ -1,6 +1,6 @@
 /** ZooKeeper stores no ACL whose resource name has a slash. docs/operations/security.md says what to grant there. */
 import { type AclEntry, ResourcePatternTypes } from 'kafkajs'
-import { isKafkaBefore, resolveKind } from '../tools/brokers/versions.js'
+import { isKafkaBefore, resolveKind } from '../../tools/brokers/versions.js'
 
 type Pattern = Pick<AclEntry, 'resourceName' | 'resourcePatternType'>
 

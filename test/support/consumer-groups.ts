@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
-import { defaultKafkaVersion, kafkaArtifacts } from '../tools/brokers/artifacts.js'
+import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { projectPath } from './project-root.js'
 
 export async function consumerGroups(flags: readonly string[]): Promise<string> {
@@ -13,7 +13,7 @@ export async function consumerGroups(flags: readonly string[]): Promise<string> 
     '-q',
     '-B',
     '-f',
-    projectPath('test/tools/brokers/pom.xml'),
+    projectPath('tools/brokers/pom.xml'),
     'dependency:copy',
     artifact,
     `-DoutputDirectory=${folder}`,

@@ -11,9 +11,9 @@ import { encodeIncarnation, encodeTerm, incarnationHeader, termHeader } from '..
 import { encodeKey, encodeLease, encodeRegistration, FencingToken, parseMemberId, parseRole } from '../../src/index.js'
 import type { FetchedBatch } from '../../src/kafka/requests/record-types.js'
 import { openKafkaConnection } from '../../src/kafka/wire/connection.js'
-import { freshName } from '../tools/brokers/suites.js'
 import type { HandMadeRecord, Pair } from './hand-made.js'
 import { HandMade, noPair, untilIdle } from './hand-made.js'
+import { freshName } from './kafka-suites.js'
 
 /** What a lease record says, wherever it is not the default. */
 export interface LeaseClaim {

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { basename, delimiter } from 'node:path'
 import { promisify } from 'node:util'
-import { defaultKafkaVersion, kafkaArtifacts } from '../tools/brokers/artifacts.js'
+import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { Child } from './child.js'
 import { projectPath } from './project-root.js'
 

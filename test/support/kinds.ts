@@ -1,7 +1,7 @@
 /** The kinds of cluster that a suite of the core runs on: each transaction version that the chosen Kafka has. */
-import { defaultKafkaVersion } from '../tools/brokers/artifacts.js'
-import type { KafkaKind } from '../tools/brokers/cluster.js'
-import { chosenKafkaVersion, isKafkaBefore } from '../tools/brokers/versions.js'
+import { defaultKafkaVersion } from '../../tools/brokers/artifacts.js'
+import type { KafkaKind } from '../../tools/brokers/cluster.js'
+import { chosenKafkaVersion, isKafkaBefore } from '../../tools/brokers/versions.js'
 import { tell } from './form.js'
 
 /** Whether the brokers know transaction version 2, and so serve EndTxn 5 to whoever sends it, whatever version is finalized. */

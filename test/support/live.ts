@@ -5,7 +5,7 @@
 import type { Admin, Kafka, KafkaConfig } from 'kafkajs'
 import { afterAll, afterEach, beforeAll } from 'vitest'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
-import type { SharedCluster } from '../tools/brokers/global-setup.js'
+import type { SharedCluster } from '../config/shared-brokers.js'
 import { kafkaAt } from './kafkajs.js'
 import { warningsTo } from './logger.js'
 

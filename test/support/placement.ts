@@ -6,9 +6,9 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Kafka } from 'kafkajs'
-import type { KafkaCluster } from '../tools/brokers/cluster.js'
-import { internalPartitions } from '../tools/brokers/ready.js'
-import { resolveKind } from '../tools/brokers/versions.js'
+import type { KafkaCluster } from '../../tools/brokers/cluster.js'
+import { internalPartitions } from '../../tools/brokers/ready.js'
+import { resolveKind } from '../../tools/brokers/versions.js'
 import { holdsWithin } from './holds-within.js'
 import { kafkaAt } from './kafkajs.js'
 import { makeTopics } from './topics.js'

@@ -2,7 +2,7 @@
  * Checks `raw-log.ts` against records of kafkajs producers whose outcome is known: other tests judge the library by that reader.
  */
 import { expect, test } from 'vitest'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
+import { describeWithKafka, freshName } from './kafka-suites.js'
 import { kafkaAt } from './kafkajs.js'
 import { headerText, readCommittedLog } from './raw-log.js'
 import { makeTopics } from './topics.js'

@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { chownSync, existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
-import { findProgram } from '../tools/brokers/requirements.js'
+import { findProgram } from '../../tools/brokers/requirements.js'
 import { freePorts } from './free-ports.js'
 
 export interface ServerKind {

@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { KafkaCluster, KafkaNode } from '../tools/brokers/cluster.js'
+import type { KafkaCluster, KafkaNode } from '../../tools/brokers/cluster.js'
 import { holdsWithin } from './holds-within.js'
 import { kafkaAt } from './kafkajs.js'
 import { electPreferred, leadersOf, reorderReplicas, untilInSync } from './placement.js'

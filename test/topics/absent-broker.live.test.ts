@@ -1,10 +1,10 @@
 /** One of three real brokers is down: new topics still get three replicas, and members and `verify` say how long it may stay away. */
 import { expect, test, vi } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
+import { describeWithOwnKafka } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { warningsTo } from '../support/logger.js'
 import { changeSettings, withAdmin } from '../system/age/aged-topics.js'
-import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 
 const topic = '__coordination_state'
 const ours = [topic, '__coordination_fleet', '__coordination_notes', '__coordination_fleet-wallets']

@@ -7,12 +7,12 @@ import { ConfigResourceTypes } from 'kafkajs'
 import { afterAll, describe, expect, test } from 'vitest'
 import { CoordinationClient, rolePartition } from '../../src/index.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { useAdmin, useLiveClients } from '../support/live.js'
 import { warningsTo } from '../support/logger.js'
 import { endsOf, makeTopics } from '../support/topics.js'
 import { WireConnection, WireWriter } from '../support/wire.js'
-import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const admin = useAdmin(cluster)

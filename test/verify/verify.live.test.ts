@@ -11,6 +11,8 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { systemRuntime } from '../../src/base/runtime.js'
 import type { ClientOptions, VerifyFinding } from '../../src/index.js'
 import { CoordinationClient, parseRole, rolePartition } from '../../src/index.js'
+import type { KafkaClusterOptions } from '../../tools/brokers/cluster.js'
+import { isKafkaBefore } from '../../tools/brokers/versions.js'
 import { isLongForm, tell, testWhere } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { HandMade, pairOf, untilIdle } from '../support/hand-made.js'
@@ -22,13 +24,11 @@ import {
   registrationRecord,
   writePlainly,
 } from '../support/hand-writer.js'
+import { describeWithKafka, describeWithOwnKafka, freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { kinds } from '../support/kinds.js'
 import { describeRoles } from '../support/lookup.js'
 import { mintUntil } from '../support/mints.js'
-import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
-import { describeWithKafka, describeWithOwnKafka, freshName } from '../tools/brokers/suites.js'
-import { isKafkaBefore } from '../tools/brokers/versions.js'
 
 const undo: (() => Promise<unknown>)[] = []
 afterEach(async () => {

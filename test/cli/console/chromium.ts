@@ -9,8 +9,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Readable, Writable } from 'node:stream'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { describeUnless } from '../../support/describe-unless.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
 
 const program = ['chromium', 'chromium-browser', 'google-chrome']
   .map((name) => findProgram(name))

@@ -3,8 +3,8 @@ import { afterEach, expect, test } from 'vitest'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const timing = { leaseMs: 15_000, renewIntervalMs: 500, staggerMs: 300 }
 

@@ -13,8 +13,8 @@ import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
 import { rounds, tell } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 const { CompressionCodecs, CompressionTypes } = kafkajs
 

@@ -4,11 +4,11 @@ import { type DurableEntity, Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { deleteTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 for (const { name, kind } of kinds()) {
   describeWithKafka(`a deleted fleet topic (${name})`, kind, (cluster) => {

@@ -4,12 +4,12 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const leaseMs = 15_000
 /** The broker must not abort the transaction while the partition still has a leader. */

@@ -4,10 +4,10 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('expired ids', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('are deleted for a vacant entity and for an owned one, and both keep their state', async () => {

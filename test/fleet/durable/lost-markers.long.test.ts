@@ -4,11 +4,11 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { quickCleaner } from '../../consumer/generated-logs.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** No member looks for hanging transactions within a test. */
 const leaseMs = 300_000

@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { Fleet, type Turn } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { useLiveClients } from '../../support/live.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const overrides = { 'socket.request.max.bytes': String(4 * 1024 * 1024) }
 

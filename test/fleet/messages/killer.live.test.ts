@@ -3,10 +3,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { Child } from '../../support/child.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 for (const { name: kindName, kind } of kinds()) {
   describeWithKafka(`a message that ends its owner, on ${kindName}`, kind, (cluster) => {

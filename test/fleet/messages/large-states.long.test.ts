@@ -1,8 +1,8 @@
 /** A backlog of timers whose states together exceed the member's heap. It writes 1.2 GB to the broker. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Child } from '../../support/child.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 for (const { name: kindName, kind } of kinds().slice(0, 1)) {
   describeWithKafka(`6,000 states of 100 kB, on ${kindName}`, kind, (cluster) => {

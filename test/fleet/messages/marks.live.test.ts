@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { committedRecords } from '../../support/live-member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { storeStoppedMessage } from './stopped.js'
 
 describe.each(kinds())('$name', ({ kind }) => {

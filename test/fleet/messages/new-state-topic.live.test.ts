@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { useAdmin, useLiveClients } from '../../support/live.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithOwnKafka(
   'a state topic of 4 partitions that is created again',

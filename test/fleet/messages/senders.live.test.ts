@@ -4,13 +4,13 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { useAdmin, useLiveClients } from '../../support/live.js'
 import { committedRecords, guardedTopic, oneRecord, valuesOf } from '../../support/live-member.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const partitions = 2
 

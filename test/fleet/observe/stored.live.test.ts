@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('stored entities', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('come once with their committed state, without the forgotten and the aborted', async () => {

@@ -1,11 +1,11 @@
 /** The command line drains and decommissions processes that write, on a real broker. */
 import { expect, test } from 'vitest'
+import { untilCoordinatorsReady } from '../../../tools/brokers/ready.js'
 import { mandate } from '../../cli/mandate.js'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithKafka, describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { makeTopics } from '../../support/topics.js'
-import { untilCoordinatorsReady } from '../../tools/brokers/ready.js'
-import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import type { ServerTask } from '../programs/server.js'
 import { allServed, checkWrites, endServersAfterEach, startServer } from '../servers.js'
 

@@ -4,10 +4,10 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { warningsTo } from '../../support/logger.js'
 import { limitConsumers } from '../../support/quota.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 
 const partitions = 2
 const [small = '', ...large] = Array.from({ length: 400 }, (_, index) => `e${index}`)

@@ -3,10 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { endRunningAfterEach, mandate, startMandate } from '../../cli/mandate.js'
 import { tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { ask, ownerOf, startPod } from './pods.js'
 
 endRunningAfterEach()

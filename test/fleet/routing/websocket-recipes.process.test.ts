@@ -15,11 +15,11 @@ import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { recipeOf } from '../../project/docs/recipe-trial.js'
 import { eventually } from '../../support/eventually.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
-import { freshName } from '../../tools/brokers/suites.js'
 import { listen } from './http-members.js'
 
 /** The recipes listen on this port, so each pod has a loopback address of its own, and that as its member id. */

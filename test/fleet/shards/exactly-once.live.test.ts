@@ -1,7 +1,7 @@
 /** The first promise of shards, on both transaction versions. */
 import { expect, test } from 'vitest'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 import { Pipeline, underLoad } from './pipeline.js'
 
 for (const { name, kind } of kinds()) {

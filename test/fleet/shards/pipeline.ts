@@ -8,13 +8,13 @@ import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
 import { tell } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { LiveClients } from '../../support/live.js'
 import { warningsTo, withCause } from '../../support/logger.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { freshName } from '../../tools/brokers/suites.js'
 
 /** A slow machine must neither restart a work nor lose the one inquiry after old transactions. */
 const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000 }

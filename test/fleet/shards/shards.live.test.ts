@@ -7,8 +7,8 @@ import { consumerGroups } from '../../support/consumer-groups.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
+import { describeWithKafka, describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithKafka, describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { Pipeline, underLoad } from './pipeline.js'
 
 function stories(brokers: () => readonly string[]): void {

@@ -6,10 +6,10 @@ import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const overrides = { 'create.topic.policy.class.name': 'FewSettings', 'compression.type': 'lz4' }
 const wayOut = expect.stringContaining('npm install lz4-napi')

@@ -1,8 +1,8 @@
 /** Topics that change under the feet of their users, as real brokers answer: one made just now, and a coordination topic that got partitions. */
 import { expect, test } from 'vitest'
 import { parseRole, rolePartition } from '../../../src/index.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { useAdmin, useLiveClients } from '../../support/live.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('on three brokers', { nodes: 3, transactionVersion: 2 }, (cluster) => {
   const admin = useAdmin(cluster)

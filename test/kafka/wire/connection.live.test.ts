@@ -9,9 +9,9 @@ import { systemRuntime } from '../../../src/base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
 import type { ChannelName, ClusterConnection, RequestOptions } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { resolveKind } from '../../../tools/brokers/versions.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { resolveKind } from '../../tools/brokers/versions.js'
 
 /** Coordinators that are still starting: 14, 15 and 16; and 51, a transaction whose markers are still being written. */
 const notYet = [14, 15, 16, 51]

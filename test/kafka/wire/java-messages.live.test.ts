@@ -9,7 +9,7 @@ import type { ApiCodec } from '../../../src/kafka/wire/protocol/codec.js'
 import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { decodePayload, encodeFrame } from '../../../src/kafka/wire/protocol/frame.js'
 import { runJava } from '../../support/java.js'
-import { describeWithBrokers } from '../../tools/brokers/suites.js'
+import { describeWithBrokers } from '../../support/kafka-suites.js'
 import { type Java, type Meaning, meanings } from './java-meanings.js'
 
 const seed = 890

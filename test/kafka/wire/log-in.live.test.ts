@@ -2,9 +2,9 @@
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { expect, test } from 'vitest'
 import { type CoordinationClient, diagnosticChannelName, type Leadership } from '../../../src/index.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { useLiveClients } from '../../support/live.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const sessionMs = 3_000
 const timing = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }

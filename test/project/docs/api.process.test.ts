@@ -68,7 +68,7 @@ test('a property without a description, or with only its name as one, fails the 
     'index.ts': badlyDescribed,
     'tsconfig.json': JSON.stringify({ compilerOptions: { strict: true, lib: ['es5'], types: [] } }),
     'typedoc.json': JSON.stringify({
-      extends: projectPath('test/config/typedoc.json'),
+      extends: projectPath('tools/api/typedoc.json'),
       name: 'bad',
       entryPoints: ['index.ts'],
       tsconfig: 'tsconfig.json',

@@ -8,11 +8,11 @@ import ts from 'typescript'
 import { expect, onTestFinished } from 'vitest'
 import { eventually } from '../../support/eventually.js'
 import { type ProxiedRequest, type Rule, startFrameProxy } from '../../support/frame-proxy.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
-import { freshName } from '../../tools/brokers/suites.js'
 import { sectionOf, textOf } from './pages.js'
 
 export const partitions = 12

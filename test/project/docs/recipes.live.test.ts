@@ -5,9 +5,9 @@ import { CoordinationClient } from '../../../src/index.js'
 import { StubRegistry } from '../../schema-registry/stub.js'
 import { eventually } from '../../support/eventually.js'
 import { type Committed, readByJava } from '../../support/java.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { partitions, RecipeTrial, recipeOf, whileRunning } from './recipe-trial.js'
 
 const copier = recipeOf('resuming.md')

@@ -1,9 +1,9 @@
 /** The billing example, by its one command. The count of stock kafkajs depends on chance, so it is only printed. */
 import { expect, test } from 'vitest'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { Program } from '../../support/program.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 async function expectBilledOnce(brokers: readonly string[] | undefined): Promise<void> {
   const program = new Program('build/test/project/examples/billing/main.js', brokers)

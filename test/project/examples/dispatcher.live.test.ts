@@ -10,10 +10,10 @@ import { deferred } from '../../../src/base/deferred.js'
 import { eventually } from '../../support/eventually.js'
 import { freePorts } from '../../support/free-ports.js'
 import { readByJava } from '../../support/java.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
 import { Program } from '../../support/program.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { textOf } from '../docs/pages.js'
 
 const names = ['pump', 'valve'] as const

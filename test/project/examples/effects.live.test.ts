@@ -3,12 +3,12 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { rounds } from '../../support/form.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
 import type { Server } from '../../support/servers.js'
 import { missingServer, postgresql, startServer } from '../../support/servers.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 interface Database {
   query(text: string): Promise<unknown>

@@ -4,9 +4,9 @@
 import { describe, expect, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { isLongForm, testWhere } from '../../support/form.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 const story = 'leads, sends guarded records, and hands over when it is interrupted'
 

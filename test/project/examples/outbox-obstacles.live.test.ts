@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { describeUnless } from '../../support/describe-unless.js'
 import { eventually } from '../../support/eventually.js'
 import { readByJava } from '../../support/java.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { missingServer, pgbouncer, postgresql, type Server, startServer } from '../../support/servers.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { connect, startPostgresql, Trial } from './outbox-trial.js'
 
 const overrides = {

@@ -6,11 +6,11 @@ import { expect, onTestFinished } from 'vitest'
 import { eventually } from '../../support/eventually.js'
 import { type Fault, type FrameProxy, type Rule, startFrameProxy } from '../../support/frame-proxy.js'
 import { readByJava } from '../../support/java.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
 import { postgresql, type Server, startServer } from '../../support/servers.js'
 import { makeTopics } from '../../support/topics.js'
-import { freshName } from '../../tools/brokers/suites.js'
 
 export interface Session {
   connect(): Promise<void>

@@ -3,11 +3,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeUnless } from '../../support/describe-unless.js'
 import { eventually } from '../../support/eventually.js'
 import { rounds } from '../../support/form.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { missingServer, postgresql, type Server } from '../../support/servers.js'
 import { configureTopics } from '../../support/topics.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 import { connect, startPostgresql, Trial } from './outbox-trial.js'
 
 describeUnless(missingServer(postgresql), 'PostgreSQL', () => {

@@ -3,11 +3,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freePorts } from '../../support/free-ports.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('the example of tenants', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const topic = freshName('tenants')

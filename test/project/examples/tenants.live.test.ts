@@ -2,11 +2,11 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { describeUnless } from '../../support/describe-unless.js'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { missingServer, redis } from '../../support/servers.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 const tenants = rounds(15, 1_000)
 

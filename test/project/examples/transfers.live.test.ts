@@ -6,12 +6,12 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { committedRecords } from '../../support/live-member.js'
 import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 
 const command = (from: unknown, to: unknown, amount: unknown): string => JSON.stringify({ from, to, amount })
 

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.js'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { committedRecords } from '../../support/live-member.js'
 import type { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
-import { describeWithKafka } from '../../tools/brokers/suites.js'
 import { dead, type Endpoint, fast, range, slow, WebhooksTrial } from './webhooks-trial.js'
 
 const pausesMs = [500, 1_500, 6_000]

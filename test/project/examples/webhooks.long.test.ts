@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { percentile, tell } from '../../support/form.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { dead, slow, WebhooksTrial } from './webhooks-trial.js'
 
 /** Each dead customer has two attempts in the phase in which its events arrive. */

@@ -8,8 +8,8 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { projectPath } from '../../support/project-root.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
 
 /** What a verifier did with the lines that it was given. */
 export interface VerifierRun {

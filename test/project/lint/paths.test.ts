@@ -8,7 +8,7 @@ const byHand =
   /(?:import\.meta\.url|pathToFileURL\(.*|import\.meta\.resolve\(.*)\)*\.(?:pathname|slice|replace)\b|file:\/\/(?:\$\{|' \+)/
 
 test('no file converts between a file URL and a path by hand', () => {
-  const paths = ['src', 'test', 'examples', '.ci']
+  const paths = ['src', 'test', 'tools', 'examples', '.ci']
     .flatMap(filesBelow)
     .filter((path) => /\.[cm]?[jt]s$/.test(path) && !path.includes('/node_modules/'))
   expect(paths).toContain('test/config/vitest.config.ts')

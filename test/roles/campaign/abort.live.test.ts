@@ -6,11 +6,11 @@ import { runtimeAtRate } from '../../support/clock-rate.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import type { RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
 import { lookWhenFinished } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const leaseMs = 6_000
 /** Less than any time for which the request that is held up is waited for. */

@@ -11,6 +11,7 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import { tell } from '../../support/form.js'
 import type { Fault, FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import type { Campaign } from '../../support/live-member.js'
 import { Member } from '../../support/live-member.js'
@@ -18,7 +19,6 @@ import { silentLogger } from '../../support/logger.js'
 import { mintByHand } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 interface Term {
   readonly leadership: Leadership

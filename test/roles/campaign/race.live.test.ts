@@ -8,13 +8,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { Member, monotonicNow } from '../../support/live-member.js'
 import type { CoordinatorView } from '../../support/lookup.js'
 import { describeRoles } from '../../support/lookup.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const processes = 12
 const count = rounds(5, 20)

@@ -1,10 +1,10 @@
 /** `history` on real brokers: what a log tells of terms that were resigned, deposed and taken over, and of the one that lives. */
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, historyTopic, Member } from '../../support/live-member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Of the member that is killed: no other lease is to run out. */
 const short = { leaseMs: 5_000, renewIntervalMs: 400, staggerMs: 300 }

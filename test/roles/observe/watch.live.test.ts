@@ -8,12 +8,12 @@ import { CoordinationClient, parseRole, rolePartition } from '../../../src/index
 import { aborted } from '../../support/aborted.js'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord, seenWaiting } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { JavaMember } from '../../system/interop/java-member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Nobody leads because this expired, and the second in the queue leaves the first all the time that it may need. */
 const timing = { leaseMs: 60_000, renewIntervalMs: 400, staggerMs: 10_000 }

@@ -1,8 +1,8 @@
 /** A coordination topic that an operator prepares: made, and lengthened above a term that fences elsewhere have seen. */
 import { afterAll, expect, test } from 'vitest'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { useAdmin, useLiveClients } from '../../support/live.js'
 import { endsOf, makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const admin = useAdmin(cluster)

@@ -3,6 +3,7 @@ import { decodeKey } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import type { FrameProxy } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeOnBothVersions, freshName } from '../../support/kafka-suites.js'
 import {
   discardMembersAfterEach,
   guardedTopic,
@@ -16,7 +17,6 @@ import {
 } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
 
 /** Long enough for everything that is to happen between a crash and the take-over; the transaction outlives it by far. */
 const lease = { leaseMs: 15_000, renewIntervalMs: 1_000, staggerMs: 500, transactionTimeoutMs: 60_000 }

@@ -3,6 +3,7 @@ import type { ChildEvent } from '../../support/child.js'
 import { tell } from '../../support/form.js'
 import type { FrameProxy, Rule } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeOnBothVersions, freshName } from '../../support/kafka-suites.js'
 import type { TermText } from '../../support/live-member.js'
 import {
   committedRecords,
@@ -14,7 +15,6 @@ import {
 } from '../../support/live-member.js'
 import { describeRoles, mintByHand } from '../../support/lookup.js'
 import type { Command } from '../../support/programs/member.js'
-import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
 
 /** A lease that outlives every test here, so that its holder is alive and well when it is deposed. */
 const lease = { leaseMs: 20_000, renewIntervalMs: 10_000, staggerMs: 1_000 }

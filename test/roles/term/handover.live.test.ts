@@ -7,11 +7,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { percentile, rounds, tell } from '../../support/form.js'
+import { describeOnBothVersions, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { LiveClients } from '../../support/live.js'
 import { Member } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
-import { describeOnBothVersions, freshName } from '../../tools/brokers/suites.js'
 
 /** Far longer than any hand-over may take: nobody here leads because a lease expired. */
 const leaseMs = 30_000

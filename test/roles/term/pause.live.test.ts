@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { ChildEvent } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import type { TermText } from '../../support/live-member.js'
 import {
   discardMembersAfterEach,
@@ -16,7 +17,6 @@ import { describeRoles } from '../../support/lookup.js'
 import type { MemberFailure } from '../../support/programs/member.js'
 import type { RawRecord } from '../../support/raw-log.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const lease = { leaseMs: 3_000, renewIntervalMs: 500, staggerMs: 250 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { decodeKey, decodeLease, isTombstone } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import {
   committedRecords,
   discardMembersAfterEach,
@@ -12,7 +13,6 @@ import {
 import { describeRoles } from '../../support/lookup.js'
 import type { RawRecord } from '../../support/raw-log.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** The lease records of a role, in order of offset; a tombstone has a value without bytes. */
 async function leaseRecords(bootstrap: readonly string[], topic: string, role: string): Promise<readonly RawRecord[]> {

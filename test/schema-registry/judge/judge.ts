@@ -3,8 +3,8 @@ import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { projectPath } from '../../support/project-root.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
 
 export interface Judge {
   ask<Answer>(task: object): Promise<Answer>

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { promisify } from 'node:util'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { projectPath } from '../../support/project-root.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
 import { type Judge, spawnJudge } from '../judge/judge.js'
 
 export interface Written {

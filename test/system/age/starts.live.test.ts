@@ -4,7 +4,7 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
-import { describeWithBrokers } from '../../tools/brokers/suites.js'
+import { describeWithBrokers } from '../../support/kafka-suites.js'
 import { type AgingBroker, changeSettings, settingsOfDurableRelease, startAgingBroker } from './aged-topics.js'
 import {
   agedCount,

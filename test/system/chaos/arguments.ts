@@ -1,7 +1,7 @@
 /** The command line of `npm run chaos`. */
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { chosenKafkaVersion, isKafkaBefore } from '../../tools/brokers/versions.js'
+import { chosenKafkaVersion, isKafkaBefore } from '../../../tools/brokers/versions.js'
 import type { RunOptions } from './checker/evidence.js'
 import { longestLeaseMs } from './workload.js'
 

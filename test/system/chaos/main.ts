@@ -1,8 +1,8 @@
 /** `npm run chaos`. The exit code is 0 for a clean run, 1 for a violation, and 2 if there is no verdict. */
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { brokersAvailability } from '../../../tools/brokers/requirements.js'
 import { projectPath } from '../../support/project-root.js'
-import { brokersAvailability } from '../../tools/brokers/requirements.js'
 import { type Request, readArguments, usage } from './arguments.js'
 import type { RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'

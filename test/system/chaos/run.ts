@@ -5,6 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
+import { archiveClasses } from '../../../tools/brokers/class-archive.js'
+import { type KafkaCluster, startCluster } from '../../../tools/brokers/cluster.js'
+import { chosenKafkaVersion } from '../../../tools/brokers/versions.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freePorts } from '../../support/free-ports.js'
 import { holdsWithin } from '../../support/holds-within.js'
@@ -13,9 +16,6 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { projectPath } from '../../support/project-root.js'
 import { headerText, type RawRecord } from '../../support/raw-log.js'
 import { configureTopics, makeTopics } from '../../support/topics.js'
-import { archiveClasses } from '../../tools/brokers/class-archive.js'
-import { type KafkaCluster, startCluster } from '../../tools/brokers/cluster.js'
-import { chosenKafkaVersion } from '../../tools/brokers/versions.js'
 import { buildOlder, lastRelease } from '../interop/older-build.js'
 import { pathIn } from '../interop/service.js'
 import { type Evidence, entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
@@ -301,7 +301,7 @@ function progress(text: string): void {
 /** Puts today's programs beside the last release, where their imports lead to it. */
 async function prepareRelease(): Promise<void> {
   await buildOlder(lastRelease)
-  for (const folder of ['test/system/chaos', 'test/support', 'test/tools']) {
+  for (const folder of ['test/system/chaos', 'test/support', 'tools']) {
     cpSync(projectPath('build', folder), projectPath('build', pathIn(lastRelease, folder)), {
       recursive: true,
       force: folder.endsWith('chaos'),

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { tell } from '../../support/form.js'
+import { describeWithBrokers } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
-import { describeWithBrokers } from '../../tools/brokers/suites.js'
 
 async function chaos(...args: string[]): Promise<readonly string[]> {
   const program = new Program('build/test/system/chaos/main.js', undefined, args)

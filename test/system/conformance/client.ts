@@ -15,7 +15,7 @@ import type {
 } from '../../../src/kafka/requests/api-table.js'
 import type { ChannelName } from '../../../src/kafka/requests/connection.js'
 import type { Compression, ProducedRecord } from '../../../src/kafka/requests/record-types.js'
-import { freshName } from '../../tools/brokers/suites.js'
+import { freshName } from '../../support/kafka-suites.js'
 import type { Target } from './target.js'
 
 export interface Pair {

@@ -5,7 +5,7 @@
  * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs fixed, not listed.
  */
 import { expect } from 'vitest'
-import { freshName } from '../../tools/brokers/suites.js'
+import { freshName } from '../../support/kafka-suites.js'
 import type { ContractClient } from './client.js'
 import type { TargetFacts } from './target.js'
 

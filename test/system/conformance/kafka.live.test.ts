@@ -1,6 +1,6 @@
 /** The contract on real brokers, through kafkajs's sockets: what the model is held to. Leaders are moved, and a role is wedged for good. */
 import { afterAll, beforeAll } from 'vitest'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { testContract } from './contract.js'
 import type { Target } from './target.js'
 import { kafkaKinds, kafkaTarget } from './targets.js'

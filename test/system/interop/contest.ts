@@ -6,9 +6,9 @@
 import { CoordinationClient, decodeLease, type LeadershipStatus } from '../../../src/index.js'
 import { type RoleInLog, roleInLog } from '../../support/coordination-topic.js'
 import { percentile, tell } from '../../support/form.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { guardedTopic, partitionOfRole } from '../../support/live-member.js'
-import { freshName } from '../../tools/brokers/suites.js'
 import { GroupMember, type GroupMemberSetup, type GroupStatus, type Implementation } from './group-member.js'
 
 export type Timings = Pick<GroupMemberSetup, 'leaseMs' | 'renewMs' | 'staggerMs'>

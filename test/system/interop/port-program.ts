@@ -8,11 +8,11 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, renameSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { beforeAll } from 'vitest'
+import { defaultKafkaVersion, javaArguments, kafkaArtifacts } from '../../../tools/brokers/artifacts.js'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { oncePer } from '../../support/once-per.js'
 import { projectPath } from '../../support/project-root.js'
-import { defaultKafkaVersion, javaArguments, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
 
 const run = promisify(execFile)
 

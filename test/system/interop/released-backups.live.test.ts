@@ -8,11 +8,11 @@ import { type DurableOptions, Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { compiledProgram } from '../../support/child.js'
 import { consumerGroups } from '../../support/consumer-groups.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { useAdmin } from '../../support/live.js'
 import { silentLogger } from '../../support/logger.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { batchesRelease, buildOlder, olderPath } from './older-build.js'
 
 const current = { CoordinationClient, Fleet, internalsOf, exportFleet, importFleet }

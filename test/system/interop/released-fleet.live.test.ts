@@ -4,11 +4,11 @@
  */
 import { Partitioners } from 'kafkajs'
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsOfReleases } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { durableRelease, fleetRelease, releasesSince } from './older-build.js'
 import { prepareServices, Service } from './service.js'
 

@@ -1,9 +1,9 @@
 /** A release and the current build, each as processes: each opens the other's state by partition, messages and timers. */
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
 import { keyPartition } from '../../../src/format/partition.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { messagesRelease, releasesSince } from './older-build.js'
 import { type Build, prepareServices, Service } from './service.js'
 

@@ -15,12 +15,12 @@ import { parseMemberId } from '../../../src/format/names.js'
 import * as clients from '../../../src/index.js'
 import { namesIn, partitions } from '../../fleet/partitions/pods.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { committedRecords } from '../../support/live-member.js'
 import { projectPath } from '../../support/project-root.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { buildOlder, durableRelease, olderPath } from './older-build.js'
 
 type Library = Pick<typeof clients, 'CoordinationClient'> & Pick<typeof fleets, 'Fleet'>

@@ -8,7 +8,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { Child, compiledProgram } from '../../support/child.js'
 import { eventually } from '../../support/eventually.js'
 import { freePorts } from '../../support/free-ports.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { buildOlder, batchesRelease as released } from './older-build.js'
 import { type Build, pathIn, prepareServices } from './service.js'
 

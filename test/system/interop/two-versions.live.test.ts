@@ -5,6 +5,7 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kindsOfReleases } from '../../support/kinds.js'
 import {
   discardMembersAfterEach,
@@ -16,7 +17,6 @@ import {
   type TermText,
 } from '../../support/live-member.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { buildOlder, firstRelease, olderPath, releasesSince } from './older-build.js'
 
 type Version = 'old' | 'new'

@@ -5,10 +5,10 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { warningsTo, withCause } from '../../support/logger.js'
 import { makeTopics } from '../../support/topics.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { clearingBits } from './cleared-bits.js'
 
 describeWithKafka('cleared transactional bits', { nodes: 1, transactionVersion: 2 }, (cluster) => {

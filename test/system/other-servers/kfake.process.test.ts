@@ -1,6 +1,7 @@
 /** The library on franz-go's `kfake`, a server that shares no code with Kafka or with the cluster in memory. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { defineEntity } from '../../../src/entities/index.js'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { proveOn } from '../../cli/proofs.js'
 import { Child } from '../../support/child.js'
 import { describeUnless } from '../../support/describe-unless.js'
@@ -8,7 +9,6 @@ import { startFrameProxy } from '../../support/frame-proxy.js'
 import { LiveClients } from '../../support/live.js'
 import { committedRecords, guardedTopic, oneRecord, valuesOf } from '../../support/live-member.js'
 import { projectPath } from '../../support/project-root.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
 
 describeUnless(findProgram('go') === undefined ? 'no go on the PATH' : undefined, 'kfake', () => {
   let server: Child

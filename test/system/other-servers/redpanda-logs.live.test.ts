@@ -11,11 +11,11 @@ import { serverProfiles } from '../../support/frame-profiles.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { makeTopic, registrationRecord, writePlainly } from '../../support/hand-writer.js'
 import { numbers } from '../../support/input-topic.js'
+import { describeWithKafka, freshName, sharedCluster } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { deleteTopics, makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { apiKeys, encodeRequest, framed, parseAddress } from '../../support/wire.js'
-import { describeWithKafka, freshName, sharedCluster } from '../../tools/brokers/suites.js'
 
 process.env.MANDATE_TEST_SERVER = 'redpanda'
 

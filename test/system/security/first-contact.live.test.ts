@@ -11,15 +11,15 @@ import { withCommandLineNames } from '../../../src/cli/settings/setting-names.js
 import { variableNames } from '../../../src/cli/settings/setting-sources.js'
 import { doctor as runDoctor } from '../../../src/cli/subcommands/doctor.js'
 import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
+import { type KafkaCluster, keystoreSettings, startCluster } from '../../../tools/brokers/cluster.js'
+import { findProgram } from '../../../tools/brokers/requirements.js'
 import { mandate } from '../../cli/mandate.js'
 import { type Certificate, selfSignedCertificate } from '../../support/certificate.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { freePorts } from '../../support/free-ports.js'
+import { describeWithBrokers, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
-import { type KafkaCluster, keystoreSettings, startCluster } from '../../tools/brokers/cluster.js'
-import { findProgram } from '../../tools/brokers/requirements.js'
-import { describeWithBrokers, freshName } from '../../tools/brokers/suites.js'
 import { password, wrongPassword } from './secured-broker.js'
 
 const listeners = ['PLAINTEXT', 'SSL', 'MTLS', 'SASL', 'SASLTLS'] as const

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AclEntry, KafkaConfig, SASLOptions } from 'kafkajs'
 import { AclPermissionTypes } from 'kafkajs'
+import { type KafkaKind, keystoreSettings, startCluster } from '../../../tools/brokers/cluster.js'
 import { storable } from '../../support/acl-names.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
 import { freePorts } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { type KafkaKind, keystoreSettings, startCluster } from '../../tools/brokers/cluster.js'
 
 export type Grant = Pick<AclEntry, 'operation' | 'resourceType' | 'resourceName' | 'resourcePatternType'>
 

@@ -1,8 +1,8 @@
 /** `npm run soak`. The exit code is 0 for a level run, 1 for growth or a fault, and 2 if there is no verdict. */
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { brokersAvailability } from '../../../tools/brokers/requirements.js'
 import { projectPath } from '../../support/project-root.js'
-import { brokersAvailability } from '../../tools/brokers/requirements.js'
 import { judge, type Sample, tableOf } from './judge.js'
 import { type Outcome, runSoak, samplesFile } from './run.js'
 

@@ -2,9 +2,11 @@
 import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
+import type { KafkaNode } from '../../../tools/brokers/cluster.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
 import { readByJava } from '../../support/java.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
 import { transactionState } from '../../support/placement.js'
 import type { Entry } from '../../support/raw-log.js'
@@ -21,8 +23,6 @@ import {
 } from '../../support/stale-replica.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import type { KafkaNode } from '../../tools/brokers/cluster.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { pick } from '../chaos/schedule.js'
 
 const [coordination, fleetTopic] = ['__coordination_state', '__coordination_fleet']

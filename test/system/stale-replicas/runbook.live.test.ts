@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
 import { reorderReplicas, untilInSync } from '../../support/placement.js'
 import {
@@ -17,7 +18,6 @@ import {
   untilCleaned,
 } from '../../support/stale-replica.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { pick } from '../chaos/schedule.js'
 
 interface Account {

@@ -1,7 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { type CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
+import type { KafkaCluster, KafkaNode } from '../../../tools/brokers/cluster.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import {
   coordinatorPartition,
@@ -12,8 +14,6 @@ import {
   transactionState,
 } from '../../support/placement.js'
 import type { RawRecord } from '../../support/raw-log.js'
-import type { KafkaCluster, KafkaNode } from '../../tools/brokers/cluster.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import type { OfBroker } from './failing-brokers.js'
 import {
   busiestNode,

@@ -5,12 +5,12 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { HandMade, pairOf, untilIdle } from '../../support/hand-made.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds, knowsTransactionVersion2 } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { JavaMember } from '../interop/java-member.js'
 import { outcomesOf } from './doubt.js'
 

@@ -5,8 +5,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, CoordinationClient, FencingToken } from '../../../src/index.js'
+import { internalPartitions } from '../../../tools/brokers/ready.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
+import { describeWithKafka, describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { guardedTopic, Member, oneRecord } from '../../support/live-member.js'
@@ -22,8 +24,6 @@ import {
 } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { WireConnection } from '../../support/wire.js'
-import { internalPartitions } from '../../tools/brokers/ready.js'
-import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Nobody gets a turn because this expired, nor does its holder ask the broker before it is told to. */
 const longLease = { leaseMs: 60_000, renewIntervalMs: 50_000, staggerMs: 1_000 }

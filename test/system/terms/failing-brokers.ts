@@ -2,6 +2,8 @@
 import { afterAll } from 'vitest'
 import type { ClientOptions } from '../../../src/index.js'
 import { type CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
+import type { KafkaCluster, KafkaNode } from '../../../tools/brokers/cluster.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { useLiveClients } from '../../support/live.js'
 import {
   coordinatorPartition,
@@ -10,8 +12,6 @@ import {
   placedTopic,
   transactionState,
 } from '../../support/placement.js'
-import type { KafkaCluster, KafkaNode } from '../../tools/brokers/cluster.js'
-import { freshName } from '../../tools/brokers/suites.js'
 
 /**
  * Brokers that are taken for dead sooner than by default, so that a crash takes seconds here. A coordinator waits for a broker that

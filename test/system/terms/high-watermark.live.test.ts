@@ -7,11 +7,11 @@ import type { Kafka } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import type { LeadershipState } from '../../../src/index.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { leadersOf, placedTopic, reorderReplicas } from '../../support/placement.js'
 import { onlyPartition, WireConnection, WireWriter } from '../../support/wire.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { who } from './who.js'
 
 const moves = rounds(5, 20)

@@ -5,9 +5,9 @@ import { describe, expect, test } from 'vitest'
 import { CoordinationClient, rolePartition } from '../../../src/index.js'
 import { percentile, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const partitions = 16
 /** Nobody renews while the test runs. */

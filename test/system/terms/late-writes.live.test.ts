@@ -4,18 +4,18 @@
  */
 import { describe, expect, type TestContext, test } from 'vitest'
 import type { CoordinationClient, GuardedOffsets, Leadership } from '../../../src/index.js'
+import { chosenKafkaVersion, isKafkaBefore } from '../../../tools/brokers/versions.js'
 import { withAdmin } from '../../cli/proofs.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm } from '../../support/form.js'
 import { type FrameProxy, type ProxiedRequest, startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, type Pair, untilIdle } from '../../support/hand-made.js'
+import { describeWithKafka, describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { remakeTopic } from '../../support/topics.js'
 import { WireReader } from '../../support/wire.js'
-import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
-import { chosenKafkaVersion, isKafkaBefore } from '../../tools/brokers/versions.js'
 import { expectTruth, outcomesOf, told } from './doubt.js'
 
 interface Checks {

@@ -5,10 +5,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { isLongForm, tell } from '../../support/form.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { committedRecords, discardMembersAfterEach, guardedTopic, Member, valuesOf } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const timing = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500, requestTimeoutMs: 2_000 }
 const outagesMs = isLongForm ? [5_000, 30_000, 90_000] : [5_000]

@@ -2,11 +2,11 @@
 import { describe, expect } from 'vitest'
 import { aborted } from '../../support/aborted.js'
 import { tell, testWhere } from '../../support/form.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds, losesMarkers } from '../../support/kinds.js'
 import { describeRoles } from '../../support/lookup.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { busiestNode, clientsOf, coordinationTopic, overrides, roleWhere } from './failing-brokers.js'
 
 describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {

@@ -7,12 +7,12 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import type { Fault, RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../../support/live-member.js'
 import { describeRoles, mintByHand } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const leaseMs = 8_000
 const lease = { leaseMs, renewIntervalMs: 4_000, staggerMs: 500 }

@@ -19,12 +19,12 @@ import { Child } from '../../support/child.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
 import { HandWriter, leaseRecord, makeTopic } from '../../support/hand-writer.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { guardedTopic } from '../../support/live-member.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import type { Cost, ManyRolesSetup } from './programs/many-roles.js'
 
 /** The channels `poll`, `work` and `mint`, the seed's, and `probe`, which opens once a step has taken a second. */

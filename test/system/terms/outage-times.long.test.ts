@@ -6,6 +6,7 @@
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import {
   activeController,
@@ -14,7 +15,6 @@ import {
   placedTopic,
   transactionState,
 } from '../../support/placement.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { endsOf, SteadyWriter } from './steady-writer.js'
 
 const writerCount = 3

@@ -17,10 +17,10 @@ import { aborted } from '../../support/aborted.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, Member, partitionOfRole } from '../../support/live-member.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const leaseMs = 3_000
 const staggerMs = 500

@@ -5,6 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import {
@@ -14,7 +15,6 @@ import {
   placedTopic,
   transactionState,
 } from '../../support/placement.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { findingsOf, firstWritesMs, SteadyWriter } from './steady-writer.js'
 
 /** Kafka's default is 9 s. This leaves a busy machine as much again before a request of 12 s is given up. */

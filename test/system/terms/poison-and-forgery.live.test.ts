@@ -18,9 +18,9 @@ import {
   registrationRecord,
   writePlainly,
 } from '../../support/hand-writer.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { LiveClients, type WatchedLiveClient } from '../../support/live.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { who } from './who.js'
 
 /** Of live leaders: nothing here waits for it to run out. */

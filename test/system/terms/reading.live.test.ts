@@ -20,9 +20,9 @@ import {
   registrationRecord,
   writePlainly,
 } from '../../support/hand-writer.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Ten times the aim of two seconds. */
 const longestAnswerMs = 20_000

@@ -7,9 +7,9 @@ import { encodeTerm, termHeader } from '../../../src/format/headers.js'
 import { Child } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
 import { HandWriter, leaseRecord, makeTopic } from '../../support/hand-writer.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import type { ReplaySetup } from './programs/replay.js'
 
 const batches = rounds(10_000, 100_000)

@@ -5,11 +5,11 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds, knowsTransactionVersion2 } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import { lastEpoch, mintUntil } from '../../support/mints.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { JavaMember } from '../interop/java-member.js'
 
 const commits = 8

@@ -5,8 +5,8 @@
 import { describe, expect, test } from 'vitest'
 import { Child, type ChildEvent } from '../../support/child.js'
 import { percentile, rounds, tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import type { Holding, RoundsSetup } from './programs/rounds.js'
 
 /** Growth of the heap per round that is taken for noise: one closure or promise that stays takes more. */

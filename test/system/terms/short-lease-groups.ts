@@ -5,8 +5,8 @@ import { eventually } from '../../support/eventually.js'
 import { percentile } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
 import { readByJava } from '../../support/java.js'
+import { freshName } from '../../support/kafka-suites.js'
 import { makeTopics } from '../../support/topics.js'
-import { freshName } from '../../tools/brokers/suites.js'
 import type { Setup } from './programs/short-lease.js'
 
 export interface Pod {

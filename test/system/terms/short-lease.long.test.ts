@@ -6,11 +6,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
+import type { KafkaCluster, KafkaNode } from '../../../tools/brokers/cluster.js'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { electAllPreferred, untilInSync } from '../../support/placement.js'
-import type { KafkaCluster, KafkaNode } from '../../tools/brokers/cluster.js'
-import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { atRandom, figures, Group, type Pod } from './short-lease-groups.js'
 
 const longestMs = 3_600_000

@@ -9,13 +9,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Kafka } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient, isCoordinationError, type Leadership, rolePartition } from '../../../src/index.js'
+import { startCluster } from '../../../tools/brokers/cluster.js'
 import { tell } from '../../support/form.js'
 import { makeTopic, registrationRecord, writePlainly } from '../../support/hand-writer.js'
+import { describeWithBrokers, describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { remakeTopic } from '../../support/topics.js'
-import { startCluster } from '../../tools/brokers/cluster.js'
-import { describeWithBrokers, describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** Two looks at the topic, two seconds apart, the first of them at most ten seconds after the change. */
 const longestNoticeMs = 10 * 12_000

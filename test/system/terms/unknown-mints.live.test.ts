@@ -8,13 +8,13 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, pairIn, untilIdle } from '../../support/hand-made.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { untilWaiting } from '../../support/roster.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { expectTruth, Leader, recorded, told } from './doubt.js'
 
 const leaseMs = 60_000

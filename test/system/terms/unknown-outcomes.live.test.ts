@@ -10,11 +10,11 @@ import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, tell } from '../../support/form.js'
 import { type RequestMatch, startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, type HandMadeRecord, type Pair, untilIdle } from '../../support/hand-made.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { type RawRecord, readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { additionsUnder, expectTruth, Leader, outcomesOf, recorded, told } from './doubt.js'
 
 /** Long: whoever had to wait for a lease to run out fails by its test's timeout. */

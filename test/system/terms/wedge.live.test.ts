@@ -11,10 +11,10 @@ import { tell } from '../../support/form.js'
 import type { HandMadeRecord, Pair } from '../../support/hand-made.js'
 import { HandMade, pairOf } from '../../support/hand-made.js'
 import { batchesOf, leaseRecord, makeTopic } from '../../support/hand-writer.js'
+import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { describeRoles } from '../../support/lookup.js'
-import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { who } from './who.js'
 
 const lease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { comparisonOf } from './against.js'
-import type { Measure } from './measure.js'
-import { changesOf } from './table.js'
+import { comparisonOf } from '../../../tools/bench/against.js'
+import type { Measure } from '../../../tools/bench/measure.js'
+import { changesOf } from '../../../tools/bench/table.js'
 
 const writes: Measure = { name: 'writes', title: 'Writes', unit: 'ms', better: 'lower', rounds: 10, subjects: [] }
 

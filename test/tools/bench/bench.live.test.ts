@@ -3,14 +3,14 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { describeWithKafka } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
-import { describeWithKafka } from '../brokers/suites.js'
 
 describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   async function bench(...args: readonly string[]): Promise<{ readonly output: string; readonly figures: unknown }> {
     const folder = mkdtempSync(join(tmpdir(), 'mandate-bench-test-'))
     const json = join(folder, 'figures.json')
-    const program = new Program('build/test/tools/bench/main.js', cluster().bootstrap, [...args, '--json', json])
+    const program = new Program('build/tools/bench/main.js', cluster().bootstrap, [...args, '--json', json])
     onTestFinished(async () => {
       await program.end()
       rmSync(folder, { recursive: true })

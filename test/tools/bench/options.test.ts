@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Measure } from './measure.js'
-import { readOptions, usageOf } from './options.js'
+import type { Measure } from '../../../tools/bench/measure.js'
+import { readOptions, usageOf } from '../../../tools/bench/options.js'
 
 const [first, second] = ['first', 'second'].map(
   (name): Measure => ({ name, title: `The ${name}`, unit: 'ms', better: 'lower', rounds: 1, subjects: [] }),

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
+import { measures } from '../../../tools/bench/measures.js'
+import { readOptions } from '../../../tools/bench/options.js'
+import { figuresOf, performancePage, runsOf, scalePage, withTable } from '../../../tools/bench/page.js'
+import type { Result } from '../../../tools/bench/result.js'
 import { textOf } from '../../project/docs/pages.js'
-import { measures } from './measures.js'
-import { readOptions } from './options.js'
-import { figuresOf, performancePage, runsOf, scalePage, withTable } from './page.js'
-import type { Result } from './result.js'
 
 const result = (name: string, median: number): Result => ({
   name,

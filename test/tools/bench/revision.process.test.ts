@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { loadLibrary } from '../../../tools/bench/measure.js'
+import { buildRevision } from '../../../tools/bench/revision.js'
 import { projectRoot } from '../../support/project-root.js'
-import { loadLibrary } from './measure.js'
-import { buildRevision } from './revision.js'
 
 let folder: string
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { centreInterval, summarise } from './statistics.js'
+import { centreInterval, summarise } from '../../../tools/bench/statistics.js'
 
 const upTo = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index + 1)
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
+import { headlines } from '../../../tools/bench/headlines.js'
+import { measures } from '../../../tools/bench/measures.js'
+import { figuresOf } from '../../../tools/bench/page.js'
+import { summarised } from '../../../tools/bench/summary.js'
 import { filesBelow, textOf } from '../../project/docs/pages.js'
 import { projectPath } from '../../support/project-root.js'
-import { headlines } from './headlines.js'
-import { measures } from './measures.js'
-import { figuresOf } from './page.js'
-import { summarised } from './summary.js'
 
 const page = `<!-- summary -->
 Old.

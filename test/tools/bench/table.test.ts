@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { tableOf } from './table.js'
+import { tableOf } from '../../../tools/bench/table.js'
 
 test('a table has aligned columns, and says below it why a row has no figures', () => {
   const table = tableOf({

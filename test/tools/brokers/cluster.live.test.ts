@@ -1,13 +1,13 @@
 import type { Kafka } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
+import { type KafkaClusterOptions, startCluster } from '../../../tools/brokers/cluster.js'
+import { brokersAvailability, kafkaAvailability, namedBrokers } from '../../../tools/brokers/requirements.js'
+import { transactionVersion } from '../../../tools/brokers/transaction-version.js'
+import { isKafkaBefore } from '../../../tools/brokers/versions.js'
+import { describeWithKafka, describeWithOwnKafka, freshName, sharedCluster } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
-import { type KafkaClusterOptions, startCluster } from './cluster.js'
-import { brokersAvailability, kafkaAvailability, namedBrokers } from './requirements.js'
-import { describeWithKafka, describeWithOwnKafka, freshName, sharedCluster } from './suites.js'
-import { transactionVersion } from './transaction-version.js'
-import { isKafkaBefore } from './versions.js'
 
 describe('what a machine offers', () => {
   test('KAFKA_BROKERS names a cluster before KAFKA_BOOTSTRAP_SERVERS does', () => {

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { describeWithBrokers } from '../../support/kafka-suites.js'
 import { projectPath } from '../../support/project-root.js'
 import { WireConnection } from '../../support/wire.js'
-import { describeWithBrokers } from './suites.js'
 
 const children: ChildProcess[] = []
 
 function start(...args: readonly string[]): ChildProcess {
-  const child = spawn(process.execPath, [projectPath('build/test/tools/brokers/main.js'), ...args])
+  const child = spawn(process.execPath, [projectPath('build/tools/brokers/main.js'), ...args])
   children.push(child)
   return child
 }

@@ -2,9 +2,9 @@
  * The demo's checker, on a run that holds and on doctored ones: a checker that cannot fail proves nothing.
  */
 import { describe, expect, test } from 'vitest'
+import { check, type Run } from '../../../tools/demo/checker.js'
+import { type Write, writeHeader } from '../../../tools/demo/events.js'
 import type { RawRecord } from '../../support/raw-log.js'
-import { check, type Run } from './checker.js'
-import { type Write, writeHeader } from './events.js'
 
 const role = 'controller'
 const perTerm = 60

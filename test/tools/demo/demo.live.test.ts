@@ -7,11 +7,11 @@ import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithBrokers, describeWithKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { Program } from '../../support/program.js'
-import { describeWithBrokers, describeWithKafka } from '../brokers/suites.js'
 
-const demo = 'build/test/tools/demo/main.js'
+const demo = 'build/tools/demo/main.js'
 const oneRunMs = 600_000
 
 /** What a run that holds says, in this order. */

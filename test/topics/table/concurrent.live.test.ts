@@ -12,11 +12,11 @@ import { fleet } from '../../fleet/fleet-member.js'
 import type { ClaimerSetup } from '../../fleet/programs/claimer.js'
 import { Child } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
+import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import type { RawRecord } from '../../support/raw-log.js'
 import { readCommittedLog } from '../../support/raw-log.js'
-import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const processes = 6
 const entities = Array.from({ length: 300 }, (_, index) => `tenant-${index}`)

@@ -7,9 +7,9 @@ import { GCProfiler } from 'node:v8'
 import type { Fleet, FleetOptions } from '../../../../src/fleet/index.js'
 import { decodeEntityRow } from '../../../../src/format/fleet/entity.js'
 import { decodeFleetKey } from '../../../../src/format/fleet/key.js'
+import { loadFleet, loadLibrary, loadTesting } from '../../../../tools/bench/measure.js'
 import { warningsTo } from '../../../support/logger.js'
 import { countSteps } from '../../../support/steps.js'
-import { loadFleet, loadLibrary, loadTesting } from '../../../tools/bench/measure.js'
 
 export type Scenario =
   | 'leave'

@@ -1,6 +1,6 @@
 /** `npm run example:billing`: both programs of `examples/billing` through the same trial, on the cluster that KAFKA_BROKERS names or on a dev broker. */
 import { startDevBroker } from '../../../../src/testing/index.js'
-import { namedBrokers } from '../../../tools/brokers/requirements.js'
+import { namedBrokers } from '../../../../tools/brokers/requirements.js'
 import type { TrialResult } from './trial.js'
 import { trial } from './trial.js'
 

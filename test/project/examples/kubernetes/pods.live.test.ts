@@ -8,10 +8,10 @@ import { expect, test } from 'vitest'
 import { eventually } from '../../../support/eventually.js'
 import { isLongForm, tell } from '../../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../../support/frame-proxy.js'
+import { describeWithKafka, freshName } from '../../../support/kafka-suites.js'
 import { kafkaAt } from '../../../support/kafkajs.js'
 import { readCommittedLog } from '../../../support/raw-log.js'
 import { makeTopics } from '../../../support/topics.js'
-import { describeWithKafka, freshName } from '../../../tools/brokers/suites.js'
 import { Deployment, type Pod } from './deployment.js'
 
 /** No test outlasts this lease, so work that comes back has not waited for it. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { findProgram } from '../../../../tools/brokers/requirements.js'
 import { describeUnless } from '../../../support/describe-unless.js'
-import { findProgram } from '../../../tools/brokers/requirements.js'
 import type { Consumed, Entry } from './evidence.js'
 import { porcupineViolations } from './porcupine.js'
 import { answered, booking, called, exchange, served, unknown, walletJournal, walletRecords } from './sample-wallets.js'

@@ -1,5 +1,5 @@
 /** The counts and the verdict of a run, as text. */
-import { summarise } from '../../../tools/bench/statistics.js'
+import { summarise } from '../../../../tools/bench/statistics.js'
 import { entriesOf, groupBy } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded } from './history.js'

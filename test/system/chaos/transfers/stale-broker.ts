@@ -1,7 +1,8 @@
 /** The fault in which messages that were received come back, because a broker has missed their tombstones. */
+
+import type { KafkaNode } from '../../../../tools/brokers/cluster.js'
 import { holdsWithin } from '../../../support/holds-within.js'
 import { goneFrom, othersOf, returnAsLeader, rowsOn, untilCleaned } from '../../../support/stale-replica.js'
-import type { KafkaNode } from '../../../tools/brokers/cluster.js'
 import type { Target } from '../checker/evidence.js'
 import type { Stage } from '../faults.js'
 import { walletTopics } from '../wallets/workload.js'

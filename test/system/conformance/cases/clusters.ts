@@ -1,6 +1,6 @@
 /** Topics, configuration and coordinators: what a cluster says of itself. */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { only } from '../client.js'
 import { type ContractCase, isBefore } from './case.js'
 

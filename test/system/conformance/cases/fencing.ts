@@ -1,6 +1,6 @@
 /** What a deposed holder is told, by request and version, and what one is told whose id is not known (R7). */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { type ContractClient, later, noPair, only, type Pair } from '../client.js'
 import { type ContractCase, isBefore, verifiesOffsets, verifiesRecords } from './case.js'
 import { isDoubleFence } from './mints.js'

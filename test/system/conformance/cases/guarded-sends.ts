@@ -6,7 +6,7 @@ import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../../src/kaf
 import type { ChannelName, RequestOptions } from '../../../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../../../src/kafka/requests/connection.js'
 import { ForwardingConnection } from '../../../../src/testing/forwarding-connection.js'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import type { ContractClient } from '../client.js'
 import { type ContractCase, isBefore } from './case.js'
 

@@ -1,6 +1,6 @@
 /** What is in a log and how it is read: batches and markers as the seam shows them, ends, long polls, epochs of leaders. */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { only } from '../client.js'
 import type { ContractCase } from './case.js'
 

@@ -1,6 +1,6 @@
 /** InitProducerId: what mints, what repeats, what is refused, and what an exhausted epoch makes (R1, R2, R4). */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { later, noPair } from '../client.js'
 import { type ContractCase, isBefore } from './case.js'
 

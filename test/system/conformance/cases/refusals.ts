@@ -1,6 +1,6 @@
 /** Batches that a broker refuses, and those of strangers that it should and does not. */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { later } from '../client.js'
 import { type ContractCase, isBefore, verifiesRecords } from './case.js'
 

@@ -1,6 +1,6 @@
 /** Sequence numbers: by which a partition knows a repetition, a gap and a new epoch. */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { type ContractClient, later, type Pair } from '../client.js'
 import { type ContractCase, verifiesRecords } from './case.js'
 

@@ -1,6 +1,6 @@
 /** What takes several brokers: the wrong one asked, and leaders that change. */
 import { expect } from 'vitest'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import { only } from '../client.js'
 import { type ContractCase, hasThreeBrokers } from './case.js'
 

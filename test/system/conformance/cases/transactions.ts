@@ -1,7 +1,7 @@
 /** The life of a transaction: begun, written, ended, ended again, ended late; and what the coordinator says of it (R6). */
 import { expect } from 'vitest'
 import type { ApiResponse } from '../../../../src/kafka/requests/api-table.js'
-import { freshName } from '../../../tools/brokers/suites.js'
+import { freshName } from '../../../support/kafka-suites.js'
 import type { ContractClient, Pair } from '../client.js'
 import { later, only, pairOf } from '../client.js'
 import { type ContractCase, isBefore, verifiesOffsets, verifiesRecords } from './case.js'

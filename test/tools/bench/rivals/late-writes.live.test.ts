@@ -1,12 +1,12 @@
 /** The measure of late writes, with rivals that need nothing but Kafka: one whose writes are fenced, and one whose writes are not. */
 import { tmpdir } from 'node:os'
 import { test } from 'vitest'
+import type { Outcome } from '../../../../tools/bench/result.js'
+import { lateWrites } from '../../../../tools/bench/rivals/measures.js'
+import { rivals } from '../../../../tools/bench/rivals/rivals.js'
+import { runSubjects } from '../../../../tools/bench/runner.js'
+import { describeWithKafka } from '../../../support/kafka-suites.js'
 import { projectRoot } from '../../../support/project-root.js'
-import { describeWithKafka } from '../../brokers/suites.js'
-import type { Outcome } from '../result.js'
-import { runSubjects } from '../runner.js'
-import { lateWrites } from './measures.js'
-import { rivals } from './rivals.js'
 
 const stoppedLeader = 'of 20 writes of a leader that was stopped, replaced and resumed, Kafka accepts'
 

@@ -1,0 +1,73 @@
+/** The brokers that the subjects share. */
+import { CoordinationClient } from '../../src/index.js'
+import { kafkaAt } from '../../test/support/kafkajs.js'
+import { makeTopics } from '../../test/support/topics.js'
+import { startCluster } from '../brokers/cluster.js'
+import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
+import type { Bench, Measure } from './measure.js'
+
+export interface WarmCluster extends AsyncDisposable {
+  readonly brokers: readonly string[]
+  readonly brokerPids?: readonly number[]
+}
+
+/** Brokers that have run a thousand transactions: their first ones take several times as long. See `Options.nodes`. */
+export async function warmCluster(nodes: 1 | 3 | undefined, signal: AbortSignal): Promise<WarmCluster> {
+  const named = nodes === undefined ? namedBrokers() : undefined
+  const cluster =
+    named === undefined ? await start(nodes ?? 1, signal) : { brokers: named, [Symbol.asyncDispose]: async () => {} }
+  try {
+    await runTransactions(cluster.brokers, 1_000, signal)
+  } catch (error) {
+    await cluster[Symbol.asyncDispose]()
+    throw error
+  }
+  return cluster
+}
+
+/** Each measure with what its subjects work with. It starts and ends the clusters that measures have for themselves. */
+export async function* withBenches(
+  measures: readonly Measure[],
+  bench: Bench,
+  signal: AbortSignal,
+): AsyncGenerator<readonly [Measure, Bench], void> {
+  let own: WarmCluster | undefined
+  try {
+    for (const [index, measure] of measures.entries()) {
+      if (measure.ownCluster !== measures[index - 1]?.ownCluster) {
+        await own?.[Symbol.asyncDispose]()
+        own = await measure.ownCluster?.(bench, signal)
+      }
+      yield [measure, own === undefined ? bench : { ...bench, brokers: own.brokers, brokerPids: own.brokerPids }]
+    }
+  } finally {
+    await own?.[Symbol.asyncDispose]()
+  }
+}
+
+async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
+  const availability = brokersAvailability()
+  if (!availability.available) {
+    throw new Error(`Cannot start a Kafka: ${availability.missing}. Or name a cluster for tests in KAFKA_BROKERS`)
+  }
+  const overrides = {
+    // The broker retries for the Java client while the last transaction is being finished, by default after 20 ms. The other clients retry by themselves.
+    'add.partitions.to.txn.retry.backoff.ms': '1',
+    // Kafka's default, with which the cleaner handles a million keys in one pass.
+    'log.cleaner.dedupe.buffer.size': '134217728',
+  }
+  const cluster = await startCluster({ nodes, transactionVersion: 2, overrides, signal })
+  const brokerPids = cluster.nodes.map(({ pid }) => pid)
+  return { brokers: cluster.bootstrap, brokerPids, [Symbol.asyncDispose]: () => cluster.stop() }
+}
+
+export async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {
+  const topic = 'bench-warm-up'
+  await makeTopics(brokers, [{ topic, numPartitions: 1 }])
+  await using client = new CoordinationClient({ kafka: kafkaAt(brokers) })
+  const leadership = await client.acquire(topic, { signal })
+  for (let left = count; left > 0; left--) {
+    signal.throwIfAborted()
+    await leadership.send({ topic, messages: [{ value: 'warm-up' }] })
+  }
+}

@@ -1,0 +1,280 @@
+/**
+ * Fenced writes beside the transactions of other clients: one record at a time, and many in flight.
+ *
+ * The library decides itself how many waiting writes share a transaction. The other clients put all records that are in flight into one.
+ */
+import { randomBytes } from 'node:crypto'
+import type { RetryOptions } from 'kafkajs'
+import type { GuardedMessage } from '../../src/index.js'
+import { startMeasuredJava } from '../../test/support/java.js'
+import { kafkaAt } from '../../test/support/kafkajs.js'
+import { deleteTopics } from '../../test/support/topics.js'
+import { brokersAvailability } from '../brokers/requirements.js'
+import { BareMember } from './floor.js'
+import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
+import { type Place, placeOn } from './place.js'
+
+/** Records that are written together, again and again. */
+export interface Load {
+  readonly inFlight: number
+  readonly bytes: number
+  /** Whether each record has a key, in a topic with `keyedPartitions`. */
+  readonly isKeyed?: boolean
+  /** Whether the Java client writes three headers like the library's stamp. */
+  readonly hasHeaders?: boolean
+}
+
+/** Writes for about `ms`. Resolves with the time that each transaction took, in ms. */
+type Writer = (ms: number) => Promise<readonly number[]>
+
+const warmUpMs = 1_500
+const roundMs = 300
+/** Below the 1 MiB that brokers and clients take by default. */
+const batchBytes = 900_000
+const keyedPartitions = 12
+const keys = Array.from({ length: 1_000 }, (_, index) => `customer-${index}`)
+
+const placeFor = (brokers: Bench['brokers'], { isKeyed }: Load): Promise<Place> =>
+  placeOn(brokers, isKeyed ? keyedPartitions : undefined)
+
+/** Repeats a transaction, one after the other. */
+function repeating(transact: () => Promise<unknown>): Writer {
+  return async (ms) => {
+    const times: number[] = []
+    const end = performance.now() + ms
+    for (let startedAt = performance.now(); startedAt < end; ) {
+      await transact()
+      const endedAt = performance.now()
+      times.push(endedAt - startedAt)
+      startedAt = endedAt
+    }
+    return times
+  }
+}
+
+/** A warm subject whose transactions hold all records in flight. Its samples are times of single writes, else records per second. */
+async function inTransactions(load: Load, write: Writer, close: () => Promise<void>): Promise<OpenSubject> {
+  await write(warmUpMs)
+  return {
+    async round() {
+      const times = await write(roundMs)
+      return load.inFlight === 1 ? times : [rate(load.inFlight * times.length, sum(times))]
+    },
+    close,
+  }
+}
+
+/** A warm subject that sends each record in flight by a call of its own. */
+export async function inSingleWrites(
+  load: Load,
+  write: () => Promise<unknown>,
+  close: () => Promise<void>,
+): Promise<OpenSubject> {
+  const writeOne = repeating(write)
+  if (load.inFlight === 1) return await inTransactions(load, writeOne, close)
+  const round = async (ms: number): Promise<readonly number[]> => {
+    const startedAt = performance.now()
+    const writers = await Promise.all(Array.from({ length: load.inFlight }, () => writeOne(ms)))
+    return [rate(sum(writers.map(({ length }) => length)), performance.now() - startedAt)]
+  }
+  await round(warmUpMs)
+  return { round: () => round(roundMs), close }
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
+const rate = (records: number, ms: number): number => (records / ms) * 1_000
+
+function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with all records'): Subject {
+  return {
+    name: variant === undefined ? 'mandate' : `mandate, ${variant}`,
+    usesLibrary: variant === undefined,
+    async open({ brokers, library }) {
+      const { topic, transactionalId: role } = await placeFor(brokers, load)
+      const { CoordinationClient } = await loadLibrary(library)
+      const client = new CoordinationClient({
+        kafka: kafkaAt(brokers),
+        stampRecords: variant !== 'stampRecords: false',
+      })
+      const leadership = await client.acquire(role)
+      const message = { value: randomBytes(load.bytes) }
+      const isOneSend = variant === 'one send with all records'
+      const messages = Array.from({ length: isOneSend ? load.inFlight : 1 }, () => message)
+      let turn = 0
+      const keyed = (): GuardedMessage[] => [{ key: keys[turn++ % keys.length], value: message.value }]
+      const write = (): Promise<unknown> => leadership.send({ topic, messages: load.isKeyed ? keyed() : messages })
+      const close = (): Promise<void> => client.close()
+      return await (isOneSend ? inTransactions(load, repeating(write), close) : inSingleWrites(load, write, close))
+    },
+  }
+}
+
+function kafkajs(load: Load, retries: string, retry: RetryOptions): Subject {
+  return {
+    name: `stock kafkajs, ${retries}`,
+    async open({ brokers }) {
+      const { topic, transactionalId } = await placeOn(brokers)
+      const producer = kafkaAt(brokers, { retry }).producer({
+        transactionalId,
+        idempotent: true,
+        maxInFlightRequests: 1,
+      })
+      await producer.connect()
+      const message = { value: randomBytes(load.bytes) }
+      const batches = batchesOf(load).map((length) => ({ topic, messages: Array.from({ length }, () => message) }))
+      const transact = async (): Promise<void> => {
+        const transaction = await producer.transaction()
+        for (const batch of batches) await transaction.send(batch)
+        await transaction.commit()
+      }
+      return await inTransactions(load, repeating(transact), () => producer.disconnect())
+    },
+  }
+}
+
+/** How many records to put into each batch of a transaction. */
+function batchesOf({ inFlight, bytes }: Load): readonly number[] {
+  const most = Math.floor(batchBytes / (bytes + 20))
+  const count = Math.ceil(inFlight / most)
+  return Array.from({ length: count }, (_, index) => Math.min(most, inFlight - index * most))
+}
+
+export function missingJava(): string | undefined {
+  const availability = brokersAvailability()
+  return availability.available ? undefined : availability.missing
+}
+
+function javaClient(load: Load): Subject {
+  return {
+    name: `Java client${load.hasHeaders ? ', three headers' : ''}`,
+    missing: missingJava,
+    async open({ brokers }) {
+      const { topic, transactionalId } = await placeFor(brokers, load)
+      const stamp = { 'mandate-role': transactionalId, 'mandate-term': '12', 'mandate-token': '12:0' }
+      const extras = { headers: load.hasHeaders ? stamp : {}, keys: load.isKeyed ? keys : [] }
+      const setup = { bootstrap: brokers.join(), topic, transactionalId, ...load, batchBytes, ...extras }
+      const child = await startMeasuredJava('tools/bench/TransactionalWriter', setup)
+      const write: Writer = async (ms) => {
+        const { value } = await child.ask({ ms })
+        if (Array.isArray(value)) return value
+        throw new Error(`TransactionalWriter answered ${JSON.stringify(value)}`)
+      }
+      // The JVM compiles later than V8.
+      await write(warmUpMs)
+      return await inTransactions(load, write, async () => {
+        child.endInput()
+        await child.ended
+      })
+    },
+  }
+}
+
+/** The three requests of a transaction, on one warm connection. */
+function requestsAlone(load: Load): Subject {
+  return {
+    name: 'the requests alone: AddPartitionsToTxn, Produce, EndTxn',
+    async open({ brokers }) {
+      const { topic, transactionalId } = await placeOn(brokers)
+      const member = await BareMember.open(brokers, topic)
+      await member.meet(transactionalId)
+      const term = await member.mint(transactionalId)
+      const value = randomBytes(load.bytes)
+      return await inTransactions(
+        load,
+        repeating(() => member.write(term, value)),
+        async () => member.close(),
+      )
+    },
+  }
+}
+
+/** kafkajs asks again after 300 ms by default, and each transaction is refused once while the one before is being finished. */
+export const quickRetries: RetryOptions = { initialRetryTime: 1, retries: 20 }
+
+const clients = (load: Load): readonly Subject[] => [
+  javaClient(load),
+  mandate(load),
+  kafkajs(load, 'retries after 1 ms', quickRetries),
+  kafkajs(load, 'default retries', {}),
+]
+
+function manyInFlight(inFlight: number, bytes: number): Measure {
+  const load = { inFlight, bytes }
+  return {
+    name: `write-${inFlight}-${bytes}b`,
+    title: `Fenced writes of ${bytes.toLocaleString('en')} bytes, ${inFlight.toLocaleString('en')} in flight`,
+    unit: 'records/s',
+    better: 'higher',
+    rounds: 7,
+    subjects: [
+      ...clients(load),
+      // Only mandate writes headers by default.
+      ...(inFlight === 512 ? [javaClient({ ...load, hasHeaders: true })] : []),
+      ...(bytes < 1_000 ? [] : [mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')]),
+    ],
+  }
+}
+
+function withKeys(bytes: number): Measure {
+  const load = { inFlight: 512, bytes, isKeyed: true }
+  const plain = manyInFlight(load.inFlight, bytes)
+  const title = `${plain.title}, with keys over ${keyedPartitions} partitions`
+  return { ...plain, name: `${plain.name}-keys`, title, subjects: [javaClient(load), mandate(load)] }
+}
+
+/** Each sample is the CPU time of all threads for one call. */
+function atOnce(calls: number): Subject {
+  return {
+    name: `mandate, ${calls.toLocaleString('en')} calls`,
+    usesLibrary: true,
+    async open({ brokers, library }) {
+      const { topic, transactionalId: role } = await placeOn(brokers)
+      const { CoordinationClient } = await loadLibrary(library)
+      const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
+      const leadership = await client.acquire(role)
+      const value = randomBytes(500)
+      const sendAll = (length: number): Promise<unknown> =>
+        Promise.all(Array.from({ length }, () => leadership.send({ topic, messages: [{ value }] })))
+      await sendAll(5_000)
+      return {
+        async round() {
+          const before = process.cpuUsage()
+          await sendAll(calls)
+          const { user, system } = process.cpuUsage(before)
+          return [(user + system) / calls]
+        },
+        async close() {
+          await client.close()
+          await deleteTopics(brokers, [topic])
+        },
+      }
+    },
+  }
+}
+
+const single: Load = { inFlight: 1, bytes: 200 }
+
+export const writeMeasures: readonly Measure[] = [
+  {
+    name: 'write-one',
+    title: 'Fenced writes of 200 bytes, one at a time',
+    unit: 'ms',
+    better: 'lower',
+    rounds: 7,
+    subjects: [requestsAlone(single), ...clients(single)],
+  },
+  manyInFlight(16, 200),
+  manyInFlight(512, 200),
+  manyInFlight(512, 1_000),
+  manyInFlight(2_048, 200),
+  manyInFlight(2_048, 1_000),
+  withKeys(200),
+  withKeys(1_000),
+  {
+    name: 'write-overload',
+    title: 'CPU time for a call, if all calls of 500 bytes are made at once',
+    unit: 'µs',
+    better: 'lower',
+    rounds: 3,
+    subjects: [atOnce(50_000), atOnce(500_000)],
+  },
+]

@@ -1,0 +1,34 @@
+/** What `transaction.version` a broker runs, asked over a plain socket. */
+import { WireConnection, WireWriter } from '../../test/support/wire.js'
+
+/** The finalized level of `transaction.version` by ApiVersions v3: 0 where it is not listed. */
+export async function transactionVersion(address: string): Promise<number> {
+  const connection = await WireConnection.open(address)
+  const body = new WireWriter().compactString('test').compactString('1').tags().toBuffer()
+  const answer = await connection.request('ApiVersions', 3, body)
+  const errorCode = answer.int16()
+  if (errorCode !== 0) throw new Error(`ApiVersions answered ${errorCode}`)
+  answer.compactArray((reader) => {
+    reader.bytes(6)
+    reader.tags()
+  })
+  answer.int32()
+  let level = 0
+  for (let left = answer.unsignedVarint(); left > 0; left -= 1) {
+    const tag = answer.unsignedVarint()
+    const size = answer.unsignedVarint()
+    if (tag !== 2) {
+      answer.bytes(size)
+      continue
+    }
+    answer.compactArray((reader) => {
+      const feature = reader.compactString()
+      const maximum = reader.int16()
+      reader.int16()
+      reader.tags()
+      if (feature === 'transaction.version') level = maximum
+    })
+  }
+  connection.close()
+  return level
+}
