@@ -6,7 +6,7 @@
  */
 
 import type { GuardedOffsets } from '../producer/records.js'
-import type { Feed, FeedRecord } from './fetch/feed.js'
+import type { Feed, FeedRecord } from './fetch/fetch-buffer.js'
 
 export class Cursor {
   readonly feed: Feed

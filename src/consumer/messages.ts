@@ -2,7 +2,7 @@
 
 import { readStamp, type Stamp } from '../format/stamp.js'
 import type { GuardedOffsets } from '../producer/records.js'
-import type { FeedRecord } from './fetch/feed.js'
+import type { FeedRecord } from './fetch/fetch-buffer.js'
 
 /** Committed messages of one partition, in offset order. A batch has at least one message. */
 export interface ReadBatch {

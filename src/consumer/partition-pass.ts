@@ -1,7 +1,7 @@
 /** Reads one partition of a compacted topic from its start, so far that compaction hides no key. */
 import { retriableError } from '../base/errors.js'
 import type { Services } from '../services/services.js'
-import type { FeedRecord } from './fetch/feed.js'
+import type { FeedRecord } from './fetch/fetch-buffer.js'
 import { HoleChase } from './fetch/hole-chase.js'
 import { Loop } from './loop.js'
 import { readPlanOf } from './options.js'

@@ -37,7 +37,7 @@ import type { ForwardOptions, ForwardUpgradeOptions } from './routing/forward-op
 import { Router } from './routing/router.js'
 import { Tunnels } from './routing/tunnels.js'
 import { forwardUpgrade } from './routing/upgrade.js'
-import type { OpenOptions } from './serving/entities.js'
+import type { OpenOptions } from './serving/entity-host.js'
 import type { OwnedEntity, WithUpdate } from './serving/handle.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'

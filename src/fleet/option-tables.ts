@@ -9,7 +9,7 @@ import type { MessageOptions } from './messages/message-record.js'
 import type { EntityFilter } from './observe/list.js'
 import type { DrainOptions } from './operate/admission.js'
 import type { PruneOptions } from './operate/prune.js'
-import type { OpenOptions } from './serving/entities.js'
+import type { OpenOptions } from './serving/entity-host.js'
 import type { StoredOptions } from './stored-entities.js'
 
 type SignalAlone = Pick<AskOptions, 'signal'>

@@ -15,7 +15,7 @@ import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer } from '../../kafka/requests/failures.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
-import type { Feed } from './feed.js'
+import type { Feed } from './fetch-buffer.js'
 import { isOtherTopic } from './log-change.js'
 import type { ReadBudget } from './read-budget.js'
 

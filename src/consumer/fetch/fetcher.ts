@@ -19,7 +19,7 @@ import {
   withheld,
 } from '../../kafka/requests/source.js'
 import { BrokerPoll } from './broker-poll.js'
-import type { Feed } from './feed.js'
+import type { Feed } from './fetch-buffer.js'
 import { changeOf, isOtherTopic, type LogChange } from './log-change.js'
 import type { OldTransactions } from './old-transactions.js'
 import { ReadBudget } from './read-budget.js'

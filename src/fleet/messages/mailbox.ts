@@ -18,7 +18,7 @@ import type { DueMessages, PendingMessage } from '../durable/store/due-messages.
 import type { Handle } from '../serving/handle.js'
 import { type AnnouncingContext, attemptAnnounced } from './announced-attempt.js'
 import { afterFailure, afterPostponement, isSuspect, mayShareAttempt } from './attempt-rules.js'
-import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './batch.js'
+import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './receive-batch.js'
 import { type CommandContext, carryOutCommands } from './commands.js'
 import { discardMessage, nextDiscards } from './discarding.js'
 import type { MessageFailure } from './message-health.js'

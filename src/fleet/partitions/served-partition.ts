@@ -16,7 +16,7 @@ import type { Membership } from '../member/membership.js'
 import type { Mailboxes } from '../messages/mailboxes.js'
 import type { Scheduler } from '../messages/scheduler.js'
 import type { Ownership } from '../serving/handle.js'
-import type { Move, ServedEntities } from '../serving/served-entities.js'
+import type { Move, ServedEntities } from '../serving/entity-terms.js'
 import type { EntityPartition, ServedEntity } from '../serving/served-entity.js'
 import type { ShardStart, ShardWorker } from '../shards/shard-set.js'
 

@@ -11,9 +11,9 @@ import {
   type PlacementContext,
   placed,
 } from '../placement/placement.js'
-import { Entities, type EntitiesOptions } from './entities.js'
+import { Entities, type EntitiesOptions } from './entity-host.js'
 import { IdleList } from './idle-list.js'
-import type { HandoffOptions, LastDeadlines, Move } from './served-entities.js'
+import type { HandoffOptions, LastDeadlines, Move } from './entity-terms.js'
 import type { HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 // If `start` throws for an entity that was handed to this member, it would probably throw here again. For this long the

@@ -12,7 +12,7 @@ import type { IdSweeper, SweeperHooks } from '../durable/id-sweeper.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { Forgetter } from './forgetter.js'
 import type { OwnedEntity } from './handle.js'
-import { type LastDeadlines, ServedEntities, type ServedEntitiesOptions } from './served-entities.js'
+import { type LastDeadlines, ServedEntities, type ServedEntitiesOptions } from './entity-terms.js'
 import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js'
 
 /** Options of `open`. */
