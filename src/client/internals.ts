@@ -6,7 +6,7 @@
 
 export { batchesOf } from '../consumer/batches.js'
 export { Commits } from '../consumer/commits.js'
-export type { FeedRecord } from '../consumer/fetch/fetch-buffer.js'
+export type { TimedRecord } from '../consumer/fetch/fetch-buffer.js'
 export { isOtherTopic } from '../consumer/fetch/log-change.js'
 export { groupLookup } from '../consumer/group-lookup.js'
 export { messageOf, stampOf } from '../consumer/messages.js'
@@ -45,7 +45,7 @@ export { maxPaddingRecords, padFleetPartition } from '../roles/operate/prepare-t
 export { termOf } from '../roles/term/leadership.js'
 export type { Term } from '../roles/term/term.js'
 export { vacate } from '../roles/vacate.js'
-export type { Backlog } from '../services/send-backlog.js'
+export type { SendBacklog } from '../services/send-backlog.js'
 export type { Services } from '../services/services.js'
 export type { CoordinationLog } from '../topics/coordination-log.js'
 export { longPollMs } from '../topics/read/long-poll.js'

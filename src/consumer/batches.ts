@@ -33,9 +33,9 @@ async function* iterate(loop: Loop, plan: ReadPlan): AsyncGenerator<ReadBatch> {
   }
 }
 
-function batchOf({ feed, records }: Taken, { groupId, keepsNullHeaders }: ReadPlan): ReadBatch | GroupBatch {
-  const { topic, partition } = feed.source
+function batchOf({ buffer, records }: Taken, { groupId, keepsNullHeaders }: ReadPlan): ReadBatch | GroupBatch {
+  const { topic, partition } = buffer.source
   const messages = records.map((record) => messageOf(record, keepsNullHeaders))
-  const batch = { topic, partition, messages, nextOffset: feed.position.offset.toString() }
-  return groupId === undefined ? batch : { ...batch, offsets: offsetsOf(groupId, [feed]) }
+  const batch = { topic, partition, messages, nextOffset: buffer.position.offset.toString() }
+  return groupId === undefined ? batch : { ...batch, offsets: offsetsOf(groupId, [buffer]) }
 }

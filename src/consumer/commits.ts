@@ -34,7 +34,7 @@ export class Commits {
   }
 
   add(cursor: Cursor): void {
-    const { topic, partition } = cursor.feed.source
+    const { topic, partition } = cursor.buffer.source
     this.#cursors.set(keyOf(cursor.groupId, topic, partition), cursor)
   }
 
@@ -101,9 +101,9 @@ export class Commits {
       partitions: partitions.map((one) => {
         const cursor = this.#cursors.get(keyOf(consumerGroupId, topic, one.partition))
         if (cursor === undefined) return one
-        const position = { ...cursor.feed.positionAt(one.offset), firstPartitions: cursor.firstPartitions }
+        const position = { ...cursor.buffer.positionAt(one.offset), firstPartitions: cursor.firstPartitions }
         carried.push([cursor, one.offset])
-        positions.push([cursor.feed.source, position])
+        positions.push([cursor.buffer.source, position])
         positionsTopic = cursor.positionsTopic
         const mark = one.metadata ?? topicMark(metadata.clusterId, position, positionsTopic)
         return { ...one, leaderEpoch: position.leaderEpoch, metadata: mark }

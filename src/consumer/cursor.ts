@@ -6,10 +6,10 @@
  */
 
 import type { GuardedOffsets } from '../producer/records.js'
-import type { Feed, FeedRecord } from './fetch/fetch-buffer.js'
+import type { FetchBuffer, TimedRecord } from './fetch/fetch-buffer.js'
 
 export class Cursor {
-  readonly feed: Feed
+  readonly buffer: FetchBuffer
   readonly groupId: string
   /** The library's topic that keeps a copy of the offset, if this reader may use one. */
   readonly positionsTopic: string | undefined
@@ -23,13 +23,13 @@ export class Cursor {
   #isCommitDue = false
 
   constructor(
-    feed: Feed,
+    buffer: FetchBuffer,
     groupId: string,
     positionsTopic: string | undefined,
     firstPartitions: number,
     onChange: () => void,
   ) {
-    this.feed = feed
+    this.buffer = buffer
     this.groupId = groupId
     this.positionsTopic = positionsTopic
     this.firstPartitions = firstPartitions
@@ -50,8 +50,8 @@ export class Cursor {
     return this.#failedSend
   }
 
-  /** Notes that the feed's position has moved, and that these records go to the user. */
-  noteTaken(records: readonly FeedRecord[]): void {
+  /** Notes that the buffer's position has moved, and that these records go to the user. */
+  noteTaken(records: readonly TimedRecord[]): void {
     this.#isCommitDue = true
     const last = records.at(-1)
     if (last !== undefined) this.#owed = last.offset + 1n
@@ -67,15 +67,15 @@ export class Cursor {
     if (failure === undefined) {
       if (offset >= (this.#owed ?? 0n)) this.#owed = undefined
       if (this.#owed === undefined || offset === this.#failedSend?.offset) this.#failedSend = undefined
-      this.#isCommitDue = offset < this.feed.position.offset
+      this.#isCommitDue = offset < this.buffer.position.offset
     } else if (this.#owed !== undefined) this.#failedSend ??= { offset, ...failure }
     this.#onChange()
   }
 }
 
-/** The offsets that cover everything that was taken from these feeds. */
-export function offsetsOf(consumerGroupId: string, feeds: readonly Feed[]): GuardedOffsets {
-  const topics = feeds.map(({ source: { topic, partition }, position }) => ({
+/** The offsets that cover everything that was taken from these buffers. */
+export function offsetsOf(consumerGroupId: string, buffers: readonly FetchBuffer[]): GuardedOffsets {
+  const topics = buffers.map(({ source: { topic, partition }, position }) => ({
     topic,
     partitions: [{ partition, offset: position.offset.toString() }],
   }))

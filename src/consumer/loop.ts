@@ -1,5 +1,5 @@
 /**
- * One call of `read` or `table`: opens a feed for each partition, and gives the feeds that have records a turn each.
+ * One call of `read` or `table`: opens a buffer for each partition, and gives the buffers that have records a turn each.
  *
  * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
  */
@@ -12,7 +12,7 @@ import { thrownText } from '../base/thrown.js'
 import { partitionCountOf } from '../kafka/requests/partition-count.js'
 import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/requests/source.js'
 import { Cursor, offsetsOf } from './cursor.js'
-import { Feed, type FeedRecord } from './fetch/fetch-buffer.js'
+import { FetchBuffer, type TimedRecord } from './fetch/fetch-buffer.js'
 import type { LogChange } from './fetch/log-change.js'
 import type { Group } from './group.js'
 import type { ReadPlan, Start } from './options.js'
@@ -21,9 +21,9 @@ import { type Reading, sharedReading } from './reading.js'
 import { chosenStart, firstStart, noOffsetError, type StoredStart, storedStart } from './start.js'
 
 export interface Taken {
-  readonly feed: Feed
-  /** Empty if the feed only moved. */
-  readonly records: readonly FeedRecord[]
+  readonly buffer: FetchBuffer
+  /** Empty if the buffer only moved. */
+  readonly records: readonly TimedRecord[]
 }
 
 /** A partition, with the answers that count as of the call. */
@@ -36,7 +36,7 @@ interface Chosen {
 }
 
 interface OpenPartition {
-  readonly feed: Feed
+  readonly buffer: FetchBuffer
   cursor?: Cursor
   /** The start is not the oldest message, and a successor would choose another one if it were not committed first. */
   mustCommitStart?: boolean
@@ -66,8 +66,8 @@ export class Loop {
   readonly #unfinished = new Set<Source>()
   #chosen: Promise<readonly Chosen[]> | undefined
   readonly #change = new Notifier()
-  /** Called with each feed before its first Fetch. */
-  onFeed: (feed: Feed) => void = () => undefined
+  /** Called with each buffer before its first Fetch. */
+  onBuffer: (buffer: FetchBuffer) => void = () => undefined
   /** Hears that a partition's log is no longer the one that was read. By default that is logged. */
   onJump: (text: string, change: LogChange) => void = (text, { to }) => {
     const prefix = this.#group === undefined ? 'The' : `Group '${this.#group.id}':`
@@ -123,7 +123,7 @@ export class Loop {
       for (const cursor of this.#changed) this.#throwIfSendFailed(cursor)
       const [partition] = this.#ready
       // While batches keep coming, only quiet partitions need a commit of their own.
-      const due = [...this.#changed].filter(({ isCommitDue, feed }) => isCommitDue && !feed.isReady)
+      const due = [...this.#changed].filter(({ isCommitDue, buffer }) => isCommitDue && !buffer.isReady)
       this.#changed.clear()
       if (due.length > 0) await this.#commit(due)
       else if (partition !== undefined) return await this.#take(partition)
@@ -133,37 +133,37 @@ export class Loop {
   }
 
   async #take(partition: OpenPartition): Promise<Taken> {
-    const { feed, cursor } = partition
+    const { buffer, cursor } = partition
     if (partition.mustCommitStart === true && cursor !== undefined) await this.#commit([cursor])
     partition.mustCommitStart = false
-    const { position } = feed
-    const records = feed.isReady ? await feed.take(this.#plan.maxMessages) : []
+    const { position } = buffer
+    const records = buffer.isReady ? await buffer.take(this.#plan.maxMessages) : []
     this.#signal.throwIfAborted()
     this.#ready.delete(partition)
-    if (feed.isReady) this.#ready.add(partition)
-    if (feed.isDone) this.#unfinished.delete(feed.source)
+    if (buffer.isReady) this.#ready.add(partition)
+    if (buffer.isDone) this.#unfinished.delete(buffer.source)
     if (cursor !== undefined) {
       if (records.length > 0 && this.#owner.writer?.commits.noteBatch()) {
         this.#owner.warn(
           `A loop of the group '${cursor.groupId}' sends records without committing its offsets, so a restart repeats them. Pass each batch's offsets: send(records, { offsets })`,
         )
       }
-      if (feed.position !== position) cursor.noteTaken(records)
+      if (buffer.position !== position) cursor.noteTaken(records)
       this.#changed.add(cursor)
     }
-    return { feed, records }
+    return { buffer, records }
   }
 
   async #commit(cursors: readonly Cursor[]): Promise<void> {
-    const feeds = cursors.map(({ feed }) => feed)
-    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', feeds)).catch(throwAsReader)
+    const buffers = cursors.map(({ buffer }) => buffer)
+    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', buffers)).catch(throwAsReader)
   }
 
-  #throwIfSendFailed({ failedSend, feed }: Cursor): void {
+  #throwIfSendFailed({ failedSend, buffer }: Cursor): void {
     if (failedSend === undefined) return
     const { error: cause } = failedSend
     const message =
-      `A send with the offsets of ${nameOf(feed.source)} has failed, so reading on would skip its messages. ` +
+      `A send with the offsets of ${nameOf(buffer.source)} has failed, so reading on would skip its messages. ` +
       `To skip them, call send([], { offsets }). The failure: ${thrownText(cause)}`
     throw coordinationError('TRANSACTION_ABORTED', message, { role: this.#owner.writer?.name ?? '' }, { cause })
   }
@@ -216,10 +216,10 @@ export class Loop {
 
   #open(chosen: Chosen): void {
     this.#unfinished.add(chosen.source)
-    this.#openFeed(chosen).catch((error: unknown) => this.end(error))
+    this.#openBuffer(chosen).catch((error: unknown) => this.end(error))
   }
 
-  async #openFeed({ source, start, latest, end }: Chosen): Promise<void> {
+  async #openBuffer({ source, start, latest, end }: Chosen): Promise<void> {
     const { services, writer, warn } = this.#owner
     const { cluster } = services
     const group = this.#group
@@ -250,14 +250,14 @@ export class Loop {
       }
     }
     const { fetcher } = this.#reading
-    const { decoders } = this.#owner.services.settings
-    const feed = new Feed(source, position, await end, fetcher.budget, () => this.#markReady(partition), decoders)
-    const partition: OpenPartition = { feed, mustCommitStart }
-    this.onFeed(feed)
+    const onReady = (): void => this.#markReady(partition)
+    const buffer = new FetchBuffer(source, position, await end, fetcher.budget, onReady, services.settings.decoders)
+    const partition: OpenPartition = { buffer, mustCommitStart }
+    this.onBuffer(buffer)
     source.noteStall(undefined)
     if (group !== undefined) {
       const firstPartitions = Math.min(position.firstPartitions ?? count, count)
-      const cursor: Cursor = new Cursor(feed, group.id, positionsTopic, firstPartitions, () => {
+      const cursor: Cursor = new Cursor(buffer, group.id, positionsTopic, firstPartitions, () => {
         this.#changed.add(cursor)
         this.#change.notify()
       })
@@ -269,8 +269,8 @@ export class Loop {
       if (stored?.isOurs !== true || stored.firstPartitions === undefined) cursor.refresh()
     }
     // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.
-    if (feed.isDone) await fetcher.checkPosition(feed, undefined, this.onJump)
-    if (!feed.isDone) fetcher.follow(feed, this.onJump)
+    if (buffer.isDone) await fetcher.checkPosition(buffer, undefined, this.onJump)
+    if (!buffer.isDone) fetcher.follow(buffer, this.onJump)
     this.#markReady(partition)
   }
 

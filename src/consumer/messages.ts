@@ -2,7 +2,7 @@
 
 import { readStamp, type Stamp } from '../format/stamp.js'
 import type { GuardedOffsets } from '../producer/records.js'
-import type { FeedRecord } from './fetch/fetch-buffer.js'
+import type { TimedRecord } from './fetch/fetch-buffer.js'
 
 /** Committed messages of one partition, in offset order. A batch has at least one message. */
 export interface ReadBatch {
@@ -58,7 +58,7 @@ export interface ReadMessage extends Omit<ConsumedMessage, 'headers'> {
   readonly headers: { [name: string]: Buffer | null | (Buffer | null)[] | undefined }
 }
 
-export function messageOf({ key, value, headers, offset, timestamp }: FeedRecord, keepsNull: boolean): ReadMessage {
+export function messageOf({ key, value, headers, offset, timestamp }: TimedRecord, keepsNull: boolean): ReadMessage {
   return {
     key: key && bufferOf(key),
     value: value && bufferOf(value),
@@ -76,7 +76,7 @@ export function stampOf({ headers }: ReadMessage): Stamp | undefined {
 }
 
 // Uses a `Map`, because on a plain object the header names `constructor` and `__proto__` would hit inherited values.
-function headersOf(headers: FeedRecord['headers'], keepsNull: boolean): ReadMessage['headers'] {
+function headersOf(headers: TimedRecord['headers'], keepsNull: boolean): ReadMessage['headers'] {
   const named = new Map<string, Buffer | null | (Buffer | null)[]>()
   for (const [name, bytes] of headers) {
     if (bytes === null && !keepsNull) continue

@@ -1,7 +1,7 @@
 /** Reads one partition of a compacted topic from its start, so far that compaction hides no key. */
 import { retriableError } from '../base/errors.js'
 import type { Services } from '../services/services.js'
-import type { FeedRecord } from './fetch/fetch-buffer.js'
+import type { TimedRecord } from './fetch/fetch-buffer.js'
 import { HoleChase } from './fetch/hole-chase.js'
 import { Loop } from './loop.js'
 import { readPlanOf } from './options.js'
@@ -29,12 +29,12 @@ export async function* passOver(
   services: Services,
   partition: number,
   { topic, subject, signal, from, limit = (wait) => wait }: PassOptions,
-): AsyncGenerator<readonly FeedRecord[]> {
+): AsyncGenerator<readonly TimedRecord[]> {
   const whole = readPlanOf('client.table', topic, { partitions: [partition] })
   const plan = from === undefined ? whole : { ...whole, startOf: () => ({ offset: from }) }
   const loop = new Loop(plainOwner(services, subject, signal), plan)
-  loop.onFeed = (feed) => {
-    feed.chase = new HoleChase(Number.POSITIVE_INFINITY)
+  loop.onBuffer = (buffer) => {
+    buffer.chase = new HoleChase(Number.POSITIVE_INFINITY)
   }
   loop.onJump = (text, { kind }) => {
     if (kind === 'replaced') loop.end(retriableError(`Topic '${topic}' cannot be read to its end: ${text}; try again`))

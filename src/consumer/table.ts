@@ -6,7 +6,7 @@ import { limitOf, retentionSetting } from '../base/retention.js'
 import { nameOf } from '../kafka/requests/source.js'
 import { readSettings } from '../kafka/requests/topic.js'
 import type { Services } from '../services/services.js'
-import type { Feed, FeedRecord } from './fetch/fetch-buffer.js'
+import type { FetchBuffer, TimedRecord } from './fetch/fetch-buffer.js'
 import { HoleChase } from './fetch/hole-chase.js'
 import { Loop } from './loop.js'
 import type { ReadPlan } from './options.js'
@@ -21,7 +21,7 @@ interface Row {
 }
 
 interface PartitionRows {
-  readonly feed: Feed
+  readonly buffer: FetchBuffer
   readonly jumps: number
   /**
    * The row that was written last comes last. The map's key is the record's key as text. If that is not UTF-8, it is
@@ -44,13 +44,13 @@ export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<str
   const startedAt = runtime.monotonicNow()
   const partitions = await readRows(owner, plan)
   const ms = runtime.monotonicNow() - startedAt
-  const overtaken = partitions.find(({ feed }) => feed.chase?.isOvertaken)?.feed.source.topic
+  const overtaken = partitions.find(({ buffer }) => buffer.chase?.isOvertaken)?.buffer.source.topic
   if (overtaken !== undefined) {
     owner.warn(
       `The table of '${overtaken}' may lack a key that was rewritten during the call, or have an older value of it, because compaction removed records before they were read. Raise min.compaction.lag.ms of the topic above the duration of table()`,
     )
   }
-  const holed = partitions.find(({ feed }) => feed.chase?.hasLateHole)?.feed.source.topic
+  const holed = partitions.find(({ buffer }) => buffer.chase?.hasLateHole)?.buffer.source.topic
   if (holed !== undefined && ms >= (await tombstoneMs(owner, plan, holed))) {
     owner.warn(
       `The table of '${holed}' may have a key that was deleted, because reading it took longer than the topic keeps tombstones. Raise delete.retention.ms of the topic above the duration of table()`,
@@ -61,10 +61,10 @@ export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<str
 
 /** In the order of the partitions. */
 async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly PartitionRows[]> {
-  const partitions = new Map<Feed, PartitionRows>()
+  const partitions = new Map<FetchBuffer, PartitionRows>()
   const loop = new Loop(owner, { ...plan, startOf: () => 'earliest' })
-  loop.onFeed = (feed) => {
-    feed.chase = new HoleChase()
+  loop.onBuffer = (buffer) => {
+    buffer.chase = new HoleChase()
   }
   loop.onJump = (text, { kind }) => {
     if (kind === 'replaced') loop.end(retriableError(`The table cannot be read: ${text}; try again`))
@@ -74,17 +74,17 @@ async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly Part
   try {
     await loop.open()
     for (let taken = await loop.next(); taken !== undefined; taken = await loop.next()) {
-      const { feed, records } = taken
-      const known = partitions.get(feed)
+      const { buffer, records } = taken
+      const known = partitions.get(buffer)
       // After a jump, retention has deleted what was read so far, and perhaps the tombstones of those keys.
-      const rows = known?.jumps === feed.jumps ? known.rows : new Map<string, Row>()
-      partitions.set(feed, { feed, jumps: feed.jumps, rows })
+      const rows = known?.jumps === buffer.jumps ? known.rows : new Map<string, Row>()
+      partitions.set(buffer, { buffer, jumps: buffer.jumps, rows })
       for (const record of records) put(rows, record, keepsDeleted)
     }
   } finally {
     loop.end()
   }
-  return [...partitions.values()].sort((a, b) => a.feed.source.partition - b.feed.source.partition)
+  return [...partitions.values()].sort((a, b) => a.buffer.source.partition - b.buffer.source.partition)
 }
 
 /** How long the topic keeps a tombstone after the cleaner has removed the older records of its key. */
@@ -103,7 +103,7 @@ async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topi
   return await withSignal(withSignal(asking, signal), plan.signal)
 }
 
-function put(rows: Map<string, Row>, { key, value, timestamp }: FeedRecord, keepsDeleted: boolean): void {
+function put(rows: Map<string, Row>, { key, value, timestamp }: TimedRecord, keepsDeleted: boolean): void {
   if (key === null) return
   const name = nameOfKey(Buffer.isBuffer(key) ? key : Buffer.from(key))
   let row = rows.get(name)
@@ -128,10 +128,10 @@ function nameOfKey(key: Buffer): string {
 /** Of a key in several partitions, the record with the latest timestamp counts. */
 function merged(partitions: readonly PartitionRows[]): Map<string, Buffer> {
   const newest = new Map<string, Row>()
-  for (const { feed, rows } of partitions) {
+  for (const { buffer, rows } of partitions) {
     for (const [name, row] of rows) {
       if (name.startsWith(notText) && row.length >= 0) {
-        const message = `The key 0x${name.slice(1)} in ${nameOf(feed.source)} is not UTF-8; write the keys of a table as text, and delete this one`
+        const message = `The key 0x${name.slice(1)} in ${nameOf(buffer.source)} is not UTF-8; write the keys of a table as text, and delete this one`
         throw coordinationError('FORMAT', message, { part: 'key', offset: 0 })
       }
       if (row.timestamp >= (newest.get(name)?.timestamp ?? row.timestamp)) newest.set(name, row)

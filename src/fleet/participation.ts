@@ -41,7 +41,7 @@ import { joinedIn } from './placement/placement.js'
 import { isAtCeiling } from './placement/saturation.js'
 import { CallHealth } from './routing/call-health.js'
 import { ClaimedEntities } from './serving/claimed-entities.js'
-import type { Entities, EntitiesOptions } from './serving/entity-host.js'
+import type { EntityHost, EntityHostOptions } from './serving/entity-host.js'
 import type { OwnedEntity } from './serving/handle.js'
 import type { TermControl } from './serving/served-entity.js'
 import type { SetDefinition } from './shards/shard-set.js'
@@ -100,7 +100,7 @@ export interface Workload {
 /** A member, with the objects that work for it until it leaves. */
 export interface MemberParts<State> {
   readonly member: Member
-  readonly entities: Entities<State>
+  readonly entities: EntityHost<State>
   readonly balancer: Balancer<State>
   readonly reconciler: Reconciler
   readonly workloads: Set<Workload>
@@ -153,7 +153,7 @@ export class Participation<State> {
   #parts: MemberParts<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
   #leaveCalls = 0
-  #leftEntities: Entities<State> | undefined
+  #leftEntities: EntityHost<State> | undefined
   #lastMember: Member | undefined
   readonly #lingering = new Map<string, Promise<unknown>>()
 
@@ -214,7 +214,7 @@ export class Participation<State> {
    * Returns the object that opens this member's entities, after waiting up to `workTimeoutMs` for a running join. After
    * `leave` it returns the old object, whose `open` rejects with `NOT_OWNER` and names the member to ask instead.
    */
-  async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
+  async entities(signal: AbortSignal | undefined): Promise<EntityHost<State>> {
     if (this.#parts !== undefined) return this.#parts.entities
     const { runtime, settings, firstReads } = this.#client.services
     const noMember = `This process is not a member of the fleet '${this.#settings.fleet}'`
@@ -453,7 +453,7 @@ export class Participation<State> {
     const finish: typeof hooks.finish = (entity) =>
       userWork.track('`finish` of the entity', `${fleet}/${entity.name}`, hooks.finish(entity))
     const durables = store && new Durables(member, store, services, durable)
-    const options: EntitiesOptions<State> = {
+    const options: EntityHostOptions<State> = {
       membership: member,
       runtime,
       hooks: { ...hooks, ...(hasStart && { start }), ...(hasFinish && { finish }) },
@@ -564,6 +564,6 @@ function problemOfCapacity(log: FleetLog): string | undefined {
   return `Nobody takes new entities: ${who} is full; add members`
 }
 
-function messageReportOf<State>(entities: Entities<State>): PartitionedEntities<State>['messageReport'] | undefined {
+function messageReportOf<State>(entities: EntityHost<State>): PartitionedEntities<State>['messageReport'] | undefined {
   return entities instanceof PartitionedEntities ? entities.messageReport : undefined
 }

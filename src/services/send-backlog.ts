@@ -2,7 +2,7 @@
 import { retriableError } from '../base/errors.js'
 import { nextTurn, type Runtime } from '../base/runtime.js'
 
-export class Backlog {
+export class SendBacklog {
   bytes = 0
   readonly #runtime: Runtime
   readonly #maxBytes: number

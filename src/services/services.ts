@@ -32,12 +32,12 @@ import { FirstReads } from '../topics/read/first-reads.js'
 import { Follower } from '../topics/read/follower.js'
 import { longPollMs } from '../topics/read/long-poll.js'
 import { LazyTopic } from '../topics/table/lazy-topic.js'
-import { Backlog } from './send-backlog.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection } from './closable-connection.js'
 import { HealthRegistry } from './health.js'
 import { RequestFailures } from './request-failures.js'
 import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
+import { SendBacklog } from './send-backlog.js'
 
 /** The services that fleets and lease stores get too. */
 export interface Services {
@@ -52,7 +52,7 @@ export interface Services {
   readonly lookups: SharedLookups
   readonly silentBrokers: SilentBrokers
   readonly cluster: Cluster
-  readonly backlog: Backlog
+  readonly backlog: SendBacklog
   readonly userWork: UserWork
   readonly notes: NotesLog
   readonly firstReads: FirstReads
@@ -178,7 +178,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
     cluster,
     userWork: new UserWork(),
-    backlog: new Backlog(runtime, settings.maxBacklogBytes),
+    backlog: new SendBacklog(runtime, settings.maxBacklogBytes),
     memory,
     renewalGroups: new Set(),
     notes: new NotesLog({ settings, cluster, diagnostics, follow }),

@@ -1,10 +1,10 @@
 /**
- * Long-polls one broker with one Fetch request at a time, to fill the feeds (buffers) of the partitions that it leads.
+ * Long-polls one broker with one Fetch request at a time, to fill the buffers of the partitions that it leads.
  *
- * A feed that is added, or has room again, must wait until the Fetch in flight returns. To keep that wait short,
- * `maxWaitMs` is small just after a feed was added or became full. It grows while neither happens.
+ * A buffer that is added, or has room again, must wait until the Fetch in flight returns. To keep that wait short,
+ * `maxWaitMs` is small just after a buffer was added or became full. It grows while neither happens.
  *
- * A feed that is behind the end of its log may need tiered storage. Its Fetch waits for that, and not for new records.
+ * A buffer that is behind the end of its log may need tiered storage. Its Fetch waits for that, and not for new records.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
@@ -15,7 +15,7 @@ import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer } from '../../kafka/requests/failures.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
-import type { Feed } from './fetch-buffer.js'
+import type { FetchBuffer } from './fetch-buffer.js'
 import { isOtherTopic } from './log-change.js'
 import type { ReadBudget } from './read-budget.js'
 
@@ -23,20 +23,20 @@ import type { ReadBudget } from './read-budget.js'
 type OnPartitionAnswer = (partition: CommittedPartition, isIdle: boolean) => void
 
 interface Polled {
-  readonly feed: Feed
+  readonly buffer: FetchBuffer
   readonly leaderEpoch: number
   readonly answered: OnPartitionAnswer
   readonly refusal: Deferred<CommittedPartition>
   /**
-   * Monotonic ms up to which the topic is known to be the one that the feed reads. A Fetch names topics by name, so only a
-   * feed that is in every Fetch sees the errors between the deletion of its topic and the making of a new one.
+   * Monotonic ms up to which the topic is known to be the one that the buffer reads. A Fetch names topics by name, so only a
+   * buffer that is in every Fetch sees the errors between the deletion of its topic and the making of a new one.
    */
   seenAt: number
-  /** No batch has been taken since the feed was added, or since a long gap between two answers. */
+  /** No batch has been taken since the buffer was added, or since a long gap between two answers. */
   isAfterBreak: boolean
-  /** The feed is behind, but the broker answers without waiting for its records: over a quota, or before a gap. */
+  /** The buffer is behind, but the broker answers without waiting for its records: over a quota, or before a gap. */
   isDeclined: boolean
-  /** Monotonic ms of the last answer, if that left the feed at the last stable offset or declined. */
+  /** Monotonic ms of the last answer, if that left the buffer at the last stable offset or declined. */
   idleAt: number | undefined
 }
 
@@ -49,7 +49,7 @@ const channel = 'read'
 const maxBytes = 8 * 1024 * 1024
 const shortestWaitMs = 2
 const longestWaitMs = 500
-/** If a new feed would wait longer than this for the Fetch in flight, the connection is reset to cancel it. */
+/** If a new buffer would wait longer than this for the Fetch in flight, the connection is reset to cancel it. */
 const longestJoinMs = 30
 /** The share of the request timeout that Kafka 3.6 and 3.7 get for a remote read. Later ones have their own limit. */
 const remoteReadShare = 0.8
@@ -58,8 +58,8 @@ export class BrokerPoll {
   readonly #cluster: Cluster
   readonly #node: Node
   readonly #budget: ReadBudget
-  // The feeds, in the order in which the next Fetch lists them. The broker fills its answer in that order until it
-  // reaches `maxBytes`. A feed that got records moves to the end, so that a busy partition cannot starve the others.
+  // The buffers, in the order in which the next Fetch lists them. The broker fills its answer in that order until it
+  // reaches `maxBytes`. A buffer that got records moves to the end, so that a busy partition cannot starve the others.
   readonly #polled = new Set<Polled>()
   #changedAt = 0
   #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
@@ -72,23 +72,23 @@ export class BrokerPoll {
   }
 
   /**
-   * Keeps fetching into the feed until the broker reports an error or a truncated log for it, or the topic turns out to be
+   * Keeps fetching into the buffer until the broker reports an error or a truncated log for it, or the topic turns out to be
    * another one. Resolves with that answer.
    *
-   * @throws the abort reason of `feed.source.signal`; the error of a failed request.
+   * @throws the abort reason of `buffer.source.signal`; the error of a failed request.
    */
-  async fill(feed: Feed, leaderEpoch: number, answered: OnPartitionAnswer): Promise<CommittedPartition> {
+  async fill(buffer: FetchBuffer, leaderEpoch: number, answered: OnPartitionAnswer): Promise<CommittedPartition> {
     const { metadata, runtime } = this.#cluster
-    const seenAt = metadata.latestLookup(feed.source.topic)?.askedAt ?? Number.NEGATIVE_INFINITY
+    const seenAt = metadata.latestLookup(buffer.source.topic)?.askedAt ?? Number.NEGATIVE_INFINITY
     const refusal = deferred<CommittedPartition>()
     const unknown = { isAfterBreak: true, isDeclined: false, idleAt: undefined }
-    const polled = { feed, leaderEpoch, answered, seenAt, refusal, ...unknown }
+    const polled = { buffer, leaderEpoch, answered, seenAt, refusal, ...unknown }
     this.#polled.add(polled)
     this.#changedAt = runtime.monotonicNow()
-    feed.onRoom = () => this.#wake(false)
+    buffer.onRoom = () => this.#wake(false)
     this.#wake((this.#inFlight?.waitsUntil ?? 0) > this.#changedAt + longestJoinMs)
     try {
-      return await withSignal(polled.refusal.promise, feed.source.signal)
+      return await withSignal(polled.refusal.promise, buffer.source.signal)
     } finally {
       this.#polled.delete(polled)
     }
@@ -107,29 +107,29 @@ export class BrokerPoll {
   async #run(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
-    // Yield, so that feeds added in the same tick share the first request.
+    // Yield, so that buffers added in the same tick share the first request.
     await Promise.resolve()
     for (let next = this.#select(); next.wanted.size > 0; next = this.#select()) await this.#fetch(next)
     this.#isRunning = false
   }
 
   /**
-   * Selects the feeds for the next Fetch. A Fetch names a partition once, so feeds of one partition take turns. It must not
-   * wait at the broker if a feed that was left out is further behind, because that one may have records to fetch.
+   * Selects the buffers for the next Fetch. A Fetch names a partition once, so buffers of one partition take turns. It must not
+   * wait at the broker if a buffer that was left out is further behind, because that one may have records to fetch.
    */
   #select(): Selection {
     const wanted = new Map<string, Polled>()
     let mayWait = true
     for (const polled of [...this.#polled]) {
-      const { feed } = polled
-      const key = keyOf(feed.source.topic, feed.source.partition)
+      const { buffer } = polled
+      const key = keyOf(buffer.source.topic, buffer.source.partition)
       const twin = wanted.get(key)
-      if (feed.isFull || twin !== undefined) polled.seenAt = Number.NEGATIVE_INFINITY
-      if (feed.isFull) continue
+      if (buffer.isFull || twin !== undefined) polled.seenAt = Number.NEGATIVE_INFINITY
+      if (buffer.isFull) continue
       if (twin === undefined) wanted.set(key, polled)
       else {
         this.#moveToEnd(twin)
-        if (feed.fetchFrom.offset < twin.feed.fetchFrom.offset) mayWait = false
+        if (buffer.fetchFrom.offset < twin.buffer.fetchFrom.offset) mayWait = false
       }
     }
     return { wanted, mayWait }
@@ -164,7 +164,7 @@ export class BrokerPoll {
       // An empty answer that is no timeout of a remote read would come again at once, so the next Fetch must wait.
       const isDeclined = (isLongPoll || answeredAt - now < remoteReadMs) && topics.every(hasNothing)
       let firstBehind: Polled | undefined
-      // Busy feeds move to the end of the request, so they cannot keep a quiet one from ever being idle.
+      // Busy buffers move to the end of the request, so they cannot keep a quiet one from ever being idle.
       let isIdle = true
       for (const { topic, partitions } of topics) {
         for (const answer of partitions) {
@@ -173,7 +173,7 @@ export class BrokerPoll {
           if (polled === undefined || !this.#polled.has(polled)) continue
           polled.seenAt = answeredAt
           this.#deliver(polled, answer, isIdle)
-          const isBehind = polled.feed.fetchFrom.offset < answer.lastStableOffset
+          const isBehind = polled.buffer.fetchFrom.offset < answer.lastStableOffset
           const staysDeclined = polled.isDeclined && answer.batches.length === 0
           polled.isDeclined = isBehind && (isDeclined || staysDeclined)
           polled.idleAt = isBehind && !polled.isDeclined ? undefined : answeredAt
@@ -194,13 +194,13 @@ export class BrokerPoll {
   async #refreshTopicIds(wanted: Iterable<Polled>, now: number): Promise<void> {
     const unseen = [...wanted].filter(({ seenAt }) => now - seenAt > unseenAfterMs)
     for (const polled of unseen) polled.isAfterBreak = true
-    const topics = new Set(unseen.map(({ feed }) => feed.source.topic))
+    const topics = new Set(unseen.map(({ buffer }) => buffer.source.topic))
     await Promise.all(
       [...topics].map((topic) => this.#cluster.metadata.fetchMetadata(topic, this.#cluster.deadline(1))),
     )
   }
 
-  /** Takes out each feed whose first batches after a break are of another log, or cannot be proven not to be. */
+  /** Takes out each buffer whose first batches after a break are of another log, or cannot be proven not to be. */
   async #checkLandmarks(wanted: Selection['wanted'], topics: ApiResponse<'FetchCommitted'>['topics']): Promise<void> {
     const checks: Promise<void>[] = []
     for (const { topic, partitions } of topics) {
@@ -208,7 +208,7 @@ export class BrokerPoll {
         const polled = answer.batches.length === 0 ? undefined : wanted.get(keyOf(topic, answer.partition))
         if (polled?.isAfterBreak !== true) continue
         polled.isAfterBreak = false
-        const { topicId, leaderEpoch } = polled.feed.fetchFrom
+        const { topicId, leaderEpoch } = polled.buffer.fetchFrom
         if (needsLandmark(topicId, leaderEpoch, answer)) checks.push(this.#checkLandmark(polled, answer))
       }
     }
@@ -216,7 +216,7 @@ export class BrokerPoll {
   }
 
   async #checkLandmark(polled: Polled, answer: CommittedPartition): Promise<void> {
-    const { source, fetchFrom } = polled.feed
+    const { source, fetchFrom } = polled.buffer
     if (fetchFrom.landmark === undefined) return
     try {
       if (!(await isDisplaced(this.#cluster, source, fetchFrom.landmark, this.#cluster.deadline(1)))) return
@@ -227,17 +227,17 @@ export class BrokerPoll {
   }
 
   #deliver(polled: Polled, answer: CommittedPartition, isIdle: boolean): void {
-    const { feed } = polled
-    const isNewTopic = isOtherTopic(feed.fetchFrom.topicId, topicIdOf(this.#cluster, feed.source.topic))
+    const { buffer } = polled
+    const isNewTopic = isOtherTopic(buffer.fetchFrom.topicId, topicIdOf(this.#cluster, buffer.source.topic))
     if (isNewTopic || dispositionOf('Fetch', answer.errorCode) !== 'ok' || answer.divergingEpoch !== undefined) {
       this.#polled.delete(polled)
       polled.refusal.resolve(answer)
       return
     }
-    feed.add(answer)
+    buffer.add(answer)
     polled.answered(answer, isIdle)
     if (answer.batches.length > 0) this.#moveToEnd(polled)
-    if (feed.isFull) this.#changedAt = this.#cluster.runtime.monotonicNow()
+    if (buffer.isFull) this.#changedAt = this.#cluster.runtime.monotonicNow()
   }
 
   #moveToEnd(polled: Polled): void {
@@ -246,7 +246,7 @@ export class BrokerPoll {
   }
 }
 
-/** After a break the log may have grown, and the feed's offset may have moved to tiered storage. */
+/** After a break the log may have grown, and the buffer's offset may have moved to tiered storage. */
 function isKnownIdle({ idleAt }: Polled, now: number): boolean {
   return idleAt !== undefined && now - idleAt <= unseenAfterMs
 }
@@ -259,13 +259,13 @@ function keyOf(topic: string, partition: number): string {
   return `${topic} ${partition}`
 }
 
-/** Groups only adjacent feeds by topic. Merging all feeds of a topic would change the order that the broker serves. */
+/** Groups only adjacent buffers by topic. Merging all buffers of a topic would change the order that the broker serves. */
 function topicsOf(wanted: Iterable<Polled>): ApiRequest<'FetchCommitted'>['topics'] {
   const topics: { topic: string; partitions: ApiRequest<'Fetch'>['partitions'][number][] }[] = []
-  for (const { feed, leaderEpoch } of wanted) {
-    const { topic, partition } = feed.source
+  for (const { buffer, leaderEpoch } of wanted) {
+    const { topic, partition } = buffer.source
     if (topics.at(-1)?.topic !== topic) topics.push({ topic, partitions: [] })
-    const { offset, leaderEpoch: lastFetchedEpoch } = feed.fetchFrom
+    const { offset, leaderEpoch: lastFetchedEpoch } = buffer.fetchFrom
     topics.at(-1)?.partitions.push({ partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch })
   }
   return topics

@@ -11,10 +11,10 @@ import { committedBatches } from './committed.js'
 import type { HoleChase } from './hole-chase.js'
 import type { ReadBudget } from './read-budget.js'
 
-export type FeedRecord = FetchedRecord & { readonly timestamp: bigint }
+export type TimedRecord = FetchedRecord & { readonly timestamp: bigint }
 
 /** A buffer entry. Taking it moves the read position to `to`. Without a `batch`, it only moves the position. */
-interface FeedStep {
+interface Step {
   readonly to: ReadPosition
   readonly batch?: EncodedBatch
   /** The position leaves the records before it: they were deleted, or belong to another log. */
@@ -26,7 +26,7 @@ interface FeedStep {
 const maxStepsAhead = 100
 const maxEpochsKept = 16
 
-export class Feed {
+export class FetchBuffer {
   readonly source: Source
   /** Called after `take` if the buffer has room for another fetch. */
   onRoom: () => void = () => undefined
@@ -35,7 +35,7 @@ export class Feed {
   readonly #budget: ReadBudget
   readonly #decoders: Decoders
   readonly #onReady: () => void
-  #steps: FeedStep[] = []
+  #steps: Step[] = []
   #bytes = 0
   #position: ReadPosition
   /** The last position in each earlier leader epoch, oldest first. */
@@ -47,7 +47,7 @@ export class Feed {
   #jumps = 0
   #failure: { readonly error: unknown } | undefined
 
-  /** With an `end`, the feed gives only the records before that offset. It is freed when the source's signal aborts. */
+  /** With an `end`, the buffer gives only the records before that offset. It is freed when the source's signal aborts. */
   constructor(
     source: Source,
     start: ReadPosition,
@@ -161,9 +161,9 @@ export class Feed {
   }
 
   /** Takes the next committed records. The list is empty if there were only transaction markers or aborted records. */
-  async take(maxRecords: number): Promise<readonly FeedRecord[]> {
+  async take(maxRecords: number): Promise<readonly TimedRecord[]> {
     if (this.#steps.length === 0 && this.#failure !== undefined) throw this.#failure.error
-    const records: FeedRecord[] = []
+    const records: TimedRecord[] = []
     const room = { records: Math.min(maxRecords, this.#budget.records), bytes: this.#budget.bytes }
     for (let step = this.#steps[0]; step !== undefined && !this.isDone; step = this.#steps[0]) {
       if (step.isJump === true && records.length > 0) break
@@ -191,11 +191,11 @@ export class Feed {
   #takeFrom(
     batch: DecodedBatch,
     to: ReadPosition,
-    records: FeedRecord[],
+    records: TimedRecord[],
     room: { records: number; bytes: number },
   ): boolean {
     const from = this.#position.offset
-    let last: FeedRecord | undefined
+    let last: TimedRecord | undefined
     try {
       while (records.length < room.records && room.bytes > 0) {
         const { done, value: record } = batch.records.next()
@@ -213,7 +213,7 @@ export class Feed {
     }
   }
 
-  #pass({ to, isJump }: FeedStep): void {
+  #pass({ to, isJump }: Step): void {
     this.#steps.shift()
     if (isJump === true) {
       this.#jumps += 1
@@ -232,7 +232,7 @@ export class Feed {
     this.#position = to
   }
 
-  #append(step: FeedStep): void {
+  #append(step: Step): void {
     this.#steps.push(step)
     this.#fetchFrom = step.to
     if (this.chase !== undefined && this.#end !== undefined) this.#end = this.chase.endAt(step.to.offset, this.#end)

@@ -1,4 +1,4 @@
-/** Fetches each partition from its current leader into a feed (buffer). Resets offsets that have left the log. */
+/** Fetches each partition from its current leader into a buffer. Resets offsets that have left the log. */
 
 import { sleep } from '../../base/runtime.js'
 import type { CommittedPartition, Node } from '../../kafka/requests/api-table.js'
@@ -19,12 +19,12 @@ import {
   withheld,
 } from '../../kafka/requests/source.js'
 import { BrokerPoll } from './broker-poll.js'
-import type { Feed } from './fetch-buffer.js'
+import type { FetchBuffer } from './fetch-buffer.js'
 import { changeOf, isOtherTopic, type LogChange } from './log-change.js'
 import type { OldTransactions } from './old-transactions.js'
 import { ReadBudget } from './read-budget.js'
 
-/** Called when a feed's offset is reset. `text` names the partition, the old offset and the reason. */
+/** Called when a buffer's offset is reset. `text` names the partition, the old offset and the reason. */
 type OnJump = (text: string, change: LogChange) => void
 
 export class Fetcher {
@@ -33,9 +33,9 @@ export class Fetcher {
   readonly #transactions: OldTransactions
   readonly #warn: (text: string) => void
   readonly #polls = new Map<string, BrokerPoll>()
-  readonly #probing = new Set<Feed>()
+  readonly #probing = new Set<FetchBuffer>()
   /** The start of the leader's local log, as last asked. An empty answer below it needs no further question. */
-  readonly #localStarts = new WeakMap<Feed, bigint>()
+  readonly #localStarts = new WeakMap<FetchBuffer, bigint>()
   /** Partitions and offsets whose gap was warned of, because each `table` would meet it again. */
   readonly #warnedGaps = new Map<string, bigint>()
 
@@ -45,31 +45,31 @@ export class Fetcher {
     this.#warn = warn
   }
 
-  /** Fills the feed until the signal of its source aborts or a permanent error comes. The feed then fails with that. */
-  follow(feed: Feed, onJump: OnJump): void {
-    this.#follow(feed, onJump).catch((error: unknown) => feed.fail(error))
+  /** Fills the buffer until the signal of its source aborts or a permanent error comes. The buffer then fails with that. */
+  follow(buffer: FetchBuffer, onJump: OnJump): void {
+    this.#follow(buffer, onJump).catch((error: unknown) => buffer.fail(error))
   }
 
-  async #follow(feed: Feed, onJump: OnJump): Promise<never> {
+  async #follow(buffer: FetchBuffer, onJump: OnJump): Promise<never> {
     const { metadata, runtime } = this.#cluster
-    const { source } = feed
+    const { source } = buffer
     let refusal: CommittedPartition | undefined
     for (let attempt = 0; ; attempt++) {
       const { node, leaderEpoch } = await leaderOf(this.#cluster, source)
-      const isNewTopic = isOtherTopic(feed.fetchFrom.topicId, topicIdOf(this.#cluster, source.topic))
-      if (isNewTopic || refusal !== undefined) await this.checkPosition(feed, refusal, onJump)
-      this.#localStarts.delete(feed)
-      // A full feed gets no answer that would clear an earlier report.
-      if (feed.isFull) source.noteStall(undefined)
+      const isNewTopic = isOtherTopic(buffer.fetchFrom.topicId, topicIdOf(this.#cluster, source.topic))
+      if (isNewTopic || refusal !== undefined) await this.checkPosition(buffer, refusal, onJump)
+      this.#localStarts.delete(buffer)
+      // A full buffer gets no answer that would clear an earlier report.
+      if (buffer.isFull) source.noteStall(undefined)
       try {
-        refusal = await this.#pollAt(node).fill(feed, leaderEpoch, (answer, isIdle) => {
+        refusal = await this.#pollAt(node).fill(buffer, leaderEpoch, (answer, isIdle) => {
           attempt = 0
-          const lacksRecords = answer.batches.length === 0 && feed.fetchFrom.offset < answer.lastStableOffset
-          if (feed.isFull || !lacksRecords) source.noteStall(this.#openTransactionIn(answer, feed))
+          const lacksRecords = answer.batches.length === 0 && buffer.fetchFrom.offset < answer.lastStableOffset
+          if (buffer.isFull || !lacksRecords) source.noteStall(this.#openTransactionIn(answer, buffer))
           // An answer that other partitions have filled neither begins a stall nor ends one.
           else if (isIdle) {
             source.noteStall(withheld(source))
-            void this.#stepOverGap(feed, answer)
+            void this.#stepOverGap(buffer, answer)
           }
         })
         const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
@@ -84,9 +84,9 @@ export class Fetcher {
     }
   }
 
-  /** Makes the feed jump if its next offset is no longer in the log that it was reading. */
-  async checkPosition(feed: Feed, refusal: CommittedPartition | undefined, onJump: OnJump): Promise<void> {
-    const { source, fetchFrom } = feed
+  /** Makes the buffer jump if its next offset is no longer in the log that it was reading. */
+  async checkPosition(buffer: FetchBuffer, refusal: CommittedPartition | undefined, onJump: OnJump): Promise<void> {
+    const { source, fetchFrom } = buffer
     const start = await offsetAt(this.#cluster, source, 'earliest')
     const end = await offsetAt(this.#cluster, source, 'latest')
     const topicId = topicIdOf(this.#cluster, source.topic)
@@ -102,41 +102,41 @@ export class Fetcher {
         )))
     const change = changeOf(fetchFrom, { topicId, start, end, cutAt, isLandmarkDisplaced })
     // The leader may lack the epoch and no record. Without the epoch the next Fetch goes on.
-    if (change === undefined) return feed.moveTo({ ...fetchFrom, leaderEpoch: -1 })
+    if (change === undefined) return buffer.moveTo({ ...fetchFrom, leaderEpoch: -1 })
     const range = `the log runs from ${start} to ${end}`
     onJump(`offset ${fetchFrom.offset} of ${nameOf(source)} is gone, ${range}: ${change.why}`, change)
-    feed.jumpTo({ offset: change.to, leaderEpoch: -1, topicId }, end)
+    buffer.jumpTo({ offset: change.to, leaderEpoch: -1, topicId }, end)
   }
 
   /**
    * Compaction can remove the last batches of a log, and a reading up to its end would then wait for ever. An empty
    * answer alone does not prove that (I12): see `nextBatchAt`.
    */
-  async #stepOverGap(feed: Feed, { lastStableOffset }: CommittedPartition): Promise<void> {
-    const { fetchFrom, source } = feed
-    const isRemote = (): boolean => fetchFrom.offset < (this.#localStarts.get(feed) ?? 0n)
-    if (isRemote() || this.#probing.has(feed)) return
-    this.#probing.add(feed)
+  async #stepOverGap(buffer: FetchBuffer, { lastStableOffset }: CommittedPartition): Promise<void> {
+    const { fetchFrom, source } = buffer
+    const isRemote = (): boolean => fetchFrom.offset < (this.#localStarts.get(buffer) ?? 0n)
+    if (isRemote() || this.#probing.has(buffer)) return
+    this.#probing.add(buffer)
     try {
       // Asked first, so that no second Fetch spends the quota of tiered storage.
-      this.#localStarts.set(feed, (await localStartAt(this.#cluster, source, this.#cluster.deadline(1))) ?? 0n)
+      this.#localStarts.set(buffer, (await localStartAt(this.#cluster, source, this.#cluster.deadline(1))) ?? 0n)
       if (isRemote()) return
       const next = await nextBatchAt(this.#cluster, source, fetchFrom.offset, this.#cluster.deadline(1))
-      if (feed.fetchFrom !== fetchFrom || (next.kind !== 'found' && next.kind !== 'none')) return
+      if (buffer.fetchFrom !== fetchFrom || (next.kind !== 'found' && next.kind !== 'none')) return
       const gapEnd = next.kind === 'found' ? next.batch.baseOffset : next.end
       // Otherwise the next Fetch brings a batch, or the leader has changed and has another end.
       if (gapEnd < lastStableOffset) return
-      if (next.kind === 'none' && !next.isProven) this.#warnOfGap(feed, lastStableOffset)
-      feed.skipGap(lastStableOffset)
+      if (next.kind === 'none' && !next.isProven) this.#warnOfGap(buffer, lastStableOffset)
+      buffer.skipGap(lastStableOffset)
       source.noteStall(undefined)
     } catch {
       // The next empty answer tries again.
     } finally {
-      this.#probing.delete(feed)
+      this.#probing.delete(buffer)
     }
   }
 
-  #warnOfGap({ source, fetchFrom }: Feed, end: bigint): void {
+  #warnOfGap({ source, fetchFrom }: FetchBuffer, end: bigint): void {
     if (this.#warnedGaps.get(nameOf(source)) === end) return
     this.#warnedGaps.set(nameOf(source), end)
     this.#warn(
@@ -146,9 +146,9 @@ export class Fetcher {
 
   #openTransactionIn(
     { lastStableOffset, highWatermark }: CommittedPartition,
-    { fetchFrom, isFull, source }: Feed,
+    { fetchFrom, isFull, source }: FetchBuffer,
   ): StallCause | undefined {
-    // A reader is stalled if it has reached an open transaction. A full feed is never reported: it stops fetching, so
+    // A reader is stalled if it has reached an open transaction. A full buffer is never reported: it stops fetching, so
     // no later answer would clear the report when the transaction ends.
     if (isFull || fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
     return {

@@ -10,7 +10,7 @@ const total = { bytes: 64 * 1024 * 1024, records: 100_000 }
 export const maxBatchMessages = 5_000
 
 export class ReadBudget {
-  #feeds = 0
+  #buffers = 0
 
   /** The most that one partition fetches at once, and the most that one batch for its loop holds. */
   get bytes(): number {
@@ -28,13 +28,13 @@ export class ReadBudget {
 
   /** Returns how to give the share back. */
   join(): () => void {
-    this.#feeds += 1
+    this.#buffers += 1
     return () => {
-      this.#feeds -= 1
+      this.#buffers -= 1
     }
   }
 
   #share(sum: number, min: number, max: number): number {
-    return Math.min(Math.max(Math.floor(sum / this.#feeds), min), max)
+    return Math.min(Math.max(Math.floor(sum / this.#buffers), min), max)
   }
 }

@@ -1,6 +1,6 @@
 /** Finds out whether anything that a backup holds was committed to a partition from some offset on. */
 import { createHash } from 'node:crypto'
-import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
+import { type PassOptions, passOver, type Services, type TimedRecord } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { decodeStateHeader, stateHeader } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
@@ -47,7 +47,7 @@ async function hasOtherState(
   return false
 }
 
-function contentOf({ value, headers }: FeedRecord): { readonly digest: string; readonly hasNewId: boolean } {
+function contentOf({ value, headers }: TimedRecord): { readonly digest: string; readonly hasNewId: boolean } {
   const stored = headerValue(headers, stateHeader)
   const header = stored ? decoded(stored, decodeStateHeader).value : undefined
   const digest = value === null ? '' : `${header?.shape} ${createHash('sha256').update(value).digest('hex')}`

@@ -1,5 +1,5 @@
 /** Writes all that a durable fleet has committed as the lines of a backup. It writes nothing to Kafka. */
-import { type ClientInternals, type FeedRecord, stateTopicSpec } from '../../client/internals.js'
+import { type ClientInternals, stateTopicSpec, type TimedRecord } from '../../client/internals.js'
 import type { FeedRow } from '../../format/fleet/feed-records.js'
 import { markKey } from '../../format/fleet/mark.js'
 import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
@@ -65,7 +65,7 @@ export async function exportFleet(client: ClientInternals, name: string, options
     unwritten = ''
   }
   const feedRecords: FeedRow[] = []
-  const other = (record: FeedRecord): void => {
+  const other = (record: TimedRecord): void => {
     const ofFeed = feedRecordIn(record)
     if (ofFeed === undefined) skipped += 1
     else feedRecords.push(ofFeed)

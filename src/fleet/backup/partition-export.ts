@@ -6,7 +6,7 @@
  */
 import { retriableError } from '../../base/errors.js'
 import { staleReplicaRunbook } from '../../base/retention.js'
-import { type FeedRecord, type PassOptions, passOver, type Services } from '../../client/internals.js'
+import { type PassOptions, passOver, type Services, type TimedRecord } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
 import { retryListOffset } from '../../kafka/requests/at-leader.js'
@@ -23,7 +23,7 @@ export interface PartitionSource extends Pick<CutOptions, 'follower' | 'deadline
   /** The values of timers that may wait for their turn, in characters. More of them take further passes. */
   readonly timerCharacters: number
   /** Called for a record that belongs to no entity, or lies in another partition than its entity. */
-  other(record: FeedRecord): void
+  other(record: TimedRecord): void
 }
 
 interface Timer {
@@ -157,7 +157,7 @@ async function* recordsUpTo(
   partition: number,
   last: number,
   first?: number,
-): AsyncGenerator<readonly FeedRecord[]> {
+): AsyncGenerator<readonly TimedRecord[]> {
   if (last < 0) return
   const from = first === undefined ? undefined : BigInt(first)
   for await (const records of passOver(services, partition, { ...pass, from })) {

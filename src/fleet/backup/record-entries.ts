@@ -1,5 +1,5 @@
 /** Turns the records of a state topic into the entries of a backup. No I/O. */
-import type { FeedRecord } from '../../client/internals.js'
+import type { TimedRecord } from '../../client/internals.js'
 import { utf8, utf8Text } from '../../format/bytes.js'
 import { importKey } from '../../format/fleet/import-record.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
@@ -56,7 +56,7 @@ export function parseEntityKey(fleet: FleetName, key: Uint8Array): EntityKey | u
 }
 
 /** Undefined for a record that no longer counts, or that only takes another one out. */
-export function entryOf(cut: PartitionCut, key: EntityKey, record: FeedRecord): RecordEntry | undefined {
+export function entryOf(cut: PartitionCut, key: EntityKey, record: TimedRecord): RecordEntry | undefined {
   const { entity } = key
   const { value } = record
   if (value === null) return undefined
@@ -78,7 +78,7 @@ export function entryOf(cut: PartitionCut, key: EntityKey, record: FeedRecord): 
   }
 }
 
-function stateEntry(cut: PartitionCut, entity: EntityName, bytes: Uint8Array, record: FeedRecord): RecordEntry {
+function stateEntry(cut: PartitionCut, entity: EntityName, bytes: Uint8Array, record: TimedRecord): RecordEntry {
   const value = bytesFor(bytes)
   const stored = headerValue(record.headers, stateHeader)
   if (!stored) return { kind: 'state', entity, value }
@@ -93,7 +93,7 @@ function messageEntry(
   cut: PartitionCut,
   message: MessageKey,
   value: Uint8Array,
-  record: FeedRecord,
+  record: TimedRecord,
 ): RecordEntry | undefined {
   const { entity, id, afterMs } = message
   const dueAt = Number(record.timestamp) + afterMs
@@ -107,7 +107,7 @@ function timersEntry(
   cut: PartitionCut,
   entity: EntityName,
   value: Uint8Array,
-  record: FeedRecord,
+  record: TimedRecord,
 ): RecordEntry | undefined {
   const all = timersInForce({ ...record, value }, has(cut, entity), cut.mark)
   const kept = all.filter(({ id }) => !has(cut, encodeDiscardKey(keyOfTimer(entity, id))))
@@ -115,7 +115,7 @@ function timersEntry(
   return { kind: 'timers', entity, value: kept.length === all.length ? bytesFor(value) : encodeTimers(kept) }
 }
 
-function datedIds(cut: PartitionCut, { ids, clocks }: StoredIds, { timestamp }: FeedRecord): readonly DatedId[] {
+function datedIds(cut: PartitionCut, { ids, clocks }: StoredIds, { timestamp }: TimedRecord): readonly DatedId[] {
   const times = { timestamp: Number(timestamp), markerTimestamp: cut.committedAt(timestamp) }
   // The writer's own clock says nothing to a reader of the file.
   const dateOf = datesOf(times, clocks && { member: clocks.broker, broker: clocks.broker }, endOfTime)

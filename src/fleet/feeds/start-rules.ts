@@ -3,7 +3,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { dateOf } from '../../base/runtime.js'
 import { shellWord } from '../../base/shell-word.js'
-import { type FeedRecord, isOtherTopic, type StoredStart } from '../../client/internals.js'
+import { isOtherTopic, type StoredStart, type TimedRecord } from '../../client/internals.js'
 import { decodeFeedRecord, type FeedRow, type SavedFeed } from '../../format/fleet/feed-records.js'
 import type { ImportOrigin } from '../../format/fleet/import-record.js'
 import { nameOf } from '../../kafka/requests/source.js'
@@ -117,6 +117,6 @@ function resetFor(facts: StartFacts): readonly [flags: string, effect: string] {
 }
 
 /** Undefined for any other record of a state topic. */
-export function feedRecordIn({ key, value }: FeedRecord): FeedRow | undefined {
+export function feedRecordIn({ key, value }: TimedRecord): FeedRow | undefined {
   return key && value ? decoded(value, (bytes) => decodeFeedRecord(key, bytes)).value : undefined
 }

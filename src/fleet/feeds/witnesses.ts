@@ -6,7 +6,7 @@
  */
 
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
-import { type FeedRecord, messageOf, passOver, type Services } from '../../client/internals.js'
+import { messageOf, passOver, type Services, type TimedRecord } from '../../client/internals.js'
 import type { ConsumedMessage } from '../../index.js'
 import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import { untilAborted } from '../../kafka/requests/retry.js'
@@ -86,7 +86,7 @@ export class Witnesses {
     const late = new AbortController()
     const timer = services.runtime.setTimer(readMs, () => late.abort())
     const { signal, unlink } = linkedSignal([stopped, late.signal])
-    const found = new Map<bigint, FeedRecord>()
+    const found = new Map<bigint, TimedRecord>()
     const readNear = async (near: bigint): Promise<void> => {
       const from = near > nearOffsets ? near - nearOffsets : 0n
       for await (const records of passOver(services, partition, {

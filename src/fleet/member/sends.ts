@@ -9,13 +9,13 @@ import { rejectedWithCallerLines } from '../../base/caller-lines.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
 import {
-  type Backlog,
   Call,
   type Caller,
   copiesOf,
   type EncodedStamp,
   type Positions,
   type PreparedSend,
+  type SendBacklog,
   type Term,
 } from '../../client/internals.js'
 import type { Sendable, SendOptions } from '../../index.js'
@@ -29,7 +29,7 @@ export interface SendsOptions {
   readonly terms: Pick<RoleTerms, 'current' | 'lastToken' | 'next'>
   readonly records: EntityRecords
   readonly traffic: Traffic
-  readonly backlog: Backlog
+  readonly backlog: SendBacklog
   readonly outcomeOf: (record: AppendedRecord) => Promise<TransactionOutcome>
 }
 

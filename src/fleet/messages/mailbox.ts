@@ -18,9 +18,9 @@ import type { DueMessages, PendingMessage } from '../durable/store/due-messages.
 import type { Handle } from '../serving/handle.js'
 import { type AnnouncingContext, attemptAnnounced } from './announced-attempt.js'
 import { afterFailure, afterPostponement, isSuspect, mayShareAttempt } from './attempt-rules.js'
-import { Batch, type BatchContext, type BatchFailure, type BatchOwner, type BatchResult } from './receive-batch.js'
 import { type CommandContext, carryOutCommands } from './commands.js'
 import { discardMessage, nextDiscards } from './discarding.js'
+import { type BatchContext, type BatchFailure, type BatchOwner, type BatchResult, DueBatch } from './due-batch.js'
 import type { MessageFailure } from './message-health.js'
 import { type LoadedMessage, loadMessages, methodOfMessage } from './message-loading.js'
 import { isPausing, withPolicy } from './retry-policy.js'
@@ -253,7 +253,7 @@ export class Mailbox implements BatchOwner {
       const wait = this.isClosed ? nextTurn : this.#waitBefore(next[0], before)
       if (wait !== undefined) return wait
       const batch = this.#sharingAttempt(next, before)
-      const attempt = (): Promise<BatchResult> => this.#attempt(new Batch(this.#context, this, batch, before), erasures)
+      const attempt = () => this.#attempt(new DueBatch(this.#context, this, batch, before), erasures)
       const { received, failure, postponedUntil } = await attemptAnnounced(this.#context, batch, this.trial, attempt)
       left = loaded.slice(received)
       if ((received > 0 || postponedUntil !== undefined) && this.#failure !== undefined) slots.retrySucceeded()
@@ -307,7 +307,7 @@ export class Mailbox implements BatchOwner {
   }
 
   /** `erasures` is the inbox's count from before the messages were loaded. */
-  #attempt(batch: Batch, erasures: number): Promise<BatchResult> {
+  #attempt(batch: DueBatch, erasures: number): Promise<BatchResult> {
     const { inbox, open } = this.#context
     if (this.isClosed) return Promise.resolve({ received: 0 })
     const run = (handle: Handle<unknown>): Promise<BatchResult> => {

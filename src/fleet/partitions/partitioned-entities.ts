@@ -15,14 +15,14 @@ import { partitionOf } from '../log/partitions.js'
 import { Scheduler } from '../messages/scheduler.js'
 import { searchOf } from '../messages/search.js'
 import { joinedIn } from '../placement/placement.js'
-import { Entities, type EntitiesOptions, type Openable } from '../serving/entity-host.js'
+import { EntityHost, type EntityHostOptions, type Openable } from '../serving/entity-host.js'
+import { EntityTerms } from '../serving/entity-terms.js'
 import type { Handle } from '../serving/handle.js'
-import { ServedEntities } from '../serving/entity-terms.js'
 import { type EntityHooks, type HandleKind, ServedEntity } from '../serving/served-entity.js'
 import { Partitions } from './partitions.js'
 import type { ServedPartition } from './served-partition.js'
 
-export interface PartitionedOptions<State> extends EntitiesOptions<State> {
+export interface PartitionedOptions<State> extends EntityHostOptions<State> {
   readonly durables: Durables
   readonly diagnostics: Diagnostics
   readonly firstReads: Services['firstReads']
@@ -33,10 +33,10 @@ export interface PartitionedOptions<State> extends EntitiesOptions<State> {
 
 const endingMs = 2_000
 
-export class PartitionedEntities<State> extends Entities<State> {
+export class PartitionedEntities<State> extends EntityHost<State> {
   readonly partitions: Partitions<State>
   /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
-  readonly #strays: ServedEntities<void>
+  readonly #strays: EntityTerms<void>
   readonly #scheduler: Scheduler
   readonly #unlisten: readonly (() => void)[]
   #isLeaving = false
@@ -62,7 +62,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     const hooks = { start: () => undefined, finish: () => undefined }
     this.partitions = partitions
     this.#scheduler = scheduler
-    this.#strays = new ServedEntities<void>({
+    this.#strays = new EntityTerms<void>({
       membership,
       runtime,
       warn,
@@ -92,7 +92,7 @@ export class PartitionedEntities<State> extends Entities<State> {
     return this.#scheduler.notice
   }
 
-  override get stats(): Entities<State>['stats'] {
+  override get stats(): EntityHost<State>['stats'] {
     return { ...super.stats, messages: this.#scheduler.health.stats }
   }
 

@@ -15,8 +15,8 @@ import type { StateStore } from '../durable/store/state-store.js'
 import type { Membership } from '../member/membership.js'
 import type { Mailboxes } from '../messages/mailboxes.js'
 import type { Scheduler } from '../messages/scheduler.js'
+import type { EntityTerms, Move } from '../serving/entity-terms.js'
 import type { Ownership } from '../serving/handle.js'
-import type { Move, ServedEntities } from '../serving/entity-terms.js'
 import type { EntityPartition, ServedEntity } from '../serving/served-entity.js'
 import type { ShardStart, ShardWorker } from '../shards/shard-set.js'
 
@@ -24,7 +24,7 @@ import type { ShardStart, ShardWorker } from '../shards/shard-set.js'
 export interface PartitionContext<State> {
   readonly membership: Membership
   readonly runtime: Runtime
-  readonly terms: ServedEntities<State>
+  readonly terms: EntityTerms<State>
   readonly store: StateStore
   readonly scheduler: Scheduler
   /** The fleet has neither `start` nor `finish`. */

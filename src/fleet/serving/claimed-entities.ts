@@ -11,20 +11,20 @@ import {
   type PlacementContext,
   placed,
 } from '../placement/placement.js'
-import { Entities, type EntitiesOptions } from './entity-host.js'
-import { IdleList } from './idle-list.js'
+import { EntityHost, type EntityHostOptions } from './entity-host.js'
 import type { HandoffOptions, LastDeadlines, Move } from './entity-terms.js'
+import { IdleList } from './idle-list.js'
 import type { HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 // If `start` throws for an entity that was handed to this member, it would probably throw here again. For this long the
 // member therefore claims that entity only if no other member can take it.
 const leftOutMs = 30_000
 
-export class ClaimedEntities<State> extends Entities<State> {
+export class ClaimedEntities<State> extends EntityHost<State> {
   readonly #placement: ClaimPolicy
   readonly #turnedDown: IdleList<EntityName>
 
-  constructor(options: EntitiesOptions<State>, placement: ClaimPolicy) {
+  constructor(options: EntityHostOptions<State>, placement: ClaimPolicy) {
     const turnedDown = new IdleList<EntityName>(options.runtime, leftOutMs, () => undefined)
     super(options, {
       includes: (name) => !isShard(name),

@@ -10,9 +10,9 @@ import { type EntityName, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { IdSweeper, SweeperHooks } from '../durable/id-sweeper.js'
 import type { EntityOwner } from '../log/fleet-view.js'
+import { EntityTerms, type EntityTermsOptions, type LastDeadlines } from './entity-terms.js'
 import { Forgetter } from './forgetter.js'
 import type { OwnedEntity } from './handle.js'
-import { type LastDeadlines, ServedEntities, type ServedEntitiesOptions } from './entity-terms.js'
 import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js'
 
 /** Options of `open`. */
@@ -26,7 +26,7 @@ export interface OpenOptions {
   readonly exclusive?: boolean | undefined
 }
 
-export interface EntitiesOptions<State> extends EntityContext<State> {
+export interface EntityHostOptions<State> extends EntityContext<State> {
   readonly idleMs: number
   readonly maxHandles?: number
   /** By entity, a `start` or `finish` still running after a leave or forced move. The next `start` waits for it. */
@@ -44,19 +44,19 @@ type OpenRefusal = 'served' | 'moving' | 'expired' | 'full'
 const movingMs = 2_000
 const retryAfterMs = 1_000
 
-export abstract class Entities<State> {
-  protected readonly options: EntitiesOptions<State>
-  protected readonly served: ServedEntities<State>
+export abstract class EntityHost<State> {
+  protected readonly options: EntityHostOptions<State>
+  protected readonly served: EntityTerms<State>
   readonly #forgetter: Forgetter | undefined
   #sweeper: IdSweeper | undefined
 
   constructor(
-    options: EntitiesOptions<State>,
-    rows: Pick<ServedEntitiesOptions<State>, 'includes' | 'ended' | 'mustKeep'>,
+    options: EntityHostOptions<State>,
+    rows: Pick<EntityTermsOptions<State>, 'includes' | 'ended' | 'mustKeep'>,
   ) {
     const { hooks, lingering, durables } = options
     this.options = options
-    this.served = new ServedEntities({
+    this.served = new EntityTerms({
       ...options,
       ...rows,
       hooks: {
@@ -93,7 +93,7 @@ export abstract class Entities<State> {
   /** @throws `NOT_OWNER` if the entity belongs elsewhere */
   protected abstract termFor(entity: EntityName, kind: HandleKind): Openable<State>
 
-  get longestWait(): ServedEntities<State>['longestWait'] {
+  get longestWait(): EntityTerms<State>['longestWait'] {
     return this.served.longestWait
   }
 

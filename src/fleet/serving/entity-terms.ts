@@ -26,7 +26,7 @@ import type { Phase } from './phases.js'
 import { type EntityContext, type EntityPartition, ServedEntity, type TermKeeper } from './served-entity.js'
 import { Barrier, Throttle } from './throttle.js'
 
-export interface ServedEntitiesOptions<State> extends EntityContext<State> {
+export interface EntityTermsOptions<State> extends EntityContext<State> {
   readonly idleMs: number
   /** Whether this object manages the named entity. A member has one such object for shards and one for the rest. */
   includes(name: EntityName): boolean
@@ -71,8 +71,8 @@ const maxCheapIdle = 10_000
 /** How often `mustKeep` is asked again for an entity that it has kept. */
 const keptMs = 10_000
 
-export class ServedEntities<State> {
-  readonly #options: ServedEntitiesOptions<State>
+export class EntityTerms<State> {
+  readonly #options: EntityTermsOptions<State>
   readonly #keeper: TermKeeper<State>
   readonly #served = new Map<EntityName, ServedEntity<State>>()
   // Terms that ended while this member had no lease. If the member gets its lease back and still owns such an entity,
@@ -97,7 +97,7 @@ export class ServedEntities<State> {
   #unreported = 0
   #isLeaving = false
 
-  constructor(options: ServedEntitiesOptions<State>) {
+  constructor(options: EntityTermsOptions<State>) {
     const { membership, runtime, idleMs } = options
     this.#options = options
     this.#slices = new Slices(runtime)

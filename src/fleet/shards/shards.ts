@@ -2,7 +2,7 @@
  * Manages the shards of one member: claims unowned shards that the plan assigns to it, and hands off shards that the
  * plan assigns to others.
  *
- * A shard is an entity that never goes idle, so `ServedEntities` does the claims and handoffs. If members compute
+ * A shard is an entity that never goes idle, so `EntityTerms` does the claims and handoffs. If members compute
  * different plans, a shard may move needlessly, but it never has two owners.
  */
 import { isDeepStrictEqual } from 'node:util'
@@ -17,8 +17,8 @@ import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { LeaveDeadline } from '../member/leave-deadline.js'
 import type { Member } from '../member/member.js'
+import { EntityTerms } from '../serving/entity-terms.js'
 import type { Ownership } from '../serving/handle.js'
-import { ServedEntities } from '../serving/entity-terms.js'
 import type { TermControl } from '../serving/served-entity.js'
 import { parseShardName } from './plan.js'
 import { ShardReading } from './shard-reading.js'
@@ -32,7 +32,7 @@ export class Shards {
   readonly #member: Member
   readonly #services: Services
   readonly #reading: ShardReading
-  readonly #terms: ServedEntities<void>
+  readonly #terms: EntityTerms<void>
   readonly #sets = new Map<string, ShardSet>()
   // The worker that runs the user's `work`, by shard name. It stays here until `work` has settled, even if the shard
   // was lost before. If this member gets the shard again, the new worker can then wait for the old one.
@@ -60,7 +60,7 @@ export class Shards {
         ended: () => undefined,
       }),
     ]
-    this.#terms = new ServedEntities<void>({
+    this.#terms = new EntityTerms<void>({
       membership: member,
       runtime: services.runtime,
       idleMs: Number.POSITIVE_INFINITY,

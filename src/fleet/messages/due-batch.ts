@@ -62,7 +62,7 @@ const batchMs = 100
 /** A `receive` that is pending for so long is not quick. */
 const quickMs = 10
 
-export class Batch implements Delivery {
+export class DueBatch implements Delivery {
   readonly attempt: number
   readonly round: number
   readonly commitsAlone: boolean
