@@ -17,7 +17,7 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inEntities = `${sendsNoRequest} fleet/ fleet/{durable,durable/turns,routing}/ fleet/serving/handle.ts fleet/messages/{attempt-rules,message-record}.ts entities/{behaviour,call-rules,options,places,types}.ts node:async_hooks`
+const inEntities = `${sendsNoRequest} fleet/ fleet/{durable,durable/turns,routing}/ fleet/serving/handle.ts fleet/messages/{attempt-rules,message-record}.ts entities/{behaviour,call-rules,options,permits,types}.ts node:async_hooks`
 const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names,command,state}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{backlog,durable-fleets,stored-messages,stored-state}.ts fleet/operate/{command,discard,discard-due,forget}.ts fleet/durable/turns/{differences,encoding}.ts fleet/placement/newest-shape.ts testing/index.ts version.ts`
 const nodeOfCli =
   'node:{buffer,child_process,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,zlib}'

@@ -1,7 +1,7 @@
 /** The limits of waiting calls, and what failed calls leave behind. */
 import { expect, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
-import { Places } from '../../src/entities/places.js'
+import { Places } from '../../src/entities/permits.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { refusalSubject, signatureOf } from '../../src/format/fleet/call.js'
 import { clock, cluster, durationOf, failure, pause, until } from '../support/memory.js'

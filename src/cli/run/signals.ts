@@ -5,7 +5,7 @@
  */
 import { systemRuntime } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
-import { SignalWitness } from './signal-witness.js'
+import { SignalWitness } from './signal-probe.js'
 
 /** Signals that ask this process to end. */
 const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const

@@ -33,7 +33,7 @@ import {
 import type { EntityName } from '../../format/fleet/names.js'
 import { type Method, type Read, unknownMethodError } from '../behaviour.js'
 import { callMsOf, expired, isInTime, raisedByLibrary, stillQueued } from '../call-rules.js'
-import { type Place, Places } from '../places.js'
+import { type Place, Places } from '../permits.js'
 import { BlockWatch } from './block-watch.js'
 import { Ended, Invoker } from './invoker.js'
 import { MethodRun, type RunHost, runBehind } from './method-run.js'

@@ -21,7 +21,7 @@ import { DeadLetters } from './dead-letters.js'
 import type { FeedPlan } from './options.js'
 import { type FeedContext, PartitionFeed } from './partition-feed.js'
 import { preparePosition } from './position.js'
-import { Witnesses } from './witnesses.js'
+import { Witnesses } from './probe-records.js'
 
 const recountEveryMs = 10_000
 const retryMs = 1_000

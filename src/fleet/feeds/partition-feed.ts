@@ -9,7 +9,7 @@ import { type Fault, faultOf, markingAdvice } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
 import { Hold } from './hold.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
-import type { Probe, Success, Witnesses } from './witnesses.js'
+import type { Probe, Success, Witnesses } from './probe-records.js'
 
 export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'> {
   readonly budget: LoopBudget
