@@ -4,7 +4,7 @@ import { type ExitStatus, signalExitCode } from './exit-codes.js'
 import { errorWritten } from './output/standard-error.js'
 
 /** A reader that reads at all takes the rest in much less time. */
-const patienceMs = 1_000
+const timeoutMs = 1_000
 
 /**
  * Ends this process with an exit code or of a signal.
@@ -12,7 +12,7 @@ const patienceMs = 1_000
  * A shell loop stops after Ctrl-C only if the process died of the signal, and systemd takes only that for a clean end.
  */
 export async function endProcess(status: ExitStatus): Promise<void> {
-  const { isBlocked } = await errorWritten(patienceMs)
+  const { isBlocked } = await errorWritten(timeoutMs)
   if (isBlocked) {
     // `process.exit` would wait for the blocked thread.
     process.kill(process.pid, 'SIGKILL')

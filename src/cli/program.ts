@@ -194,8 +194,8 @@ export function programOf(
     return command.addHelpText('after', `\nExample:\n  ${subcommand.example}`).action(async () => {
       // By default a wrong address must fail quickly, so only a typed timeout lengthens the wait for the first response.
       const isTyped = command.getOptionValueSource('timeoutMs') === 'cli'
-      const patience = isTyped ? { typedTimeoutMs: command.getOptionValue('timeoutMs') } : {}
-      ended(await subcommand.act(command.args, { ...command.opts<Flags>(), ...patience }))
+      const typedTimeout = isTyped ? { typedTimeoutMs: command.getOptionValue('timeoutMs') } : {}
+      ended(await subcommand.act(command.args, { ...command.opts<Flags>(), ...typedTimeout }))
     })
   }
 

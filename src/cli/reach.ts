@@ -23,7 +23,7 @@ export interface ReachOptions {
   /** Checks the coordination topic with a client. Rejects with `TRANSPORT` if no broker answers. */
   readonly ask: (client: CoordinationClient, signal: AbortSignal, timeoutMs: number) => Promise<void>
   /** How long to wait for an answer. */
-  readonly patienceMs: number
+  readonly reachTimeoutMs: number
   /** A wait that goes on after this time is explained to the user. */
   readonly explainAfterMs: number
   /** Ends the wait with its reason. */
@@ -38,7 +38,7 @@ const maxClients = 5
 
 /** @throws what `open` throws; what `ask` throws once a broker answers; else a `CommandError` with 6. */
 export async function reachCluster(options: ReachOptions): Promise<CoordinationClient> {
-  const { brokers, open, ask, patienceMs, explainAfterMs, printMessage } = options
+  const { brokers, open, ask, reachTimeoutMs, explainAfterMs, printMessage } = options
   const over = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, over.signal])
   const attempts: Attempt[] = []
@@ -48,7 +48,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     return `Kafka at ${brokers.join(', ')} did not respond within ${afterMs / 1_000} s${why}`
   }
   const slow = systemRuntime.setTimer(explainAfterMs, () => {
-    if (patienceMs > explainAfterMs) printMessage(`${unanswered(explainAfterMs)}. Still trying`)
+    if (reachTimeoutMs > explainAfterMs) printMessage(`${unanswered(explainAfterMs)}. Still trying`)
   })
 
   /** A client gives up its search for the topic after two request timeouts, however long its caller would wait. */
@@ -71,7 +71,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     try {
       const attempt = open([...brokers.slice(index), ...brokers.slice(0, index)])
       attempts.push(attempt)
-      await askWithin(attempt.client, patienceMs - index * nextClientAfterMs)
+      await askWithin(attempt.client, reachTimeoutMs - index * nextClientAfterMs)
       return { client: attempt.client }
     } catch (error) {
       // Any other error is a bad setting, the answer of a broker, or the end of the wait: no further client would change it.
@@ -89,7 +89,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error
 
-    const message = `${unanswered(patienceMs)}. Check that Kafka runs, and the connection settings`
+    const message = `${unanswered(reachTimeoutMs)}. Check that Kafka runs, and the connection settings`
     throw new CommandError(exitCodes.unreachable, message, { cause: error })
   } finally {
     over.abort()

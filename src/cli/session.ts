@@ -80,7 +80,7 @@ export async function withSession<T>(
       return { kafka, client: new CoordinationClient({ ...kafka.options, ...more, ...options.client }) }
     },
     ask: (client, signal, timeoutMs) => checkTopic(client, options, { signal, timeoutMs }),
-    patienceMs: Math.max(
+    reachTimeoutMs: Math.max(
       answerWithinMs,
       connectionTimeoutMs + 1_000,
       options.answerWithinMs ?? 0,

@@ -1,6 +1,6 @@
 /** Reports a reader that has been stalled for 5 s: in the log, in `health`, and for shards by an event. */
 import type { Runtime, Timer } from '../base/runtime.js'
-import { type NoteStall, patienceMs, type StallCause } from '../kafka/requests/source.js'
+import { type NoteStall, type StallCause, stallMs } from '../kafka/requests/source.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 
 /** Names a reader in the log. */
@@ -49,7 +49,7 @@ export class Stalls {
       if (current !== undefined && this.#reported.delete(current)) emit(current.cause, 'ended')
       current = undefined
       if (cause === undefined) return
-      const timer = this.#runtime.setTimer(patienceMs, () => {
+      const timer = this.#runtime.setTimer(stallMs, () => {
         emit(cause, 'began')
         void this.#report(stall)
       })

@@ -200,11 +200,11 @@ export class Producer {
   get problem(): string | undefined {
     const { services, term, size } = this.#parts
     const { bytes, waitedMs } = this.#queue.backlog
-    const patienceMs = workTimeoutMs(term.won.policy.leaseMs)
+    const workMs = workTimeoutMs(term.won.policy.leaseMs)
     // One slow transaction is no backlog.
-    const isLong = waitedMs > patienceMs / 2 && bytes > size.bytes
+    const isLong = waitedMs > workMs / 2 && bytes > size.bytes
     const backlog = `its sends have a backlog of ${bytes} bytes, and the oldest has waited ${Math.round(waitedMs)} ms`
-    return this.#failures.problem ?? services.backlog.problemWithin(patienceMs) ?? (isLong ? backlog : undefined)
+    return this.#failures.problem ?? services.backlog.problemWithin(workMs) ?? (isLong ? backlog : undefined)
   }
 
   /** Makes an idle lane ask whether a renewal is due. */

@@ -15,7 +15,7 @@ export interface SignalledShutdown {
 /** A terminal and `npm start` both deliver one Ctrl-C, so a signal that follows this soon is not a second one. */
 const echoMs = 1_000
 /** How long the process may live on after its shutdown before a warning names what keeps it alive. */
-const patienceMs = 1_000
+const warnAfterMs = 1_000
 const interruptedExitCode = 130
 
 /** A process with several clients has several shutdowns. It exits after the last, by the latest of their deadlines. */
@@ -50,7 +50,7 @@ async function runAndExit(shutdown: SignalledShutdown, endsAt: number): Promise<
   if (signalled.unfinished > 0) return
   // These timers keep nothing alive. A process without other handles exits before them, with its output flushed.
   const leftMs = signalled.endsAt - backgroundRuntime.monotonicNow()
-  backgroundRuntime.setTimer(Math.min(patienceMs, leftMs), () => {
+  backgroundRuntime.setTimer(Math.min(warnAfterMs, leftMs), () => {
     const handles = [...new Set(process.getActiveResourcesInfo())].join(', ') || 'the runtime does not say why'
     shutdown.alert(
       `The shutdown has ended, but the process is still alive (${handles}). It exits ${shutdown.timeoutMs} ms after the signal at the latest; close your own resources in the option cleanup of gracefulShutdown`,

@@ -54,13 +54,13 @@ export interface Forgetting {
 
 interface RoleListener {
   /** Whether `changed` may be called some milliseconds later. Default false. */
-  readonly isPatient?: boolean
+  readonly mayLag?: boolean
   readonly changed: () => void
   /** The topic was deleted, made again or given partitions: no state is known any more. `error` is `TOPIC`. */
   readonly topicChanged: (error: CoordinationError) => void
 }
 
-export interface LogListener extends Pick<RoleListener, 'isPatient'> {
+export interface LogListener extends Pick<RoleListener, 'mayLag'> {
   /** Records of the role were folded, or its state became unknown or known. */
   changed(role: Role): void
   /** The role has long been vacant, and its state was dropped. */
@@ -78,7 +78,7 @@ export class CoordinationLog {
   readonly #listeners = new Map<Role, Set<RoleListener>>()
   readonly #listenersToAll = new Set<LogListener>()
   /** How many listeners must hear of each record at once. */
-  #impatient = 0
+  #urgentCount = 0
   /** A member reads the brokers' time from its own lease, for each message. */
   #lastPlaced: { readonly role: Role; readonly partition: number } | undefined
   #topicChange: CoordinationError | undefined
@@ -254,10 +254,10 @@ export class CoordinationLog {
   listen(role: Role, listener: RoleListener): () => void {
     const listeners = this.#listeners.get(role) ?? new Set()
     this.#listeners.set(role, listeners.add(listener))
-    if (listener.isPatient !== true) this.#impatient += 1
+    if (listener.mayLag !== true) this.#urgentCount += 1
     return () => {
       if (!listeners.delete(listener)) return
-      if (listener.isPatient !== true) this.#impatient -= 1
+      if (listener.mayLag !== true) this.#urgentCount -= 1
       if (listeners.size === 0) this.#listeners.delete(role)
     }
   }
@@ -265,9 +265,9 @@ export class CoordinationLog {
   /** Calls `listener` as `listen` does, for every role of the followed partitions. */
   listenToAll(listener: LogListener): () => void {
     this.#listenersToAll.add(listener)
-    if (listener.isPatient !== true) this.#impatient += 1
+    if (listener.mayLag !== true) this.#urgentCount += 1
     return () => {
-      if (this.#listenersToAll.delete(listener) && listener.isPatient !== true) this.#impatient -= 1
+      if (this.#listenersToAll.delete(listener) && listener.mayLag !== true) this.#urgentCount -= 1
     }
   }
 
@@ -335,7 +335,7 @@ export class CoordinationLog {
         this.#notifyAll(partition, known?.keys())
       },
       topicChanged: (error) => this.#endForTopic(error),
-      isPatient: () => this.#impatient === 0,
+      mayLag: () => this.#urgentCount === 0,
       undecodable: (offset, reason) =>
         this.#diagnostics.emit('unreadable-record', { partition, offset: offset.toString(), reason }),
     }

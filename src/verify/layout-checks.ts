@@ -60,8 +60,8 @@ export async function newestLayoutFindings(
     }
   }
   // A request that times out resets the socket that this client's leaders use.
-  const patient = { ...deadline, answersUntil: Number.POSITIVE_INFINITY }
-  const { problem: reason } = await scanPartition(cluster, { topic, partition: 0 }, take, patient)
+  const unhurried = { ...deadline, answersUntil: Number.POSITIVE_INFINITY }
+  const { problem: reason } = await scanPartition(cluster, { topic, partition: 0 }, take, unhurried)
   if (reason !== undefined) {
     const finding = notChecked(`whether '${partitionsKey}' was overwritten`, { kind: 'unanswered', reason }, { topic })
     return [{ ...finding, remedy: 'nothing, if members can join: each checks this when it joins' }]

@@ -50,7 +50,7 @@ const lastEpochs = 30_000
 const greatestClockDifferenceMs = 10_000
 const greatestStepBackMs = 1_000
 /** How many leases after its slot a registration counts as dead. A living member challenges within one. */
-const leasesOfPatience = 3
+const leasesUntilDead = 3
 /** The share of `transactional.id.expiration.ms` after which an unused role is reported. */
 const expiryShare = 0.75
 
@@ -249,9 +249,9 @@ function judgeRegistrations(state: RoleState, { topic, now, policy }: LogContext
   // Only times by the brokers' clocks can be compared.
   if (endedAt === undefined || registrations.some(({ appendTime }) => appendTime === undefined)) return []
   const lengthMs = lease?.kind === 'lease' ? lease.lengthMs : policy.leaseMs
-  const patienceMs = leasesOfPatience * lengthMs + registrations.length * policy.staggerMs
+  const deadAfterMs = leasesUntilDead * lengthMs + registrations.length * policy.staggerMs
   const since = ({ appendTime }: RegistrationEntry): number => Math.max(endedAt, Number(appendTime ?? 0n))
-  const dead = registrations.filter((registration) => now - since(registration) > patienceMs)
+  const dead = registrations.filter((registration) => now - since(registration) > deadAfterMs)
   const [first] = dead
   if (first === undefined) return []
   const waiting = dead.filter(({ member }) => lease?.kind !== 'lease' || member !== lease.member)

@@ -67,7 +67,7 @@ export interface ProveOptions {
 /** For each of the two steps of the clean-up. */
 const cleanUpMs = 8_000
 /** How long a reader waits for a marker whose transaction has ended. */
-const markerPatienceMs = 5_000
+const markerTimeoutMs = 5_000
 const rereadMs = 50
 /** How often a broker looks for transactions that have timed out, by default. */
 const abortIntervalMs = 10_000
@@ -163,7 +163,7 @@ async function stageProofs(
     await judge('aborted-unseen', async () => {
       const view = await readPast(first, open, true)
       if (view.lastStableOffset > open) return leak(view, 'after the takeover')
-      return failed(`it still held back readers ${markerPatienceMs / 1_000} s after the takeover`)
+      return failed(`it still held back readers ${markerTimeoutMs / 1_000} s after the takeover`)
     })
 
     // Without an open transaction, a broker that ignores epochs would refuse these requests too.
@@ -228,17 +228,17 @@ async function stageProofs(
   /** A killed run may have left a transaction open on a lent topic. The later proofs keep some of the time. */
   async function outwaitEarlierRun(first: bigint): Promise<undefined> {
     const abortedAt = runtime.monotonicNow() + scratchTransactionTimeoutMs + abortIntervalMs
-    const patience = { expiresAt: Math.min(abortedAt, deadline.expiresAt - markerPatienceMs) }
-    while (!isPast(runtime, patience) && (await role.readCommitted(first)).lastStableOffset < first) {
+    const until = { expiresAt: Math.min(abortedAt, deadline.expiresAt - markerTimeoutMs) }
+    while (!isPast(runtime, until) && (await role.readCommitted(first)).lastStableOffset < first) {
       await pause(runtime, rereadMs, deadline)
     }
   }
 
   /** Reads until `offset` is stable. If `mayStay`, also returns a view that is held back at exactly that offset. */
   async function readPast(from: bigint, offset: bigint, mayStay = false): Promise<CommittedView> {
-    const patience = { expiresAt: runtime.monotonicNow() + markerPatienceMs }
+    const until = { expiresAt: runtime.monotonicNow() + markerTimeoutMs }
     for (;;) {
-      const isLast = isPast(runtime, patience)
+      const isLast = isPast(runtime, until)
       const view = await role.readCommitted(from)
       if (view.lastStableOffset > offset || (isLast && mayStay && view.lastStableOffset === offset)) return view
       if (isLast)

@@ -33,13 +33,13 @@ export async function measureTopic(
   const { min, max } = fetchesOfPartition
   const fetches = Math.max(min, Math.min(max, Math.floor(fetchesOfTopic / partitions.length)))
   // A request that times out resets the socket that the other checks and this client's leaders use.
-  const patient = { ...deadline, answersUntil: Number.POSITIVE_INFINITY }
+  const unhurried = { ...deadline, answersUntil: Number.POSITIVE_INFINITY }
   const sizes = new Map<number, PartitionSize>()
   await Promise.all(
     [...byLeader(partitions, brokers).values()].map(async (those) => {
       for (const partition of those) {
         if (isPast(cluster.runtime, deadline)) return
-        const size = await measurePartition(cluster, { topic, partition }, fetches, patient)
+        const size = await measurePartition(cluster, { topic, partition }, fetches, unhurried)
         if (size !== undefined) sizes.set(partition, size)
       }
     }),

@@ -26,7 +26,7 @@ async function silentBroker(): Promise<string> {
 
 async function reach(
   brokers: readonly string[],
-  patienceMs = 5_000,
+  reachTimeoutMs = 5_000,
   printMessage = (_: string): void => undefined,
   options: Partial<ClientOptions> = {},
 ): Promise<CoordinationClient> {
@@ -41,7 +41,7 @@ async function reach(
       return { kafka, client: new CoordinationClient({ ...kafka.options, ...options }) }
     },
     ask: async (one, signal, timeoutMs) => void (await one.prepareTopic({ signal, timeoutMs })),
-    patienceMs,
+    reachTimeoutMs,
     explainAfterMs: 200,
     signal: undefined,
     printMessage,

@@ -81,7 +81,7 @@ describe.each([
   })
 })
 
-test('each of many bad records costs four calls and two for witnesses, and no pause', async () => {
+test('each of many bad records costs four calls and two for probe records, and no pause', async () => {
   const given = numbers(600).map((one, at) => (at % 100 === 0 ? one : `bad ${one}`))
   write(0, given)
   const { calls, warnings } = await feeding((value) => (value.startsWith('bad') ? new Error('Bad amount') : undefined))
@@ -124,14 +124,14 @@ test('the first letter that rests on a guess says what to type, whatever its num
   ])
 })
 
-test('a letter after a wait without any witness is a guess too', async () => {
+test('a letter after a wait without any probe record is a guess too', async () => {
   write(0, ['bad'])
   const { warnings } = await feeding(() => new Error('Bad amount'))
   await fed(1)
   expect(warnings.find((text) => text.includes('dead letter 1'))).toMatch(advice)
 })
 
-test('if the only witness fails for good, health and the warning say to mark the error, which frees the partition', async () => {
+test('if the only probe record fails for good, health and the warning say to mark the error, which frees the partition', async () => {
   write(0, ['deleted later'])
   let error: Error | undefined
   const old = await feeding(() => error)

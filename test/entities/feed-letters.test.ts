@@ -66,7 +66,7 @@ describe.each([
   )
 })
 
-test('a lookup is a witness also without a message, and a record that needs none hides no outage', async () => {
+test('a lookup is a probe record also without a message, and a record that needs none hides no outage', async () => {
   const service = await lookingUp()
   write(0, ['bad', 'bad', 'filtered'])
   await until(() => values('out').length === 2, 1_000)

@@ -197,12 +197,12 @@ describe.each([1, 2])('in %d processes', (count) => {
   })
 })
 
-test.each([30_000, 500])('a ring fails with CONFIG in testEntities, with a timeoutMs of %d', async (timeoutMs) => {
+test.each([30_000, 500])('a cycle fails with CONFIG in testEntities, with timeoutMs %d', async (timeoutMs) => {
   const Brief = defineAccount({ timeoutMs })
   await using world = await testEntities([Brief])
   const back = script((_, turn) => carolOf(turn).deposit(1))
-  const ring = script((_, turn) => turn.of(Brief).get('bob').run(back))
-  expect(await ending(world.of(Brief).get('carol').run(ring))).toBe('CONFIG')
+  const cycle = script((_, turn) => turn.of(Brief).get('bob').run(back))
+  expect(await ending(world.of(Brief).get('carol').run(cycle))).toBe('CONFIG')
 })
 
 test('turn.of works in testEntities, for the definitions that it was given', async () => {

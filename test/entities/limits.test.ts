@@ -1,7 +1,7 @@
 /** The limits of waiting calls, and what failed calls leave behind. */
 import { expect, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
-import { Places } from '../../src/entities/permits.js'
+import { Permits } from '../../src/entities/permits.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { refusalSubject, signatureOf } from '../../src/format/fleet/call.js'
 import { clock, cluster, durationOf, failure, pause, until } from '../support/memory.js'
@@ -53,11 +53,11 @@ test('20,000 calls to a dead member leave room for the others', async () => {
   )
 }, 120_000)
 
-test('any number of calls take a bounded number of places, and leave one for another partition', () => {
-  const places = new Places((entity) => `/${Number(entity) % 16}`)
-  for (let entity = 0; entity < 100_000; entity++) places.take({ entity: String(entity), input: undefined })
-  expect(places.taken).toBeLessThan(30_000)
-  expect(places.take({ entity: 'other', input: undefined })).toBeDefined()
+test('any number of calls take a bounded number of permits, and leave one for another partition', () => {
+  const permits = new Permits((entity) => `/${Number(entity) % 16}`)
+  for (let entity = 0; entity < 100_000; entity++) permits.take({ entity: String(entity), input: undefined })
+  expect(permits.taken).toBeLessThan(30_000)
+  expect(permits.take({ entity: 'other', input: undefined })).toBeDefined()
 })
 
 test('a method that blocks the event loop costs at most three leases', async () => {

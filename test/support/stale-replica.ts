@@ -11,7 +11,7 @@ import { electPreferred, leadersOf, reorderReplicas, untilInSync } from './place
 import { decodeBatches, type Entry, type RawRecord, settled } from './raw-log.js'
 import { configureTopics } from './topics.js'
 
-const patienceMs = 120_000
+const timeoutMs = 120_000
 
 function partitionFolders({ dataFolder }: KafkaNode, topic: string): ReadonlyMap<number, string> {
   const names = readdirSync(dataFolder).filter((name) => name.replace(/-\d+$/, '') === topic)
@@ -71,11 +71,11 @@ export async function untilCleaned(
   isCleaned: (other: KafkaNode) => boolean,
   write?: () => Promise<unknown>,
 ): Promise<void> {
-  const hasCleaned = await holdsWithin(patienceMs, async () => {
+  const hasCleaned = await holdsWithin(timeoutMs, async () => {
     await write?.()
     return othersOf(cluster, away).every(isCleaned)
   })
-  if (!hasCleaned) throw new Error(`The other brokers did not clean within ${patienceMs} ms what ${away.id} has missed`)
+  if (!hasCleaned) throw new Error(`The other brokers did not clean within ${timeoutMs} ms what ${away.id} has missed`)
 }
 
 /** Starts the broker, and resolves when Kafka counts it as in sync and it leads every partition of the topics. */
@@ -91,7 +91,7 @@ export async function makeLeader(cluster: KafkaCluster, node: KafkaNode, topics:
   for (const topic of topics) {
     const partitions = [...(await leadersOf(bootstrap, topic)).keys()]
     await reorderReplicas(bootstrap, topic, partitions.length, () => replicas)
-    const leads = await holdsWithin(patienceMs, async () => {
+    const leads = await holdsWithin(timeoutMs, async () => {
       await electPreferred(`127.0.0.1:${node.port}`, topic, partitions)
       const views = await Promise.all(bootstrap.map((address) => leadersOf([address], topic)))
       return views.flat().every((leader) => leader === node.id)

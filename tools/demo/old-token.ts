@@ -10,7 +10,7 @@ import { WireConnection, WireWriter } from '../../test/support/wire.js'
 import { machineNow } from './events.js'
 
 const concurrentTransactions = 51
-const patienceMs = 5_000
+const timeoutMs = 5_000
 
 /** Kafka's answer: its code and the name that Kafka gives it. */
 export interface KafkaAnswer {
@@ -33,7 +33,7 @@ export async function addPartitionUnder(
     .int16(Number(producerEpoch))
     .array([topic], (writer, name) => writer.string(name).array([0], (inner, partition) => inner.int32(partition)))
   // Version 2 is the first that may answer 90, PRODUCER_FENCED; before, an old epoch was 47.
-  const giveUpAt = machineNow() + patienceMs
+  const giveUpAt = machineNow() + timeoutMs
   return await onConnection(coordinator, async (connection) => {
     for (;;) {
       const code = await ask(connection, body.toBuffer())

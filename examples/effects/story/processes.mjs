@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 
-const patienceMs = 120_000
+const timeoutMs = 120_000
 const children = []
 process.once('exit', () => {
   for (const child of children) child.kill('SIGKILL')
@@ -29,7 +29,7 @@ export function start(name, file, args) {
       const timer = setTimeout(() => {
         isLate = true
         child.kill('SIGKILL')
-      }, patienceMs)
+      }, timeoutMs)
       try {
         for (let line = await lines.next(); !line.done; line = await lines.next()) {
           console.log(`${name} ${line.value}`)
@@ -37,7 +37,7 @@ export function start(name, file, args) {
           if (match !== null) return match
         }
         const [code, signal] = await ended
-        const how = isLate ? `was silent for ${patienceMs} ms` : `ended with ${signal ?? code}`
+        const how = isLate ? `was silent for ${timeoutMs} ms` : `ended with ${signal ?? code}`
         throw new Error(`${name} ${how} before a line like ${pattern}`)
       } finally {
         clearTimeout(timer)

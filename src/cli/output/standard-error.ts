@@ -50,13 +50,13 @@ export function writeError(text: string): void {
 }
 
 /**
- * Resolves when everything is written, or when the reader has taken nothing for `patienceMs`.
+ * Resolves when everything is written, or when the reader has taken nothing for `timeoutMs`.
  *
  * `isBlocked`: a thread is still inside `write`. `process.exit` would wait for that thread for ever.
  */
-export async function errorWritten(patienceMs: number): Promise<{ readonly isBlocked: boolean }> {
+export async function errorWritten(timeoutMs: number): Promise<{ readonly isBlocked: boolean }> {
   while (isWriting) {
-    const leftMs = movedAt + patienceMs - systemRuntime.monotonicNow()
+    const leftMs = movedAt + timeoutMs - systemRuntime.monotonicNow()
     if (leftMs <= 0) return { isBlocked: isInCall }
     await waitAtMost(systemRuntime, leftMs, allWritten.wait())
   }

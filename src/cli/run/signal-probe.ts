@@ -11,7 +11,7 @@ import { systemRuntime, waitAtMost } from '../../base/runtime.js'
 /** A signal reaches all processes within much less time, also on a busy machine. */
 const sameTimeMs = 200
 
-export class SignalWitness {
+export class SignalProbe {
   #child: ChildProcess | undefined
   #death: { readonly signal: NodeJS.Signals; readonly at: number } | undefined
   readonly #died = new Notifier()

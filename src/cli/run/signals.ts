@@ -5,7 +5,7 @@
  */
 import { systemRuntime } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
-import { SignalWitness } from './signal-probe.js'
+import { SignalProbe } from './signal-probe.js'
 
 /** Signals that ask this process to end. */
 const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
@@ -53,10 +53,10 @@ export class Signals {
    * too.
    */
   passTo(take: (signal: NodeJS.Signals, hadIt: boolean) => void): () => void {
-    const witness = new SignalWitness()
-    this.#receiver = (signal) => void witness.saw(signal).then((hadIt) => take(signal, hadIt))
+    const probe = new SignalProbe()
+    this.#receiver = (signal) => void probe.saw(signal).then((hadIt) => take(signal, hadIt))
     return () => {
-      witness.stop()
+      probe.stop()
       this.#receiver = undefined
       if (this.#endRequested.signal.aborted) this.#closesSince = systemRuntime.monotonicNow()
     }

@@ -3,7 +3,7 @@
 import { wallNow } from '../../base/runtime.js'
 import type { TransactionDescription } from '../../kafka/requests/api-table.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import { patienceMs } from '../../kafka/requests/source.js'
+import { stallMs } from '../../kafka/requests/source.js'
 import { type Asked, Survey } from '../../kafka/requests/survey.js'
 
 interface Listing {
@@ -44,7 +44,7 @@ export class OldTransactions {
     const survey = new Survey(this.#cluster, (reason) => {
       unserved = reason
     })
-    const oldMs = patienceMs / 2
+    const oldMs = stallMs / 2
     const deadline = this.#cluster.deadline(1)
     const brokers = answersIn([await survey.metadata([], deadline)]).flatMap((answer) => answer.brokers)
     const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, oldMs, deadline)))

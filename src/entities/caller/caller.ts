@@ -21,7 +21,7 @@ import { type Endpoint, endpointOf } from '../owner/endpoint.js'
 import type { InnerCall, Obstacle } from '../owner/escape-rules.js'
 import { MethodRun } from '../owner/method-run.js'
 import type { Done, Owner } from '../owner/owner.js'
-import { Places } from '../permits.js'
+import { Permits } from '../permits.js'
 import type { CallOptions } from '../types.js'
 import type { CallHop, RemoteAttempt } from '../wire/exchange.js'
 import type { Flight } from '../wire/network.js'
@@ -50,7 +50,7 @@ export class Caller {
   readonly #fleet: FleetName
   readonly #internals: FleetInternals
   readonly #members: RemoteMembers
-  readonly #places: Places
+  readonly #permits: Permits
   readonly #pauses: RetryPauses
   readonly #behaviour: Behaviour | undefined
   readonly #endpoint: Endpoint
@@ -69,7 +69,7 @@ export class Caller {
     this.#client = client
     this.#fleet = fleet.settings.fleet
     this.#internals = fleet
-    this.#places = new Places((entity) => fleet.router.partitionOf(entity as EntityName))
+    this.#permits = new Permits((entity) => fleet.router.partitionOf(entity as EntityName))
     this.#pauses = new RetryPauses(runtime, fleet.router)
     this.#behaviour = behaviour
 
@@ -126,8 +126,8 @@ export class Caller {
       this.#client.closing.throwIfAborted()
       const isRead = method !== null && this.#behaviour?.reads.has(method) === true
       inner = run?.innerCall(this.#fleet, entity, method, input ?? '', isRead)
-      const place = this.#client.refusesCalls ? undefined : this.#places.take({ entity, input })
-      if (place === undefined) {
+      const permit = this.#client.refusesCalls ? undefined : this.#permits.take({ entity, input })
+      if (permit === undefined) {
         if (inner !== undefined) run?.release(inner)
         return resolve(this.#refuse(entity))
       }
@@ -139,7 +139,7 @@ export class Caller {
         input,
         trace,
         context: trace && new AsyncResource('mandate'),
-        place,
+        permit,
         beganAt,
         id: id ?? inner?.origin,
         origin: inner?.origin,
@@ -405,7 +405,7 @@ export class Caller {
   /** Undefined if the call has ended before. */
   #remove(call: WaitingCall, hasReturned = false): WaitingCall | undefined {
     if (!this.#waiting.delete(call)) return undefined
-    this.#places.release(call, call.place)
+    this.#permits.release(call, call.permit)
     cancelAttempts(call.attempt)
     if (call.outer !== undefined && !call.isRead) {
       const { run, inner } = call.outer

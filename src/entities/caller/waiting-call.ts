@@ -7,7 +7,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import { errorFrom, expired, raisedByLibrary, withInnerCalls } from '../call-rules.js'
 import type { InnerCall } from '../owner/escape-rules.js'
 import type { MethodRun } from '../owner/method-run.js'
-import type { Place } from '../permits.js'
+import type { Permit } from '../permits.js'
 import type { Flight } from '../wire/network.js'
 import { type CallState, firstState } from './call-state.js'
 import type { Waiting } from './waiting-calls.js'
@@ -17,7 +17,7 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly fleet: string
   readonly entity: EntityName
   readonly isRead: boolean
-  readonly place: Place
+  readonly permit: Permit
   /** The async context of a traced call. A retry begins in another one. */
   readonly context: AsyncResource | undefined
   /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */

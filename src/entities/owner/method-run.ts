@@ -2,7 +2,7 @@
  * One run of a method, for a call, a message or a timer.
  *
  * A call inside a method belongs to that method. Its id is derived from the run's origin, so a repeat of the run gives the
- * same call the same id. It ends with the method's time, and it names the runs that led to it, so any owner can find a ring.
+ * same call the same id. It ends with the method's time, and it names the runs that led to it, so owners find call cycles.
  */
 
 import { badValueError } from '../../base/config-errors.js'
@@ -27,8 +27,8 @@ export interface RunHost {
   entitiesOf(definition: unknown): unknown
 }
 
-/** Calls that nobody awaits can form an endless chain. A longer ring ends at its deadlines. */
-const maxRingLength = 32
+/** Calls that nobody awaits can form an endless chain. A longer call cycle ends at its deadlines. */
+const maxCycleLength = 32
 
 export class MethodRun implements MethodHooks {
   readonly turn: EntityTurn
@@ -98,7 +98,7 @@ export class MethodRun implements MethodHooks {
 
   /** The `within` of its inner calls. */
   get path(): readonly string[] {
-    return [...(this.#request?.within ?? []), this.origin].slice(-maxRingLength)
+    return [...(this.#request?.within ?? []), this.origin].slice(-maxCycleLength)
   }
 
   /** Notes a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */

@@ -33,7 +33,7 @@ import {
 import type { EntityName } from '../../format/fleet/names.js'
 import { type Method, type Read, unknownMethodError } from '../behaviour.js'
 import { callMsOf, expired, isInTime, raisedByLibrary, stillQueued } from '../call-rules.js'
-import { type Place, Places } from '../permits.js'
+import { type Permit, Permits } from '../permits.js'
 import { BlockWatch } from './block-watch.js'
 import { Ended, Invoker } from './invoker.js'
 import { MethodRun, type RunHost, runBehind } from './method-run.js'
@@ -43,7 +43,7 @@ export type Done = (ended: CallOutcome) => void
 /** A call in this member, from the arrival of an attempt until its outcome. Further attempts join it. */
 export interface Work extends MethodCall {
   readonly request: CallRequest
-  readonly place: Place
+  readonly permit: Permit
   readonly isRemote: boolean
   /** One for each attempt that waits. */
   waiters: readonly Done[]
@@ -68,8 +68,8 @@ const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
 /** A caller has at most a few attempts of one call open. */
 const maxWaiters = 16
-/** Nothing shows whether a call is awaited, so a ring gets this long to open by itself. */
-const ringMs = 1_000
+/** Nothing shows whether a call is awaited, so a call cycle gets this long to open by itself. */
+const cycleMs = 1_000
 
 export class Owner {
   readonly callMs: number
@@ -77,7 +77,7 @@ export class Owner {
   readonly #host: RunHost
   readonly #participation: Participation<unknown>
   readonly #invoker: Invoker
-  readonly #places: Places
+  readonly #permits: Permits
   readonly #deadlines: Deadlines<Work>
   readonly #blocks: BlockWatch
   /** By the library's id. A local caller has one attempt at a time. */
@@ -90,9 +90,9 @@ export class Owner {
     this.#host = host
     this.#participation = participation
     this.#invoker = new Invoker(services, host.behaviour.fleet, this.callMs)
-    this.#places = new Places((entity) => router.partitionOf(entity as EntityName))
+    this.#permits = new Permits((entity) => router.partitionOf(entity as EntityName))
     this.#deadlines = new Deadlines(services.runtime, (work) => this.#expire(work))
-    this.#blocks = new BlockWatch(services.runtime, leaseMs, () => this.#places.taken > 0)
+    this.#blocks = new BlockWatch(services.runtime, leaseMs, () => this.#permits.taken > 0)
   }
 
   /** Whether the process is a member, or is becoming one. */
@@ -120,11 +120,11 @@ export class Owner {
     if (!isInTime(request.deadline, now, this.#host.behaviour.settings.idMs)) return void done(late)
     const known = isRemote ? this.#remote.get(request.call) : undefined
     if (known !== undefined) return join(known, request, done)
-    const place = this.#places.take(request)
-    if (place === undefined) return void done(this.#overload(request))
+    const permit = this.#permits.take(request)
+    if (permit === undefined) return void done(this.#overload(request))
     const work: Work = {
       request,
-      place,
+      permit,
       isRemote,
       waiters: [done],
       isInDoubt: request.isInDoubt,
@@ -186,24 +186,24 @@ export class Owner {
   #refusalOf(request: CallRequest, work: Work): CallOutcome | undefined {
     if (this.#readOf(request) !== undefined) return undefined
     const run = runBehind(this.#host, request)
-    if (run !== undefined && run.origin === request.within?.at(-1)) return ring(this.#namesOf(request))
-    if (run !== undefined) this.#refuseIfStuck(work, request, Math.min(ringMs, request.deadline - this.now))
+    if (run !== undefined && run.origin === request.within?.at(-1)) return callCycle(this.#namesOf(request))
+    if (run !== undefined) this.#refuseIfStuck(work, request, Math.min(cycleMs, request.deadline - this.now))
     // The id may be known from a member that has the method.
     return (this.#methodOf(request) ?? request.id) === undefined ? this.#unknown(request) : undefined
   }
 
   #refuseIfStuck(work: Work, request: CallRequest, afterMs: number): void {
-    work.ringTimer = this.#services.runtime.setTimer(afterMs, () => {
+    work.cycleTimer = this.#services.runtime.setTimer(afterMs, () => {
       const open = runBehind(this.#host, request)?.calls?.filter((call) => call.isOpen)
       const isStuck = open?.some(({ origin }) => request.within?.includes(origin))
-      if (isStuck && dequeue(work)) this.#settle(work, ring(this.#namesOf(request)))
+      if (isStuck && dequeue(work)) this.#settle(work, callCycle(this.#namesOf(request)))
     })
   }
 
   #overload(request: CallRequest): CallOutcome {
     const why = `Too many calls wait for ${named(this.#namesOf(request))} or for its owner; retry later`
     this.#participation.calls.noteFailed(request.entity, why, this.#services.runtime.monotonicNow())
-    // The failure of a call in doubt would have to be stored, and so would need a place too.
+    // The failure of a call in doubt would have to be stored, and so would need a permit too.
     return request.isInDoubt ? { outcome: 'retry', why } : failed(overloadError(why))
   }
 
@@ -278,9 +278,9 @@ export class Owner {
     } else if (request.within !== undefined && !this.#readOf(request)) ended = { ...ended, isMethod: true }
     work.waiters = []
     if (work.isRemote) this.#remote.delete(request.call)
-    work.ringTimer?.cancel()
+    work.cycleTimer?.cancel()
     if (work.deadline !== 0) this.#deadlines.delete(work)
-    this.#places.release(request, work.place)
+    this.#permits.release(request, work.permit)
     if (work.isRemote && ended.outcome === 'returned') this.#participation.calls.noteResponded(request.entity)
     for (const done of waiters) done(ended)
   }
@@ -349,14 +349,14 @@ function failed(error: unknown): CallOutcome {
   return { outcome: 'failed', error: raisedByLibrary(error) }
 }
 
-function ring(names: EntityNames): CallOutcome {
+function callCycle(names: EntityNames): CallOutcome {
   const message = `A method of ${named(names)} has called the same entity, directly or through others, and would wait for itself; change the state directly, or send the entity a message`
   return failed(coordinationError('CONFIG', message, { option: 'entity' }))
 }
 
 /** For an error that the method has not caused. */
 function outcomeOfError(names: EntityNames, error: unknown): CallOutcome {
-  if (isCoordinationError(error, 'CONFIG') && error.option === 'update') return ring(names)
+  if (isCoordinationError(error, 'CONFIG') && error.option === 'update') return callCycle(names)
   const { status } = httpErrorOf(error)
   if (status < 502 || isFinalRefusal(error)) return failed(error)
   return { outcome: status === 502 ? 'unknown' : 'retry', why: thrownMessage(error) }

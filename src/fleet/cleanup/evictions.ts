@@ -242,7 +242,7 @@ export class Evictions {
   async #takeDown(coordination: CoordinationLog, peer: MemberId, session: bigint): Promise<void> {
     const { services, log } = this.#options
     const { runtime, settings, cluster } = services
-    const patience = cluster.deadline(2, this.#stopping.signal)
+    const deadline = cluster.deadline(2, this.#stopping.signal)
     const role = memberRole(log.view.fleet, peer)
     const beganAt = runtime.monotonicNow()
     const headStarts = this.#headStarts.get(session) ?? 0
@@ -261,7 +261,7 @@ export class Evictions {
       this.#noteAbsence(coordination, peer, runtime.monotonicNow())
       return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
     }
-    await takeDown({ services, log, coordination }, peer, isDead, patience).catch((error: unknown) => {
+    await takeDown({ services, log, coordination }, peer, isDead, deadline).catch((error: unknown) => {
       noteStall()
       throw error
     })

@@ -40,7 +40,7 @@ export async function fenceFormerMembers(
 ): Promise<void> {
   const { runtime, settings, diagnostics } = services
   const { fleet } = log.view
-  const patience = (): Deadline => services.firstReads.deadline(2 * settings.requestTimeoutMs, { signal })
+  const deadline = (): Deadline => services.firstReads.deadline(2 * settings.requestTimeoutMs, { signal })
   const check = (error: unknown): void => {
     const mayPass = isCoordinationError(error) ? !isPermanent(error) : isOperatingFailure(error)
     if (signal.aborted || !mayPass) throw error
@@ -48,12 +48,12 @@ export async function fenceFormerMembers(
   }
   await retry(runtime, untilAborted(signal), { check }, async () => {
     if (isInUse(log)) return
-    const logs = { services, log, coordination: await services.log(patience()) }
-    const { members, writers } = await findOthers(logs, stateTopic, patience())
+    const logs = { services, log, coordination: await services.log(deadline()) }
+    const { members, writers } = await findOthers(logs, stateTopic, deadline())
     const isFormer = (member: MemberId): boolean => !isInUse(log) && mayHaveToken(logs, member, writers)
     const dueAt = runtime.monotonicNow() + graceMs
     while (members.some(isFormer) && runtime.monotonicNow() < dueAt) await sleep(runtime, checkIntervalMs, signal)
-    await Promise.all(members.filter(isFormer).map((member) => fence(logs, member, () => isFormer(member), patience())))
+    await Promise.all(members.filter(isFormer).map((member) => fence(logs, member, () => isFormer(member), deadline())))
   })
 }
 
@@ -93,11 +93,11 @@ function mayHaveToken({ log, coordination }: FleetLogs, member: MemberId, writer
 }
 
 /** The transactional ids that have written to the topic. They outlast a coordination topic that was deleted too. */
-async function writersOf(services: Services, topic: string, patience: Deadline): Promise<readonly string[]> {
+async function writersOf(services: Services, topic: string, deadline: Deadline): Promise<readonly string[]> {
   const survey = new Survey(services.cluster)
-  const deadline = { ...patience, expiresAt: services.runtime.monotonicNow() + writersSearchMs }
-  const producerIds = new Set((await producersIn(survey, [topic], deadline)).map(({ producerId }) => producerId))
-  return producerIds.size === 0 ? [] : [...(await survey.transactionalIdsOf([...producerIds], deadline)).values()]
+  const search = { ...deadline, expiresAt: services.runtime.monotonicNow() + writersSearchMs }
+  const producerIds = new Set((await producersIn(survey, [topic], search)).map(({ producerId }) => producerId))
+  return producerIds.size === 0 ? [] : [...(await survey.transactionalIdsOf([...producerIds], search)).values()]
 }
 
 function memberOf(fleet: FleetName, transactionalId: string): MemberId | undefined {
@@ -112,10 +112,10 @@ function memberOf(fleet: FleetName, transactionalId: string): MemberId | undefin
   }
 }
 
-async function fence(logs: FleetLogs, member: MemberId, isFormer: () => boolean, patience: Deadline): Promise<void> {
+async function fence(logs: FleetLogs, member: MemberId, isFormer: () => boolean, deadline: Deadline): Promise<void> {
   const { services, log } = logs
   try {
-    if (!(await takeDown(logs, member, isFormer, patience))) return
+    if (!(await takeDown(logs, member, isFormer, deadline))) return
   } catch (error) {
     // Somebody else has minted after this process, so the old token is dead all the same.
     if (isFencedFailure(error)) return

@@ -18,16 +18,16 @@ export async function takeDown(
   { services, log, coordination }: FleetLogs,
   peer: MemberId,
   isDead: () => boolean,
-  patience: Deadline,
+  mintBy: Deadline,
 ): Promise<boolean> {
   const role = memberRole(log.view.fleet, peer)
   const rows = rowWriter(log.view.fleet, services.runtime)
   // The lookup waits out an absence of the peer's coordinator, which would also explain why the peer has not renewed.
-  await services.minting.describeTransaction(role, patience, 'Write')
+  await services.minting.describeTransaction(role, mintBy, 'Write')
   // If the peer has renewed or rejoined, fencing it would hit a live member.
-  await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
+  await Promise.all([coordination.readToEnd(role, mintBy), log.readToEnd(mintBy)])
   if (!isDead()) return false
-  const pair = await mintUntilAnswered(services, role, patience)
+  const pair = await mintUntilAnswered(services, role, mintBy)
   // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
   if (pair === undefined) return false
   const deadline = untilVacant(services)

@@ -3,7 +3,7 @@ import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { fieldOf } from '../../base/thrown.js'
 import type { FedRecord } from './options.js'
 
-/** `unknown` leaves it to witnesses. */
+/** `unknown` leaves it to probe records. */
 export type Fault = 'record' | 'outage' | 'unknown'
 
 export const markingAdvice =

@@ -21,7 +21,7 @@ import { DeadLetters } from './dead-letters.js'
 import type { FeedPlan } from './options.js'
 import { type FeedContext, PartitionFeed } from './partition-feed.js'
 import { preparePosition } from './position.js'
-import { Witnesses } from './probe-records.js'
+import { ProbeRecords } from './probe-records.js'
 
 const recountEveryMs = 10_000
 const retryMs = 1_000
@@ -159,8 +159,8 @@ export class Feeds {
       deadLetters === undefined
         ? undefined
         : new DeadLetters(deadLetters, { fleet, topic: plan.topic }, services.diagnostics)
-    const witnesses = new Witnesses(services, fleet)
-    return { ...plan, services, fleet, letters, witnesses, backpressure: this.#backpressure, budget: this.#budget }
+    const probes = new ProbeRecords(services, fleet)
+    return { ...plan, services, fleet, letters, probes, backpressure: this.#backpressure, budget: this.#budget }
   }
 
   async #work(context: FeedContext, shard: Shard, adopt: (shard: Shard) => Promise<void>): Promise<void> {

@@ -9,11 +9,11 @@ import { type Fault, faultOf, markingAdvice } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
 import { Hold } from './hold.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
-import type { Probe, Success, Witnesses } from './probe-records.js'
+import type { Probe, ProbeRecords, Success } from './probe-records.js'
 
 export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'> {
   readonly budget: LoopBudget
-  readonly witnesses: Witnesses
+  readonly probes: ProbeRecords
 }
 
 type Failure = Omit<BadRecord, 'record'> & { readonly fault: Fault }
@@ -22,8 +22,8 @@ type Failure = Omit<BadRecord, 'record'> & { readonly fault: Fault }
 const commitEveryMs = 1_000
 /** Bounds the memory of a function that returns many messages for each record. */
 const maxUnsent = 5_000
-/** If a service fails only some requests, a witness succeeds while a good record fails. A further try mostly succeeds too. */
-const triesBeforeWitnesses = 3
+/** If a service fails only some requests, a probe succeeds while a good record fails. A further try mostly succeeds too. */
+const triesBeforeProbes = 3
 
 export class PartitionFeed {
   readonly #context: FeedContext
@@ -86,7 +86,7 @@ export class PartitionFeed {
       const turn = this.#context.budget.nextTurn()
       const output = (await withSignal(Promise.resolve(result), this.#shard.signal)) ?? []
       if (countOf(output) > 0) this.#writer.add({ record, output })
-      return void this.#context.witnesses.note(record, this.#successOf(output, turn))
+      return void this.#context.probes.note(record, this.#successOf(output, turn))
     } catch (error) {
       this.#shard.signal.throwIfAborted()
       return { error, fault: faultOf(error, record) }
@@ -108,18 +108,18 @@ export class PartitionFeed {
       `its function threw: ${thrownText(error)}. The record is tried again${fault === 'outage' ? ' until the cause is gone' : advice}`,
       error,
       this.#shard.signal,
-      fault === 'unknown' ? this.#context.witnesses.msLeft : undefined,
+      fault === 'unknown' ? this.#context.probes.msLeft : undefined,
     )
     return await this.#attempt(record)
   }
 
-  /** The record is bad if it fails between two witnesses. With only one, an outage could have begun or ended in between. */
+  /** The record is bad if it fails between two good probes. With only one, an outage could have begun or ended in between. */
   async #examine(record: FedRecord, first: Failure): Promise<Failure | undefined> {
-    const { witnesses } = this.#context
-    const works = (): Promise<boolean> => witnesses.areFound(record, (other) => this.#probe(other), this.#shard.signal)
-    if (witnesses.givesUp()) return { ...first, fault: 'record', isGuess: true }
+    const { probes } = this.#context
+    const works = (): Promise<boolean> => probes.areFound(record, (other) => this.#probe(other), this.#shard.signal)
+    if (probes.givesUp()) return { ...first, fault: 'record', isGuess: true }
     let last: Failure | undefined = first
-    for (let n = 1; n < triesBeforeWitnesses && last?.fault === 'unknown'; n++) last = await this.#attempt(record)
+    for (let n = 1; n < triesBeforeProbes && last?.fault === 'unknown'; n++) last = await this.#attempt(record)
     if (last?.fault !== 'unknown' || !(await works())) return last
     const again = await this.#attempt(record)
     return again?.fault === 'unknown' && (await works()) ? { ...again, fault: 'record', isGuess: true } : again

@@ -1,8 +1,8 @@
 /**
  * Tells a bad record from an outage, where the error does not: it runs the feed's function for other records.
  *
- * A *witness* is a record for which the function has really waited, as for a lookup, and has succeeded. Until there is one, a
- * record that gives a message at once stands in.
+ * A *probe record* is a record for which the function has really waited, as for a lookup, and has succeeded. Until
+ * there is one, a record that gives a message at once stands in.
  */
 
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
@@ -19,13 +19,13 @@ export type Probe = (record: FedRecord) => Promise<Success | 'failed'>
 
 const rememberedCount = 3
 /** While the function has never succeeded, an outage and a run of bad records look the same. */
-const patienceMs = { lone: 30_000, run: 15 * 60_000 }
+const timeoutMs = { lone: 30_000, run: 15 * 60_000 }
 /** So many offsets before a record, and at the end of its partition, hold further candidates. */
 const nearOffsets = 8n
 /** A read waits for open transactions. */
 const readMs = 2_000
 
-export class Witnesses {
+export class ProbeRecords {
   readonly #services: Services
   readonly #fleet: string
   /** The newest ones, of all partitions. */
@@ -33,7 +33,7 @@ export class Witnesses {
   #successes = 0
   #hasWaited = false
   #hasGivenUp = false
-  /** The first record that has failed while there was no witness. */
+  /** The first record that has failed while there was no probe record. */
   #doubt: { readonly record: FedRecord; readonly since: number; isLone: boolean } | undefined
 
   constructor(services: Services, fleet: string) {
@@ -45,10 +45,10 @@ export class Witnesses {
   get msLeft(): number {
     if (this.#successes > 0 || this.#doubt === undefined) return Number.POSITIVE_INFINITY
     const { since, isLone } = this.#doubt
-    return Math.max(0, Math.floor(since + patienceMs[isLone ? 'lone' : 'run'] - this.#services.runtime.monotonicNow()))
+    return Math.max(0, Math.floor(since + timeoutMs[isLone ? 'lone' : 'run'] - this.#services.runtime.monotonicNow()))
   }
 
-  /** Returns whether the record is a witness. */
+  /** Returns whether the record is a probe record. */
   note(record: FedRecord, success: Success): boolean {
     if (record === this.#doubt?.record) this.#doubt = undefined
     if (success === 'skipped' || (success === 'instant' && this.#hasWaited)) return false
@@ -60,7 +60,7 @@ export class Witnesses {
 
   /** Whether the function now works for another record than this failing one. @throws the signal's reason */
   async areFound(record: FedRecord, probe: Probe, signal: AbortSignal): Promise<boolean> {
-    for (const witness of this.#remembered) if ((await probe(witness)) !== 'failed') return true
+    for (const known of this.#remembered) if ((await probe(known)) !== 'failed') return true
     this.#doubt ??= { record, since: this.#services.runtime.monotonicNow(), isLone: !this.#hasGivenUp }
     const doubt = this.#doubt
     doubt.isLone &&= doubt.record.partition === record.partition && doubt.record.offset === record.offset
@@ -72,7 +72,7 @@ export class Witnesses {
     return false
   }
 
-  /** Whether a failing record counts as bad without a witness. Only the first can count as lone. */
+  /** Whether a failing record counts as bad without a probe record. Only the first can count as lone. */
   givesUp(): boolean {
     const isOver = this.msLeft === 0
     if (isOver && this.#doubt?.isLone) this.#doubt = undefined

@@ -88,9 +88,9 @@ export class Peers {
 
   orphans(): string | undefined {
     const { runtime, settings } = this.#client.services
-    const patienceMs = workTimeoutMs(settings.policy.leaseMs)
+    const timeoutMs = workTimeoutMs(settings.policy.leaseMs)
     const count = [...this.#peers.values()]
-      .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > patienceMs)
+      .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > timeoutMs)
       .reduce((sum, { session }) => sum + (this.#log.view.owned.get(session) ?? 0), 0)
     const owned = this.#log.view.partitions === undefined ? 'entities' : 'partitions and other units of work'
     return count === 0
@@ -119,7 +119,7 @@ export class Peers {
     const { fleet } = this.#log.view
     try {
       const roles = new Set([memberRole(fleet, member)])
-      const statuses = new Watch(services, roles, [peer.over.signal, closing], { isPatient: true })
+      const statuses = new Watch(services, roles, [peer.over.signal, closing], { mayLag: true })
       for await (const { state } of statuses) this.#note(member, peer, state)
     } catch (error) {
       if (peer.over.signal.aborted || closing.aborted) return

@@ -7,24 +7,24 @@ import type { ApiName, ApiRequest, ApiResponse } from './api-table.js'
 import type { ClusterConnection, RequestOptions } from './connection.js'
 
 /** Doubles with each broker, so that a slow cluster is not asked again and again. */
-const firstPatienceMs = 500
-/** How long a slow answer counts. A broker that crashes later must cost only the first patience. */
+const firstTimeoutMs = 500
+/** How long a slow answer counts. A broker that crashes later must cost only the first timeout. */
 const slowForMs = 10_000
 
 /** The fastest answer to the last question of each connection, if even that one was slow. */
 const slowAnswers = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
 
 /** While all brokers are slow, a repetition only costs a new connection and delays the questions behind it. */
-function patienceOf(connection: ClusterConnection, now: number, expiresAt: number): number {
+function timeoutOf(connection: ClusterConnection, now: number, expiresAt: number): number {
   const slow = slowAnswers.get(connection)
-  if (slow === undefined || now - slow.at >= slowForMs) return firstPatienceMs
+  if (slow === undefined || now - slow.at >= slowForMs) return firstTimeoutMs
   // The broker may have frozen since, so a healthy one must still have time to answer.
-  return Math.max(firstPatienceMs, Math.min(2 * slow.tookMs, expiresAt - now - 2 * firstPatienceMs))
+  return Math.max(firstTimeoutMs, Math.min(2 * slow.tookMs, expiresAt - now - 2 * firstTimeoutMs))
 }
 
 /** A slow answer of the only broker that was asked says nothing about the others. */
 function noteAnswer(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
-  if (tookMs <= firstPatienceMs) slowAnswers.delete(connection)
+  if (tookMs <= firstTimeoutMs) slowAnswers.delete(connection)
   else if (asked > 1) slowAnswers.set(connection, { tookMs, at })
 }
 
@@ -39,7 +39,7 @@ export function askAnyBroker<A extends ApiName>(
     let asked = 0
     let inFlight = 0
     let isAnswered = false
-    let patienceMs = patienceOf(connection, runtime.monotonicNow(), options.expiresAt)
+    let timeoutMs = timeoutOf(connection, runtime.monotonicNow(), options.expiresAt)
     let timer: Timer | undefined
     const ask = (): void => {
       const askedAt = runtime.monotonicNow()
@@ -60,10 +60,10 @@ export function askAnyBroker<A extends ApiName>(
           reject(error)
         },
       )
-      timer = runtime.setTimer(patienceMs, () => {
+      timer = runtime.setTimer(timeoutMs, () => {
         if (runtime.monotonicNow() >= options.expiresAt) return
         connection.leaveSeed()
-        patienceMs *= 2
+        timeoutMs *= 2
         ask()
       })
     }

@@ -11,7 +11,7 @@ export interface Deadline {
   readonly expiresAt: number
   /**
    * Until when a request that was sent before the deadline may still be answered; default: the deadline. A request that times out can reset
-   * its channel, with the requests of other roles on it, so a caller's short patience must not be the deadline of a request.
+   * its channel, with the requests of other roles on it, so a caller's short timeout must not be the deadline of a request.
    */
   readonly answersUntil?: number
   /** The time for a request that is answered only after its record was replicated; default: that of any other request. */

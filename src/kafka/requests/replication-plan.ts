@@ -19,7 +19,7 @@ export interface ReplicationPlan {
 
 const wantedReplicas = 3
 /** The replica lists of Kafka's own topics also name brokers that are down. A client may lack the permission to see them. */
-const witnesses = ['__transaction_state', '__consumer_offsets']
+const internalTopics = ['__transaction_state', '__consumer_offsets']
 
 export async function planReplication(
   { connection, runtime }: Cluster,
@@ -31,7 +31,7 @@ export async function planReplication(
     const factor = chosen ?? wantedReplicas
     return { most: factor, least: factor, expected: factor }
   }
-  const { topics } = await askAnyBroker(connection, runtime, { api: 'Metadata', topics: witnesses }, options)
+  const { topics } = await askAnyBroker(connection, runtime, { api: 'Metadata', topics: internalTopics }, options)
   const named = new Set(topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)))
   const known = Math.min(wantedReplicas, Math.max(liveBrokers, named.size))
   // A service that shows itself as one broker may accept any factor, and then report fewer replicas than min.insync.replicas.

@@ -26,7 +26,7 @@ export interface StallCause {
 export type NoteStall = (cause: StallCause | undefined) => void
 
 /** A stall is reported once it has lasted this long. */
-export const patienceMs = 5_000
+export const stallMs = 5_000
 
 /** A place in a partition, with the facts that show later whether the log before it is still the same. */
 export interface ReadPosition {

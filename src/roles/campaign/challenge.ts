@@ -139,8 +139,8 @@ export class Challenge {
 
   #turnDeadline(): Deadline {
     const { runtime, settings } = this.#services
-    const patienceMs = Math.max(this.#policy.leaseMs, settings.requestTimeoutMs)
-    return { expiresAt: runtime.monotonicNow() + patienceMs, signal: this.#signal }
+    const timeoutMs = Math.max(this.#policy.leaseMs, settings.requestTimeoutMs)
+    return { expiresAt: runtime.monotonicNow() + timeoutMs, signal: this.#signal }
   }
 
   /** The reading; undefined if it fails or takes longer than a lookup stays fresh, because others wait for the turn. */

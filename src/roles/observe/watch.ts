@@ -36,7 +36,7 @@ interface Reported {
 interface WatchManner {
   readonly withNotes?: boolean | undefined
   /** Whether changes may be reported some milliseconds later, so that several share a Fetch. */
-  readonly isPatient?: boolean
+  readonly mayLag?: boolean
 }
 
 /** How often a watch with notes asks whether their topic has been made. */
@@ -48,7 +48,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #roles: ReadonlySet<Role> | undefined
   readonly #sources: readonly (AbortSignal | undefined)[]
   readonly #withNotes: boolean
-  readonly #isPatient: boolean
+  readonly #mayLag: boolean
   readonly #own = new AbortController()
   /** Roles that may have changed, in that order. */
   readonly #changed = new Set<Role>()
@@ -75,9 +75,9 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     services: Services,
     roles: ReadonlySet<Role> | undefined,
     sources: readonly (AbortSignal | undefined)[],
-    { withNotes = false, isPatient = false }: WatchManner = {},
+    { withNotes = false, mayLag = false }: WatchManner = {},
   ) {
-    this.#isPatient = isPatient
+    this.#mayLag = mayLag
     this.#withNotes = withNotes
     this.#services = services
     this.#roles = roles
@@ -152,7 +152,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     this.#finally(whenAborted(signal, () => this.#free()))
     const log = await this.#persist((deadline) => this.#services.log(deadline))
     const unlisten = log.listenToAll({
-      isPatient: this.#isPatient,
+      mayLag: this.#mayLag,
       changed: (role) => this.#note(log, role),
       forgotten: (role) => this.#forget(role),
       topicChanged: (error) => this.#own.abort(error),

@@ -31,12 +31,12 @@ export async function inquireFence(
   const { runtime, minting } = services
   const { role, log, token, policy } = won
   const mayHaveTimedOut = confirmedMsAgo >= policy.transactionTimeoutMs
-  const patience = new AbortController()
-  const timer = runtime.setTimer(longestInquiryMs, () => patience.abort())
+  const timeout = new AbortController()
+  const timer = runtime.setTimer(longestInquiryMs, () => timeout.abort())
   const deadline = {
     expiresAt: runtime.monotonicNow() + longestInquiryMs,
     answersUntil: Number.POSITIVE_INFINITY,
-    signal: patience.signal,
+    signal: timeout.signal,
   }
   const inquire = async (): Promise<CoordinationError> => {
     await log.readToEnd(role, deadline)
@@ -47,7 +47,7 @@ export async function inquireFence(
     return lossError(details, seenInLog()) ?? fencedError(details, reasonOf(lookup, token, mayHaveTimedOut))
   }
   try {
-    return await withSignal(inquire(), patience.signal)
+    return await withSignal(inquire(), timeout.signal)
   } catch {
     return fencedError(details, 'unknown')
   } finally {

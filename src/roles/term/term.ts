@@ -82,7 +82,7 @@ export class Term {
     this.producer = new Producer(services, view, { firstNumber, dueRenewal: () => this.#renewals.job() })
     this.#renewals = new Renewals(services, this.#clock, this.#state, this.producer.transactions)
     const unlistenLog = won.log.listen(won.role, {
-      isPatient: true,
+      mayLag: true,
       changed: () => this.#changed(),
       topicChanged: (error) => this.#state.end(error),
     })

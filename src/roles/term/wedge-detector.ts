@@ -37,8 +37,8 @@ export class WedgeDetector {
 
   /** Checks for a wedge during a transaction or a seal: sooner if little of the lease remains. */
   start(remainingMs: number): void {
-    const patienceMs = Math.min(wedgedAfterMs, remainingMs / 2)
-    this.#wait(patienceMs, patienceMs)
+    const timeoutMs = Math.min(wedgedAfterMs, remainingMs / 2)
+    this.#wait(timeoutMs, timeoutMs)
   }
 
   stop(): void {
@@ -54,18 +54,18 @@ export class WedgeDetector {
     return { keyType: 'transaction', key: this.#role }
   }
 
-  #wait(delayMs: number, patienceMs: number): void {
-    const timer = this.#services.runtime.setTimer(delayMs, () => void this.#check(timer, patienceMs))
+  #wait(delayMs: number, timeoutMs: number): void {
+    const timer = this.#services.runtime.setTimer(delayMs, () => void this.#check(timer, timeoutMs))
     this.#timer = timer
   }
 
-  async #check(timer: Timer, patienceMs: number): Promise<void> {
+  async #check(timer: Timer, timeoutMs: number): Promise<void> {
     const { runtime } = this.#services
     const now = runtime.monotonicNow()
     const busySince = this.#busySince ?? now
     const busyForMs = now - busySince
-    if (busyForMs < patienceMs) {
-      this.#wait(patienceMs - busyForMs, patienceMs)
+    if (busyForMs < timeoutMs) {
+      this.#wait(timeoutMs - busyForMs, timeoutMs)
       return
     }
     // A lookup that fails shows nothing; the next one may.
@@ -74,7 +74,7 @@ export class WedgeDetector {
     if (this.#timer !== timer) return
     const isNew = this.error === undefined
     if (unfinished !== undefined) this.#found = { busySince, error: wedgedError(this.#role, unfinished) }
-    this.#wait(pollIntervalMs, patienceMs)
+    this.#wait(pollIntervalMs, timeoutMs)
     if (isNew && this.error !== undefined) this.#onFound(this.error)
   }
 

@@ -32,7 +32,7 @@ export interface PartitionReader {
   /** Bytes of a batch could not be read. */
   undecodable(offset: bigint, reason: string): void
   /** Whether records may come `restMs` later, so that several of them share a Fetch. Default: they may not. */
-  isPatient?(): boolean
+  mayLag?(): boolean
   /** Of the first reads that nobody waits for, that of the lowest rank is completed first. Default: 0. */
   rank?(): number
 }

@@ -518,7 +518,7 @@ export class Follower {
   #isAwaited(node: Node): boolean {
     return [...this.#followed.values()].some(
       ({ leader, reader, reading, waiters }) =>
-        leader?.node.id === node.id && (reading !== undefined || waiters.size > 0 || reader.isPatient?.() !== true),
+        leader?.node.id === node.id && (reading !== undefined || waiters.size > 0 || reader.mayLag?.() !== true),
     )
   }
 

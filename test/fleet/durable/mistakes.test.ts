@@ -24,38 +24,38 @@ async function balances(all: readonly Account[]): Promise<unknown[]> {
 
 describe('an inner update', () => {
   test.each([2, 3])('does not run when %i entities await each other', async (count) => {
-    const ring = (await accounts()).slice(0, count)
-    const transfers = ring.map((from, index) =>
+    const cycle = (await accounts()).slice(0, count)
+    const transfers = cycle.map((from, index) =>
       from.update(async (state) => {
         state.balance -= 10
         await pause(1 + index)
-        await ring[(index + 1) % count]?.update(debit(-10))
+        await cycle[(index + 1) % count]?.update(debit(-10))
       }),
     )
-    expect(await outcomes(transfers)).toEqual(ring.map(() => 'TRANSACTION_ABORTED'))
-    expect(await balances(ring)).toEqual(ring.map(() => 100))
+    expect(await outcomes(transfers)).toEqual(cycle.map(() => 'TRANSACTION_ABORTED'))
+    expect(await balances(cycle)).toEqual(cycle.map(() => 100))
   })
 
   test.each([2, 3])('nor when the first functions of %i entities only return a promise', async (count) => {
-    const ring = (await accounts()).slice(0, count)
+    const cycle = (await accounts()).slice(0, count)
     const transfer = async (state: Wallet, index: number): Promise<void> => {
       state.balance -= 10
       await pause(1 + index)
-      await ring[(index + 1) % count]?.update(debit(-10))
+      await cycle[(index + 1) % count]?.update(debit(-10))
     }
-    const transfers = ring.map((from, index) => from.update((state) => transfer(state, index)))
-    expect(await outcomes(transfers)).toEqual(ring.map(() => 'TRANSACTION_ABORTED'))
-    expect(await balances(ring)).toEqual(ring.map(() => 100))
+    const transfers = cycle.map((from, index) => from.update((state) => transfer(state, index)))
+    expect(await outcomes(transfers)).toEqual(cycle.map(() => 'TRANSACTION_ABORTED'))
+    expect(await balances(cycle)).toEqual(cycle.map(() => 100))
   })
 
   test('nor when such functions were all called before their entities were loaded', async () => {
     const a = await joined('a', { timeoutMs: 5_000 })
-    const ring = [await wallet(a, 'x'), await wallet(a, 'y')]
-    const transfers = ring.map((from, index) =>
-      from.update(() => pause(1_000).then(() => ring[1 - index]?.update(debit(-10)))),
+    const cycle = [await wallet(a, 'x'), await wallet(a, 'y')]
+    const transfers = cycle.map((from, index) =>
+      from.update(() => pause(1_000).then(() => cycle[1 - index]?.update(debit(-10)))),
     )
     expect(await outcomes(transfers)).toEqual(['TRANSACTION_ABORTED', 'TRANSACTION_ABORTED'])
-    expect(await balances(ring)).toEqual([100, 100])
+    expect(await balances(cycle)).toEqual([100, 100])
   })
 
   test('of the same entity is refused in a callback of a function that is not async', async () => {

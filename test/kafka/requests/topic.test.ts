@@ -33,14 +33,14 @@ function withReplicas(replicas: readonly number[]) {
   return { ...log, partitions: log.partitions.map((partition) => ({ ...partition, replicas })) }
 }
 
-/** Missing until it is made. The cluster `holds` so many replicas, and Kafka's own topics lie on the brokers `witnessed`. */
-function missing(brokers = 3, { holds = brokers, witnessed = [] as readonly number[] } = {}): World {
+/** Missing until it is made. The cluster `holds` so many replicas, and Kafka's own topics lie on the brokers `internalOn`. */
+function missing(brokers = 3, { holds = brokers, internalOn = [] as readonly number[] } = {}): World {
   const cluster = world()
   let isMade = false
   cluster.connection.always('DescribeConfigs', configs())
   cluster.connection.always('Metadata', ({ request }) => ({
     ...(isMade || request.topics.length === 0 ? metadataOf(request.topics) : absent(topic)),
-    ...(request.topics.includes('__transaction_state') && { topics: [withReplicas(witnessed)] }),
+    ...(request.topics.includes('__transaction_state') && { topics: [withReplicas(internalOn)] }),
     brokers: Array.from({ length: brokers }, (_, id) => ({ id: id + 1, host: 'h', port: 1 })),
   }))
   cluster.connection.always('CreateTopics', ({ request }) => {
@@ -214,13 +214,13 @@ describe('a topic that is missing', () => {
   )
 
   test.each([
-    ['one of three is down', 2, { holds: 3, witnessed: [1, 2, 3] }, '3 2', false],
+    ['one of three is down', 2, { holds: 3, internalOn: [1, 2, 3] }, '3 2', false],
     ['one of three is down, and nothing shows it', 2, { holds: 3 }, '3 2', false],
-    ['two of three are down', 1, { holds: 3, witnessed: [1, 2, 3] }, '3 2', false],
-    ['one of three is down, with ZooKeeper', 2, { witnessed: [1, 2, 3] }, '2 1', true],
-    ['two of three are down, with ZooKeeper', 1, { witnessed: [1, 2, 3] }, '1 1', true],
-    ['one of two is down', 1, { holds: 2, witnessed: [1, 2] }, '2 1', false],
-    ['there are only two', 2, { witnessed: [1, 2] }, '2 1', false],
+    ['two of three are down', 1, { holds: 3, internalOn: [1, 2, 3] }, '3 2', false],
+    ['one of three is down, with ZooKeeper', 2, { internalOn: [1, 2, 3] }, '2 1', true],
+    ['two of three are down, with ZooKeeper', 1, { internalOn: [1, 2, 3] }, '1 1', true],
+    ['one of two is down', 1, { holds: 2, internalOn: [1, 2] }, '2 1', false],
+    ['there are only two', 2, { internalOn: [1, 2] }, '2 1', false],
     ['a service shows one broker, and accepts anything', 1, { holds: 9 }, '1 1', false],
   ])('gets the replicas that the cluster holds: %s', async (_, live, shape, expected, isWarned) => {
     const cluster = missing(live, shape)

@@ -20,7 +20,7 @@ export interface Outcome {
   readonly complaints: ReadonlyMap<string, number>
 }
 
-const patienceMs = 120_000
+const startTimeoutMs = 120_000
 
 export const samplesFile = (folder: string): string => join(folder, 'samples.jsonl')
 
@@ -50,7 +50,7 @@ export async function runSoak(seconds: number, folder: string): Promise<Outcome>
 async function prepareTopics(kafka: Kafka, bootstrap: readonly string[]): Promise<void> {
   await using client = new CoordinationClient({ kafka, topic: topics.coordination, partitions })
   const options = { fleet: true, notes: true, durable: ['orders'], statePartitions: partitions }
-  await client.prepareTopic({ ...options, timeoutMs: patienceMs })
+  await client.prepareTopic({ ...options, timeoutMs: startTimeoutMs })
   const own = ownTopics.map((name) => topics[name])
   await configureTopics(kafka, own, topicSettings)
   const others = [topics.input, topics.output, topics.events].map((topic) => ({ topic, numPartitions: partitions }))
@@ -140,7 +140,7 @@ async function checkCopies(bootstrap: readonly string[], feedErrors: readonly st
       .sort()
   const input = await valuesOf(topics.input)
   let output: readonly string[] = []
-  await holdsWithin(patienceMs, async () => {
+  await holdsWithin(startTimeoutMs, async () => {
     output = await valuesOf(topics.output)
     return output.length >= input.length
   })

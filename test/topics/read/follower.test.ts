@@ -251,13 +251,13 @@ describe('reading', () => {
   })
 
   test.each([
-    { reader: 'a patient reader', isPatient: true, fetches: 100 / restMs + 1 },
-    { reader: 'a reader that must know at once', isPatient: false, fetches: 50 },
-  ])('brings fifty records of 100 ms to $reader in $fetches Fetches', async ({ isPatient, fetches }) => {
+    { reader: 'a reader that may lag', mayLag: true, fetches: 100 / restMs + 1 },
+    { reader: 'a reader that must know at once', mayLag: false, fetches: 50 },
+  ])('brings fifty records of 100 ms to $reader in $fetches Fetches', async ({ mayLag, fetches }) => {
     const cluster = begin()
     const { broker, follower, runtime } = cluster
     const { events, reader } = log()
-    follower.follow(0, { ...reader, isPatient: () => isPatient })
+    follower.follow(0, { ...reader, mayLag: () => mayLag })
     await runtime.advance(10)
     const before = polls(cluster).length
     for (let at = 0n; at < 50n; at++) {
@@ -271,7 +271,7 @@ describe('reading', () => {
 
   test('does not rest while somebody waits for an end', async () => {
     const { broker, follower, runtime, ...cluster } = begin()
-    follower.follow(0, { ...log().reader, isPatient: () => true })
+    follower.follow(0, { ...log().reader, mayLag: () => true })
     await runtime.advance(10)
     broker.append(0, batch(0n))
     await runtime.advance(1)

@@ -18,7 +18,7 @@ type Members = readonly Remote<Commands>[]
 
 /** Each poll costs the members CPU time. So the next one waits until a fleet of this speed could be done. */
 const mostTransfersPerMs = 30
-const patienceMs = 120_000
+const timeoutMs = 120_000
 
 export async function inMandate(bench: Bench, feed: Feed, variant: Variant): Promise<Ledger> {
   const stage = await defaultStage(bench, 'partition')
@@ -58,18 +58,18 @@ async function totalOf(members: Members, figure: 'credits' | 'pending' | Cost): 
 async function untilShared(members: Members, partitions: number): Promise<void> {
   // A saturated member has half the weight.
   const least = Math.floor(partitions / (2 * members.length - 1))
-  for (const givenUpAt = performance.now() + patienceMs; ; await delay(250)) {
+  for (const givenUpAt = performance.now() + timeoutMs; ; await delay(250)) {
     const owned = (await members[0]?.ask('shares')) ?? []
     if (owned.length === members.length && sumOf(owned) === partitions && Math.min(...owned) >= least) return
-    if (performance.now() > givenUpAt) throw new Error(`After ${patienceMs} ms the members own [${owned}]`)
+    if (performance.now() > givenUpAt) throw new Error(`After ${timeoutMs} ms the members own [${owned}]`)
   }
 }
 
 async function untilCredited(members: Members, count: number): Promise<void> {
-  for (const givenUpAt = performance.now() + patienceMs; ; ) {
+  for (const givenUpAt = performance.now() + timeoutMs; ; ) {
     const left = count - (await totalOf(members, 'credits'))
     if (left <= 0 && (await totalOf(members, 'pending')) === 0) return
-    if (performance.now() > givenUpAt) throw new Error(`After ${patienceMs} ms, ${left} credits are still missing`)
+    if (performance.now() > givenUpAt) throw new Error(`After ${timeoutMs} ms, ${left} credits are still missing`)
     await delay(Math.max(5 * members.length, left / mostTransfersPerMs))
   }
 }

@@ -107,7 +107,7 @@ export class StateIndex {
       undecodable: (offset, reason) => {
         this.#undecodable = { offset, reason }
       },
-      isPatient: () => this.#isQuiet,
+      mayLag: () => this.#isQuiet,
       rank: () => this.rank,
     })
   }

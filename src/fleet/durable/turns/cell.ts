@@ -279,7 +279,7 @@ export class Cell implements WritesOwner {
   #checkAdmission(signal: AbortSignal | undefined, { call }: UpdateCaller): void {
     noteNoEffect(signal)
     signal?.throwIfAborted()
-    if ((call?.failure ?? call?.ringTimer) !== undefined || !this.isCalledWithin) return
+    if ((call?.failure ?? call?.cycleTimer) !== undefined || !this.isCalledWithin) return
     const message = `update() of ${named(this.storage.names)} was called inside an update of the same entity, and would wait for itself; change the state that the function was given`
     throw coordinationError('CONFIG', message, { option: 'update' })
   }
@@ -328,19 +328,19 @@ export class Cell implements WritesOwner {
   }
 
   /**
-   * Cancels the inner updates by which entities wait for each other in a ring with `overdue`. Otherwise its end would
-   * let one of them begin just before its own outer update runs out of time. True if this entity is in such a ring.
+   * Cancels the inner updates by which entities wait for each other in a cycle with `overdue`. Otherwise its end would
+   * let one of them begin just before its own outer update runs out of time. True if this entity is in such a cycle.
    */
-  #cancelRing(overdue: Cell, seen: Set<Cell>): boolean {
-    let isInRing = false
+  #cancelCycle(overdue: Cell, seen: Set<Cell>): boolean {
+    let isInCycle = false
     seen.add(this)
     for (const { update, outer } of this.#waiting.slice()) {
       if (outer === undefined || outer.cell.#current !== outer) continue
-      if (outer.cell !== overdue && (seen.has(outer.cell) || !outer.cell.#cancelRing(overdue, seen))) continue
+      if (outer.cell !== overdue && (seen.has(outer.cell) || !outer.cell.#cancelCycle(overdue, seen))) continue
       this.#cancel(update, outer)
-      isInRing = true
+      isInCycle = true
     }
-    return isInRing
+    return isInCycle
   }
 
   #refuse(error: Error): Promise<never> {
@@ -562,7 +562,7 @@ export class Cell implements WritesOwner {
     const isMessage = overdue?.caller.delivery !== undefined
     const error = overdueError(names, settings, isMessage)
     if (!isMessage || settings.retry === undefined) this.#noteFailure(error, deadline - settings.timeoutMs)
-    this.#cancelRing(this, new Set())
+    this.#cancelCycle(this, new Set())
     if (overdue !== undefined) overdue.fault = { error }
     overdue?.fail(error)
     // Otherwise the last of a queue of such functions would wait for the time of all the others.

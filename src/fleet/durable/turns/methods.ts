@@ -13,8 +13,8 @@ export interface MethodCall {
   readonly ignoresState: boolean
   /** If set, no function runs, and this error is stored unless the call has an outcome. It does not wait for a method. */
   readonly failure: object | undefined
-  /** Set if the entity's running method has led to this call. Its owner then decides whether it is in a ring. */
-  ringTimer?: { cancel(): void }
+  /** Set if the entity's running method has led to this call. Its owner then decides whether it is in a call cycle. */
+  cycleTimer?: { cancel(): void }
   /** The entity sets it if the update resolves with a stored error. */
   hasStoredFailure: boolean
   /** The entity sets it if the update has to wait. It rejects the update, whose function must not have begun. */

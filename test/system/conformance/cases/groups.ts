@@ -401,13 +401,13 @@ export const groupCases: readonly ContractCase[] = [
       const entering = newcomer.join().catch(() => undefined)
       await untilCalledBack(client, member)
       const coordinator = await client.coordinator(groupId, 'group')
-      const witness = await client.anotherBroker(coordinator)
+      const bystander = await client.anotherBroker(coordinator)
       const { id } = coordinator
       await client.target.stopBroker(id)
       try {
         await entering
         const { node: next } = await client.until(
-          () => client.send(witness, { api: 'FindCoordinator', keyType: 'group', key: groupId }),
+          () => client.send(bystander, { api: 'FindCoordinator', keyType: 'group', key: groupId }),
           ({ errorCode, node }) => errorCode === 0 && node.id !== id,
           'another coordinator',
         )
