@@ -5,7 +5,7 @@ import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig 
 import { newestKafkaVersion, oldestKafkaVersion } from '../../tools/brokers/versions.js'
 import { entries } from '../support/entries.js'
 import { setLocaleForJava } from '../support/java-locale.js'
-import { patience } from '../support/patience.js'
+import { patience } from '../support/timeouts.js'
 import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
 

@@ -9,7 +9,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { hangsAfterMs } from './patience.js'
+import { hangsAfterMs } from './timeouts.js'
 import { projectPath } from './project-root.js'
 
 /**

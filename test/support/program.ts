@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { inheritedEnvironment, strictNode } from './child.js'
-import { hangsAfterMs } from './patience.js'
+import { hangsAfterMs } from './timeouts.js'
 import { projectPath, projectRoot } from './project-root.js'
 
 export class Program {
