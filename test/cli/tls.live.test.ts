@@ -19,7 +19,7 @@ const missing = findProgram('openssl') === undefined ? 'no openssl on the PATH' 
 describeUnless(missing, 'with certificates', () => describeWithBrokers('the command line over TLS', suite))
 
 /** On a busy machine, the first log-ins to a new broker take longer than the default of 5 s. */
-const patience = 'socket.connection.setup.timeout.ms=120000'
+const setupTimeout = 'socket.connection.setup.timeout.ms=120000'
 const noComplaint = expect.stringMatching(/^(mandate: .* did not respond within 5 s\. Still trying\n)?$/)
 
 function suite(): void {
@@ -46,7 +46,7 @@ function suite(): void {
       },
     })
     tlsPort = own.nodes[0]?.saslPort ?? 0
-    patient = ['--config', fileOf('patient.properties', patience)]
+    patient = ['--config', fileOf('patient.properties', setupTimeout)]
     expect(await mandate(['init', '--brokers', own.bootstrap.join(','), ...patient])).toMatchObject({ code: 0 })
   })
   afterAll(async () => {
@@ -88,7 +88,7 @@ function suite(): void {
     const [ca, key] = [fileOf('ca.pem', broker.cert), fileOf('operator.key', String(sealed))]
     const java = fileOf(
       'java.properties',
-      patience,
+      setupTimeout,
       `bootstrap.servers=127.0.0.1:${tlsPort}`,
       'security.protocol=SASL_SSL',
       'sasl.mechanism=SCRAM-SHA-256',
@@ -101,7 +101,7 @@ function suite(): void {
     )
     const librdkafka = fileOf(
       'librdkafka.properties',
-      patience,
+      setupTimeout,
       `bootstrap.servers=localhost:${tlsPort}`,
       'security.protocol=sasl_ssl',
       'sasl.mechanisms=PLAIN',

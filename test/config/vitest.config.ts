@@ -5,7 +5,7 @@ import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig 
 import { newestKafkaVersion, oldestKafkaVersion } from '../../tools/brokers/versions.js'
 import { entries } from '../support/entries.js'
 import { setLocaleForJava } from '../support/java-locale.js'
-import { patience } from '../support/timeouts.js'
+import { timeoutFactor } from '../support/timeouts.js'
 import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
 
@@ -19,7 +19,7 @@ const slow = {
   setupFiles,
   globalSetup: ['test/config/bundle-programs.ts', 'test/config/scratch-folder.ts', 'test/config/shared-brokers.ts'],
   // Only a test that hangs takes so long: a slow machine must not be taken for a fault.
-  testTimeout: patience * 600_000,
+  testTimeout: timeoutFactor * 600_000,
   hookTimeout: 600_000,
 }
 const onePerCore = { ...slow, maxWorkers: availableParallelism() }
@@ -36,7 +36,7 @@ const projects: readonly TestProjectInlineConfiguration['test'][] = [
     // Loading the sources anew for each file would take half of the time.
     isolate: false,
     maxWorkers: availableParallelism(),
-    testTimeout: patience * 20_000,
+    testTimeout: timeoutFactor * 20_000,
     hookTimeout: 20_000,
   },
   { name: 'promises', ...waiting, include: [...promises] },

@@ -89,13 +89,13 @@ test('a caller that gives up before the entity is claimed leaves no claim behind
   const two = await join('two', { placement: 'here' })
   for (let ms = 0; ms < 12; ms++) {
     const entity = `after ${ms} ms`
-    const patience = new AbortController()
-    const given = one.fleet.open(entity, { signal: patience.signal }).then(
+    const timeout = new AbortController()
+    const given = one.fleet.open(entity, { signal: timeout.signal }).then(
       () => undefined,
       (error: unknown) => error,
     )
     await clock.advance(ms)
-    patience.abort(new Error('gone'))
+    timeout.abort(new Error('gone'))
     const error = await given
     // It may have got the handle in time, or begun with `start`. Then the entity goes idle in order.
     if (error === undefined || one.starts.some(({ name }) => name === entity)) continue

@@ -24,9 +24,9 @@ import { Claims } from '../../src/topics/table/claims.js'
 
 export const fleet: FleetName = parseFleetName('tenants')
 
-const patienceMs = 30_000
+const timeoutMs = 30_000
 const deadlineOf = (client: CoordinationClient): Deadline => ({
-  expiresAt: internalsOf(client).services.runtime.monotonicNow() + patienceMs,
+  expiresAt: internalsOf(client).services.runtime.monotonicNow() + timeoutMs,
 })
 
 const memberOf = (client: CoordinationClient) => parseMemberId(client.memberId)

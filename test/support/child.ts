@@ -9,8 +9,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { hangsAfterMs } from './timeouts.js'
 import { projectPath } from './project-root.js'
+import { hangsAfterMs } from './timeouts.js'
 
 /**
  * Options of `node` for programs under test. Brokers that are away, or slow to answer on a busy machine, make the library warn on standard

@@ -6,8 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { inheritedEnvironment, strictNode } from './child.js'
-import { hangsAfterMs } from './timeouts.js'
 import { projectPath, projectRoot } from './project-root.js'
+import { hangsAfterMs } from './timeouts.js'
 
 export class Program {
   readonly lines: string[] = []

@@ -52,7 +52,7 @@ export function headerText(record: RawRecord, name: string): string | undefined 
  * @throws a plain `Error` that names the topic, partition and Kafka's code.
  */
 export async function readCommittedLog(bootstrap: readonly string[], topic: string): Promise<readonly RawRecord[]> {
-  for (const deadline = performance.now() + leaderPatienceMs; ; await delay(pollMs)) {
+  for (const deadline = performance.now() + leaderTimeoutMs; ; await delay(pollMs)) {
     try {
       return await readOnce(bootstrap, topic)
     } catch (error) {
@@ -63,7 +63,7 @@ export async function readCommittedLog(bootstrap: readonly string[], topic: stri
 
 /** Metadata names the leader of a new partition before that broker has opened the log. */
 class LeaderNotReady extends Error {}
-const leaderPatienceMs = 30_000
+const leaderTimeoutMs = 30_000
 /** LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER */
 const leaderNotReadyCodes: ReadonlySet<number | undefined> = new Set([5, 6])
 

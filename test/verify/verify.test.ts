@@ -463,9 +463,9 @@ describe('records', () => {
   test('that waited three leases without anybody acting', () => {
     const registered = (ageMs: number): SettledRecord =>
       settledRecord(0n, registrationRecord(role, 'm'), { appendTime: BigInt(now - ageMs) })
-    const patienceMs = 3 * policy.leaseMs + policy.staggerMs
-    expect(judged([registered(patienceMs)])).toEqual([])
-    expect(judged([registered(patienceMs + 1)])).toEqual([
+    const deadAfterMs = 3 * policy.leaseMs + policy.staggerMs
+    expect(judged([registered(deadAfterMs)])).toEqual([])
+    expect(judged([registered(deadAfterMs + 1)])).toEqual([
       'warning dead-registration: 1 registered (m), the first at offset 0, and no leader for 95 s',
     ])
     // Somebody leads, or it cannot be told.

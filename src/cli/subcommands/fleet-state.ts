@@ -1,6 +1,6 @@
 /** `mandate fleet state`: prints the committed state of one durable entity or of all, without joining. */
 import { internalsOf, stampOf } from '../../client/internals.js'
-import { headerFactsOf, type StoredRecord, storedRecords, storedState } from '../../fleet/observe/stored-state.js'
+import { type EntityRecord, headerFactsOf, storedRecords, storedState } from '../../fleet/observe/stored-state.js'
 import { stateDigest } from '../../format/fleet/state.js'
 import type { CoordinationClient } from '../../index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
@@ -71,7 +71,7 @@ async function* recordsOf(
   fleet: string,
   { prefix, timeoutMs }: StateFlags,
   signal: AbortSignal,
-): AsyncIterable<StoredRecord> {
+): AsyncIterable<EntityRecord> {
   for await (const records of storedRecords(internalsOf(client), fleet, { prefix, timeoutMs, signal })) {
     yield* records
     // Node.js buffers without a bound what a slow reader of a pipe has not taken.
@@ -79,7 +79,7 @@ async function* recordsOf(
   }
 }
 
-function stateJson(fleet: string, { entity, topic, partition, message }: StoredRecord) {
+function stateJson(fleet: string, { entity, topic, partition, message }: EntityRecord) {
   const ids = headerFactsOf(message)
   return {
     fleet,

@@ -2,7 +2,7 @@
 import { isCoordinationError } from '../../base/errors.js'
 import type { ImportOrigin } from '../../format/fleet/import-record.js'
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
-import type { End, Entry, Head, RecordEntry, SavedTerms } from './entries.js'
+import type { BackupTerms, End, Entry, Head, RecordEntry } from './entries.js'
 import { LineReader, lineError, maxLineCharacters } from './lines.js'
 
 /** Each call gives the text from its start, in pieces of any length. */
@@ -12,7 +12,7 @@ export interface CheckedBackup {
   readonly head: Head
   readonly identity: string
   readonly isSnapshot: boolean
-  readonly terms: SavedTerms
+  readonly terms: BackupTerms
   readonly origin: ImportOrigin
   readonly lines: number
   /** The first line with a message or a timer. */

@@ -33,14 +33,14 @@ export interface Head {
 }
 
 /** Absent if the export could not look at the fleet topic. */
-export interface SavedTerms {
+export interface BackupTerms {
   /** Above every term that the fleet had at the end of the export. */
   readonly termsBelow?: number | undefined
   /** The id of the topic whose offsets those terms are. */
   readonly fleetTopicId?: string | undefined
 }
 
-export interface End extends SavedTerms, SavedFeeds {
+export interface End extends BackupTerms, SavedFeeds {
   readonly kind: 'end'
   readonly isSnapshot: boolean
 }

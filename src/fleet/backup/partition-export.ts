@@ -26,7 +26,7 @@ export interface PartitionSource extends Pick<CutOptions, 'follower' | 'deadline
   other(record: TimedRecord): void
 }
 
-interface Timer {
+interface SavedTimer {
   readonly entity: string
   readonly dueAt: number
   readonly offset: number
@@ -77,7 +77,7 @@ async function* cutEntries(
 ): AsyncGenerator<readonly string[], ReadonlySet<string>> {
   const { fleet, partitions, timerCharacters } = source
   const { offsets } = cut
-  const timers: Timer[] = []
+  const timers: SavedTimer[] = []
   let held = 0
   for await (const records of recordsUpTo(source, partition, offsets.size === 0 ? -1 : offsets.highest)) {
     const texts: string[] = []
@@ -123,7 +123,7 @@ async function* cutEntries(
   return lacking
 }
 
-function* windowsOf(timers: readonly Timer[], limit: number): Generator<readonly Timer[]> {
+function* windowsOf(timers: readonly SavedTimer[], limit: number): Generator<readonly SavedTimer[]> {
   let [start, characters] = [0, 0]
   for (const [index, timer] of timers.entries()) {
     characters += timer.characters
@@ -138,7 +138,7 @@ async function readTexts(
   source: PartitionSource,
   partition: number,
   cut: PartitionCut,
-  timers: readonly Timer[],
+  timers: readonly SavedTimer[],
 ): Promise<void> {
   const unread = timers.filter(({ text }) => text === undefined).sort((a, b) => a.offset - b.offset)
   const byOffset = new Map(unread.map((timer) => [timer.offset, timer]))

@@ -14,7 +14,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import { countPartitions, ensureTopic } from '../../kafka/requests/topic.js'
 import type { CheckedBackup } from './backup-file.js'
-import type { SavedTerms } from './entries.js'
+import type { BackupTerms } from './entries.js'
 
 /** Where the terms of an imported fleet begin. */
 export type RaisedTerms =
@@ -43,7 +43,7 @@ export class FleetTerms {
   }
 
   /** The fields for a backup, or the reason why there are none. */
-  async save(): Promise<SavedTerms | string> {
+  async save(): Promise<BackupTerms | string> {
     const { cluster, settings } = this.#client.services
     try {
       await this.#ask((deadline) => countPartitions(cluster, fleetTopicSpec(settings, false), deadline))

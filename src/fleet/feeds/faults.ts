@@ -4,7 +4,7 @@ import { fieldOf } from '../../base/thrown.js'
 import type { FedRecord } from './options.js'
 
 /** `unknown` leaves it to probe records. */
-export type Fault = 'record' | 'outage' | 'unknown'
+export type FeedFault = 'record' | 'outage' | 'unknown'
 
 export const markingAdvice =
   'Mark the error: throw Object.assign(error, { retriable: false }) for a bad record, and the same with retriable: true for an outage'
@@ -14,7 +14,7 @@ const networkCode = /^(ECONN|EHOST|ENET|ETIMEDOUT$|EPIPE$|ENOTFOUND$|EAI_AGAIN$|
 const maxCauses = 8
 
 /** A reader that cannot handle a valid record counts as an outage. */
-export function faultOf(error: unknown, record: Pick<FedRecord, 'value'>, depth = 0): Fault {
+export function faultOf(error: unknown, record: Pick<FedRecord, 'value'>, depth = 0): FeedFault {
   if (typeof error !== 'object' || error === null || depth > maxCauses) return 'unknown'
   const [retriable, name, code, cause, status] = ['retriable', 'name', 'code', 'cause', 'status'].map((field) =>
     fieldOf(error, field),

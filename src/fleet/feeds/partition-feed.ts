@@ -5,7 +5,7 @@ import { thrownText } from '../../base/thrown.js'
 import type { LoopBudget } from '../durable/turns/loop-budget.js'
 import type { Batch, Shard } from '../shards/shard.js'
 import type { BadRecord } from './dead-letters.js'
-import { type Fault, faultOf, markingAdvice } from './faults.js'
+import { type FeedFault, faultOf, markingAdvice } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
 import { Hold } from './hold.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
@@ -16,7 +16,7 @@ export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'>
   readonly probes: ProbeRecords
 }
 
-type Failure = Omit<BadRecord, 'record'> & { readonly fault: Fault }
+type Failure = Omit<BadRecord, 'record'> & { readonly fault: FeedFault }
 
 /** A slow function must not hold back the messages of a batch's first records until it has seen thousands more. */
 const commitEveryMs = 1_000

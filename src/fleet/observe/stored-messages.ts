@@ -24,7 +24,7 @@ import {
 } from '../../format/fleet/timers.js'
 import type { AskOptions } from '../../index.js'
 import { decoded } from '../../topics/table/rows.js'
-import { type StoredRecord, selectedRecords } from './stored-state.js'
+import { type EntityRecord, selectedRecords } from './stored-state.js'
 
 /** A message that is committed, and that its entity has not received. */
 export interface MessageStatus<Body = unknown> {
@@ -96,7 +96,7 @@ export interface StoredMessages extends CountedMessages {
 export interface MessageEntry {
   readonly kind: 'message' | 'discard' | 'attempts'
   readonly key: MessageKey
-  readonly record: StoredRecord
+  readonly record: EntityRecord
   /** Set for a named timer, which shares its record with the entity's other ones. */
   readonly timer?: StoredTimer
 }
@@ -175,7 +175,7 @@ function nameIn(key: Uint8Array): Uint8Array {
   return keyKind(key) === 'timers' ? entityBytesOfTimers(key) : entityBytesOf(key)
 }
 
-function timerEntries(record: StoredRecord): readonly MessageEntry[] {
+function timerEntries(record: EntityRecord): readonly MessageEntry[] {
   const { entity, message, mark, hasState = false } = record
   const timers = timersInForce(message, hasState, mark)
   return timers.map((timer) => ({ kind: 'message', key: keyOfTimer(entity as EntityName, timer.id), record, timer }))

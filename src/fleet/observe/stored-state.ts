@@ -40,7 +40,7 @@ export interface StoredState {
   readonly message: StateMessage | undefined
 }
 
-export interface StoredRecord extends StoredState {
+export interface EntityRecord extends StoredState {
   readonly message: StateMessage
   /** The record lies in another partition than its entity, where no member looks for it. */
   readonly isMisplaced?: true
@@ -114,7 +114,7 @@ export function storedRecords(
   client: ClientInternals,
   fleetName: string,
   { prefix = '', ...options }: AskOptions & { readonly prefix?: string | undefined },
-): AsyncGenerator<readonly StoredRecord[]> {
+): AsyncGenerator<readonly EntityRecord[]> {
   const start = Buffer.from(prefix)
   const isWanted = (key: Uint8Array): boolean =>
     keyKind(key) === 'state' && start.every((byte, index) => key[index] === byte)
@@ -133,7 +133,7 @@ export async function* selectedRecords(
   fleetName: string,
   selection: Selection,
   { signal: callers, timeoutMs }: AskOptions,
-): AsyncGenerator<readonly StoredRecord[]> {
+): AsyncGenerator<readonly EntityRecord[]> {
   const { services } = client
   const fleet = parseFleetName(fleetName)
   const { signal, unlink } = linkedSignal([callers, client.closing])
@@ -215,9 +215,9 @@ async function* pendingRecords(
   pass: PassOptions & StateTopic,
   { offsets: pending, states, mark }: Newest,
   { nameIn, takesMisplaced }: Selection,
-): AsyncGenerator<readonly StoredRecord[]> {
+): AsyncGenerator<readonly EntityRecord[]> {
   for await (const records of passOver(services, partition, pass)) {
-    const settled: StoredRecord[] = []
+    const settled: EntityRecord[] = []
     for (const record of records) {
       const { key, offset } = record
       if (key === null || offset < (pending.get(key) ?? Number.POSITIVE_INFINITY)) continue

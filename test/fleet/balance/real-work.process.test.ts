@@ -15,7 +15,7 @@ import { ask, type PodProcess } from '../routing/pods.js'
 import type { Job, WorkingPodTask } from './work.js'
 
 const name = 'workers'
-const patience = { timeout: 240_000, interval: 250 }
+const longWait = { timeout: 240_000, interval: 250 }
 
 async function stage() {
   const broker = await startDevBroker()
@@ -71,7 +71,7 @@ async function stage() {
     async medianMs(prefix: string): Promise<number> {
       calls.length = 0
       const times = (): readonly number[] => calls.filter(({ entity }) => entity.startsWith(prefix)).map(({ ms }) => ms)
-      await expect.poll(() => times().length, patience).toBeGreaterThan(100)
+      await expect.poll(() => times().length, longWait).toBeGreaterThan(100)
       return Math.round(percentile(times(), 0.5))
     },
     status: async ({ memberId }: PodProcess): Promise<MemberStatus | undefined> =>
@@ -84,14 +84,14 @@ test('a member that gets a part of a core is full, and is relieved', async () =>
   const a = await pod('a')
   for (let index = 0; index < 10; index++) call(a, `t${index}`, { waitMs: 0, cpuMs: 3 }, 50)
   starve(a)
-  await expect.poll(() => status(a), patience).toMatchObject({ isStranded: true, owned: 10 })
+  await expect.poll(() => status(a), longWait).toMatchObject({ isStranded: true, owned: 10 })
   expect((await status(a))?.load).toBeGreaterThan(0.7)
   const before = isLongForm ? await medianMs('t') : 0
 
   const b = await pod('b')
   await b.child.next('started')
   if (!isLongForm) return
-  await expect.poll(async () => (await status(b))?.owned, patience).toBeGreaterThan(6)
+  await expect.poll(async () => (await status(b))?.owned, longWait).toBeGreaterThan(6)
   const after = await medianMs('t')
   tell(`the median call took ${before} ms, and ${after} ms after the relief`)
   expect(after).toBeLessThan(before / 2)
@@ -112,7 +112,7 @@ test.each(kinds.slice(0, rounds(1, 2)))(
     if (hottest === 'costly') for (const _ of [0, 1]) call(a, hottest, { waitMs: 1, cpuMs: 20 }, 0)
     else call(a, hottest, { waitMs: 0, cpuMs: 0 }, 2_000)
     starve(a)
-    await expect.poll(() => status(a), patience).toMatchObject({ isStranded: true })
+    await expect.poll(() => status(a), longWait).toMatchObject({ isStranded: true })
     expect(await status(a)).toMatchObject({ hottest, owned: 6 })
     const before = isLongForm ? await medianMs('cheap') : 0
 

@@ -14,7 +14,7 @@ import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 const leaseMs = 15_000
 /** The broker must not abort the transaction while the partition still has a leader. */
 const transactionTimeoutMs = 300_000
-const patience = { timeout: 120_000, interval: 250 }
+const longWait = { timeout: 120_000, interval: 250 }
 
 for (const { name, kind } of kinds({ nodes: 3 })) {
   describeWithOwnKafka(
@@ -54,7 +54,7 @@ for (const { name, kind } of kinds({ nodes: 3 })) {
         proxy.silence('toBroker')
         await nodes[2]?.stop()
         const successor = await join('b', bootstrap)
-        const entity = await vi.waitFor(() => successor.open('acme'), patience)
+        const entity = await vi.waitFor(() => successor.open('acme'), longWait)
         await nodes[2]?.start()
         await entity.send(record('behind'))
 
@@ -63,13 +63,13 @@ for (const { name, kind } of kinds({ nodes: 3 })) {
           expect.objectContaining({ transactionalId: `${topic}/a` }),
           expect.stringMatching(/was aborted/),
         ]
-        await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledWith(...aborted), patience)
+        await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledWith(...aborted), longWait)
         tell(`aborted ${Math.round(performance.now() - from)} ms after the successor's first write`)
         await vi.waitFor(async () => {
           const log = await readCommittedLog(bootstrap, topic)
           const outcomes = log.map(({ value, outcome }) => `${value} ${outcome}`)
           expect(outcomes).toEqual(['before committed', 'hangs aborted', 'behind committed'])
-        }, patience)
+        }, longWait)
       }, 400_000)
     },
   )

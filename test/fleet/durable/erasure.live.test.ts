@@ -19,7 +19,7 @@ const secret = 'erika@example.org'
 // No partition is ever dirtier than 1, so this stands for one whose dirty part is tiny.
 const withoutLag = { 'segment.ms': '3000', 'min.cleanable.dirty.ratio': '1', 'file.delete.delay.ms': '100' }
 const shortened = { ...withoutLag, 'max.compaction.lag.ms': '8000' }
-const patience = { timeout: 120_000, interval: 100 }
+const longWait = { timeout: 120_000, interval: 100 }
 
 describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
   /** It throws if the cleaner renames a file meanwhile. */
@@ -29,7 +29,7 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
       (file) => file.includes('.log') && readFileSync(join(partition, file)).includes(text),
     )
   }
-  const untilGone = (topic: string) => vi.waitFor(() => expect(holds(topic), topic).toBe(false), patience)
+  const untilGone = (topic: string) => vi.waitFor(() => expect(holds(topic), topic).toBe(false), longWait)
 
   test('Kafka needs both a later append and max.compaction.lag.ms, and then removes aborted records too', async () => {
     const { bootstrap } = cluster()
@@ -50,7 +50,7 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
     await leader.send(records('erika', secret))
     const aborted = leader.transact(async (transaction) => {
       await transaction.send(records('other', `aborted ${secret}`))
-      await vi.waitFor(() => expect(holds('both', 'aborted')).toBe(true), patience)
+      await vi.waitFor(() => expect(holds('both', 'aborted')).toBe(true), longWait)
       throw new Error('Aborted')
     })
     await expect(aborted).rejects.toThrow('Aborted')
@@ -60,7 +60,7 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
         await leader.send(records('later', null, ['no-lag', 'both']))
         expect(holds('both')).toBe(false)
       },
-      { ...patience, interval: 1_000 },
+      { ...longWait, interval: 1_000 },
     )
     expect([holds('idle'), holds('no-lag')]).toEqual([true, true])
   }, 180_000)
@@ -89,7 +89,7 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
       if (kind === 'received') {
         await erika.send(fleet.message('erika', secret))
         // The mark that follows a receipt is the partition's last write. It could end the segment by chance.
-        await vi.waitFor(() => expect(holds(topic, '/received')).toBe(true), patience)
+        await vi.waitFor(() => expect(holds(topic, '/received')).toBe(true), longWait)
       } else if (kind === 'timer') await erika.update((_, turn) => turn.setTimer('remind', secret, later))
       else {
         await erika.update(
@@ -102,13 +102,13 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
           { id: 'first' },
         )
       }
-      await vi.waitFor(() => expect(holds(topic)).toBe(true), patience)
+      await vi.waitFor(() => expect(holds(topic)).toBe(true), longWait)
       await configureTopics(kafka, [topic], shortened)
       if (way === 'turn') await erika.update((_, turn) => turn.forget())
       else if (way === 'request') {
         const wanted = { entity: parseEntityName(parseFleetName(name), 'erika'), withMessages: true }
         const asked = await requestForget(internalsOf(client), parseFleetName(name), wanted, {})
-        const outcome = await forgetOutcome(client, asked, AbortSignal.timeout(patience.timeout))
+        const outcome = await forgetOutcome(client, asked, AbortSignal.timeout(longWait.timeout))
         expect(outcome).toBe(kind === 'received' ? 'absent' : 'erased')
       } else await fleet.forget('erika')
       const erasedAt = performance.now()

@@ -12,7 +12,7 @@ import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
 /** No member looks for hanging transactions within a test. */
 const leaseMs = 300_000
-const patience = { timeout: 120_000, interval: 250 }
+const longWait = { timeout: 120_000, interval: 250 }
 const eagerlyCleaned = {
   'cleanup.policy': 'compact',
   'message.timestamp.type': 'LogAppendTime',
@@ -65,7 +65,7 @@ describeWithOwnKafka('an update without a marker on Kafka 4.4', options, (cluste
     commit.release()
     expect(await update).toBe(501)
     await nodes[2]?.start()
-    await vi.waitFor(async () => expect(await logged()).toEqual(['500 committed', '501 open']), patience)
+    await vi.waitFor(async () => expect(await logged()).toEqual(['500 committed', '501 open']), longWait)
 
     if (next === 'the same process') await member.client.depose(`${name}/a`)
     else {
@@ -76,7 +76,7 @@ describeWithOwnKafka('an update without a marker on Kafka 4.4', options, (cluste
     await vi.waitFor(async () => {
       await member.add('other', 1)
       expect(await logged()).toEqual([`${balance} committed`])
-    }, patience)
+    }, longWait)
     await member.client.close()
     expect(await (await join('b')).add('acme', 0)).toBe(balance)
     expect(logger.warn.mock.calls.filter(([, text]) => /without a marker/.test(text))).toHaveLength(warnings)

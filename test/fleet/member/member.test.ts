@@ -22,7 +22,7 @@ const facts = {
   isSaturated: false,
   shardSets: new Map(),
 }
-const patienceMs = 30_000
+const timeoutMs = 30_000
 const acme = parseEntityName(fleet, 'acme')
 
 useCluster(withDelays)
@@ -40,7 +40,7 @@ async function join(
 ): Promise<Joined> {
   const client = newClient({ kafka, memberId, ...lease })
   const internals = internalsOf(client)
-  const expiresAt = clock.monotonicNow() + patienceMs
+  const expiresAt = clock.monotonicNow() + timeoutMs
   const log = await clock.settle(openFleetLog(internals.services, fleet, { create: true }, { expiresAt }))
   const member = new Member(internals, log, fleet, facts)
   const said: string[] = []
@@ -53,7 +53,7 @@ async function join(
 }
 
 const claim = (member: Member, entity: EntityName = acme) =>
-  clock.settle(member.claim(entity, { expiresAt: clock.monotonicNow() + patienceMs }))
+  clock.settle(member.claim(entity, { expiresAt: clock.monotonicNow() + timeoutMs }))
 
 describe('a session', () => {
   test('is named by the offset of its first row, and owns what is claimed in it', async () => {

@@ -39,10 +39,10 @@ test('an exclusive opener ends the handle of the one before, and the term goes o
 test('a caller gets the entity whose claim an earlier caller has just taken back', async () => {
   const one = await join('one')
   const slow = cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 100 })
-  const patience = new AbortController()
-  const first = one.fleet.open('acme', { signal: patience.signal })
+  const timeout = new AbortController()
+  const first = one.fleet.open('acme', { signal: timeout.signal })
   await clock.settle(slow.hit())
-  patience.abort(new Error('gone'))
+  timeout.abort(new Error('gone'))
   expect(String(await failure(first))).toBe('Error: gone')
   await open(one)
   expect(one.starts).toHaveLength(1)

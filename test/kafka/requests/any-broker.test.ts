@@ -28,18 +28,18 @@ test('a failure of the only broker asked is the caller’s, at once', async () =
 })
 
 test.each([
-  { before: 'slow answers of all brokers', answersMs: [[2_000, 2_000, 2_000]], restMs: 0, patienceMs: 4_000 },
-  { before: 'a stall of all brokers', answersMs: [[3_000, 3_000, 3_000]], restMs: 0, patienceMs: 4_000 },
+  { before: 'slow answers of all brokers', answersMs: [[2_000, 2_000, 2_000]], restMs: 0, timeoutMs: 4_000 },
+  { before: 'a stall of all brokers', answersMs: [[3_000, 3_000, 3_000]], restMs: 0, timeoutMs: 4_000 },
   {
     before: 'slow answers of all, and then of one',
     answersMs: [[1_200, 1_200], [2_000], [2_000]],
     restMs: 0,
-    patienceMs: 500,
+    timeoutMs: 500,
   },
-  { before: 'slow answers long ago', answersMs: [[2_000, 2_000, 2_000]], restMs: 10_000, patienceMs: 500 },
-  { before: 'slow answers, and then a fast one', answersMs: [[2_000, 2_000, 2_000], [10]], restMs: 0, patienceMs: 500 },
-  { before: 'a slow answer of one broker', answersMs: [[2_000, 10]], restMs: 0, patienceMs: 500 },
-])('after $before, the next broker is asked at $patienceMs ms', async ({ answersMs, restMs, patienceMs }) => {
+  { before: 'slow answers long ago', answersMs: [[2_000, 2_000, 2_000]], restMs: 10_000, timeoutMs: 500 },
+  { before: 'slow answers, and then a fast one', answersMs: [[2_000, 2_000, 2_000], [10]], restMs: 0, timeoutMs: 500 },
+  { before: 'a slow answer of one broker', answersMs: [[2_000, 10]], restMs: 0, timeoutMs: 500 },
+])('after $before, the next broker is asked at $timeoutMs ms', async ({ answersMs, restMs, timeoutMs }) => {
   const { connection, runtime } = world()
   const ask = () => watched(askAnyBroker(connection, runtime, request, { expiresAt: runtime.monotonicNow() + 5_000 }))
   for (const ofQuestion of answersMs) {
@@ -50,7 +50,7 @@ test.each([
   await runtime.advance(restMs)
   connection.next('Metadata', silent)
   const asked = ask()
-  await runtime.advance(patienceMs - 1)
+  await runtime.advance(timeoutMs - 1)
   expect(asked.now().state).toBe('pending')
   await runtime.advance(1)
   expect(asked.now().value).toEqual(metadataOf([]))

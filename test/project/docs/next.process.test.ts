@@ -16,7 +16,7 @@ import { accountModule } from './recipe-trial.js'
 const guide = sectionOf('docs/guides/frameworks.md', '## Run it in Next.js')
 const [develop = '', build = '', serve = ''] = /```sh\n([^`]*)/.exec(guide)?.[1]?.split('\n') ?? []
 const project = join(await installed('next'), 'build')
-const patience = { timeout: 180_000, interval: 200 }
+const longWait = { timeout: 180_000, interval: 200 }
 
 function write(path: string, text: string): void {
   mkdirSync(dirname(join(project, path)), { recursive: true })
@@ -93,7 +93,7 @@ async function expectMembers(fleet: Fleet, servers: readonly Running[]): Promise
     expect(new Set(ids), servers.map(({ output }) => output).join()).toEqual(
       new Set(servers.map(({ memberId }) => memberId)),
     )
-  }, patience)
+  }, longWait)
 }
 
 test('a build joins nothing; servers join unasked, call each other, hand over, finish their requests and exit', async () => {
@@ -107,13 +107,13 @@ test('a build joins nothing; servers join unasked, call each other, hand over, f
   const [first, second] = [run(serve, broker.bootstrap, ports[0]), run(serve, broker.bootstrap, ports[1])]
   await expectMembers(fleet, [first, second])
   const name = encodeURIComponent('zoë 100%')
-  await expect.poll(() => deposit(first, name, 'a'), patience).toEqual({ balance: 25 })
-  await expect.poll(() => deposit(second, name, 'b'), patience).toEqual({ balance: 50 })
+  await expect.poll(() => deposit(first, name, 'a'), longWait).toEqual({ balance: 25 })
+  await expect.poll(() => deposit(second, name, 'b'), longWait).toEqual({ balance: 50 })
 
   const { owner: ownerId } = await fleet.describe(decodeURIComponent(name))
   const [owner, other] = ownerId === first.memberId ? [first, second] : [second, first]
   const slow = fetch(`${owner.url}/slow`, { method: 'POST' })
-  await expect.poll(() => owner.output, patience).toContain('slow has begun')
+  await expect.poll(() => owner.output, longWait).toContain('slow has begun')
   owner.child.kill('SIGTERM')
   await expectMembers(fleet, [other])
   owner.child.kill('SIGUSR2')
@@ -131,10 +131,10 @@ test('a hot reload keeps the one member, and Ctrl-C ends it', async () => {
   const fleet = new Fleet({ client, name: 'accounts' })
   const server = run(develop, broker.bootstrap, (await freePorts(1))[0])
   await expectMembers(fleet, [server])
-  await expect.poll(() => deposit(server, 'carol', 'a'), patience).toEqual({ balance: 25 })
+  await expect.poll(() => deposit(server, 'carol', 'a'), longWait).toEqual({ balance: 25 })
   const route = 'app/accounts/[name]/route.js'
   write(route, readFileSync(join(project, route), 'utf8').replace('{ balance }', '{ reloaded: balance }'))
-  await expect.poll(() => deposit(server, 'carol', 'b'), patience).toEqual({ reloaded: 50 })
+  await expect.poll(() => deposit(server, 'carol', 'b'), longWait).toEqual({ reloaded: 50 })
   expect(await fleet.members()).toHaveLength(1)
   server.child.kill('SIGINT')
   await expectCleanEnd(server)

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import ts from 'typescript'
-import { patience } from '../../support/timeouts.js'
 import { projectRoot } from '../../support/project-root.js'
+import { timeoutFactor } from '../../support/timeouts.js'
 import { lastRelease, olderPackage } from '../../system/interop/older-build.js'
 import { compileSurface } from './declarations.js'
 import type { Report } from './promise-line.js'
@@ -76,7 +76,7 @@ async function runErrorOf(program: string, root: string): Promise<string | undef
   try {
     await promisify(execFile)(process.execPath, words, {
       cwd: root,
-      timeout: patience * 120_000,
+      timeout: timeoutFactor * 120_000,
       killSignal: 'SIGKILL',
     })
     return undefined

@@ -1,6 +1,6 @@
 /** Names and sizes of the workload. A *stream* is anything with one owner at a time: a role, an entity or a shard. */
 
-/** The default and the most. The durations of faults and the patience of a run are made for it. */
+/** The default and the most. The durations of faults and the timeout of a run are made for it. */
 export const longestLeaseMs = 15_000
 export const fleetName = 'fleet'
 export const shardSet = 'shards'

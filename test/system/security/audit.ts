@@ -23,7 +23,7 @@ import { bearer } from './secured-broker.js'
 /** `input` has one message. */
 export const topics = { input: 'orders', output: 'invoices' } as const
 
-const patientMs = 120_000
+const timeoutMs = 120_000
 
 const channels = {
   diagnostics: splitTableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([name]) =>
@@ -81,7 +81,7 @@ export class Audit {
     const client = new CoordinationClient({
       kafka: new Kafka({
         brokers: [...this.broker.bootstrap],
-        connectionTimeout: patientMs,
+        connectionTimeout: timeoutMs,
         logLevel: logLevel.DEBUG,
         logCreator: () => (entry) => this.emitted.kafkajs.push(entry),
         ...config,

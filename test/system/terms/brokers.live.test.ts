@@ -156,7 +156,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const [node] = cluster.nodes
         if (node === undefined) throw new Error('no broker')
         const topic = await coordinationTopic(cluster)
-        // Patience shorter than the pause, so that answers are lost, and arrive late.
+        // A timeout shorter than the pause, so that answers are lost, and arrive late.
         const leader = clientOf(topic, 'leader', { requestTimeoutMs: 1_000 })
         const standby = clientOf(topic, 'standby')
         const cast = [{ what: 'its role', role: freshName('role'), guarded: [1] }]

@@ -26,7 +26,7 @@ export interface TrialResult {
 }
 
 const partitions = 12
-const patienceMs = 90_000
+const timeoutMs = 90_000
 
 export async function trial(
   path: string,
@@ -48,7 +48,7 @@ export async function trial(
   ): Promise<void> {
     const startedAt = performance.now()
     while (stuck === undefined && !isMet((await shop.invoices()).filter(({ order }) => order >= from))) {
-      if (performance.now() - startedAt > patienceMs) stuck = [fact, ...programs.map(({ output }) => output)].join('\n')
+      if (performance.now() - startedAt > timeoutMs) stuck = [fact, ...programs.map(({ output }) => output)].join('\n')
       await delay(250, undefined, { signal })
     }
     if (stuck === undefined) say(`${fact}, after ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`)

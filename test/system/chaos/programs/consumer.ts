@@ -8,9 +8,9 @@ import { note, task } from './setup.js'
 import type { Send } from './write.js'
 import { write } from './write.js'
 
-const patienceMs = 10_000
+const timeoutMs = 10_000
 const retryMs = 1_000
-const kafka = kafkaAt(task.brokers, { requestTimeout: 2 * patienceMs })
+const kafka = kafkaAt(task.brokers, { requestTimeout: 2 * timeoutMs })
 
 export async function consume(leadership: Leadership): Promise<void> {
   const { role, signal } = leadership
@@ -45,8 +45,8 @@ async function runConsumer(
 ): Promise<void> {
   const consumer = kafka.consumer({
     groupId: role,
-    sessionTimeout: patienceMs,
-    rebalanceTimeout: patienceMs,
+    sessionTimeout: timeoutMs,
+    rebalanceTimeout: timeoutMs,
     maxWaitTimeInMs: retryMs,
     retry: { retries: 2, restartOnFailure: async () => false },
   })

@@ -18,7 +18,7 @@ export type WalletDefinition = EntityDefinition<
 export const refusalCode = 'POOR'
 const impatientShare = 0.1
 /** Shorter than most faults, so a repeat may overtake an attempt that still waits in an owner. */
-const patienceMs = 3_000
+const timeoutMs = 3_000
 
 /** All processes of the machine share this clock, and no fault steps it. */
 export const machineUs = (): number => Number(process.hrtime.bigint() / 1_000n)
@@ -28,7 +28,7 @@ export function callerOf(wallets: EntitiesOf<WalletDefinition>): (attempt: Attem
     const wallet = wallets.get(call.wallet)
     if (call.kind === 'read') return wallet.balance()
     if (call.isPlain) return wallet.book(call)
-    const signal = AbortSignal.timeout(Math.random() < impatientShare ? randomInt(1, 20) : patienceMs)
+    const signal = AbortSignal.timeout(Math.random() < impatientShare ? randomInt(1, 20) : timeoutMs)
     return wallet.book(call, { id: call.id, signal })
   }
 

@@ -9,7 +9,7 @@ import { walletTopics } from '../wallets/workload.js'
 
 const topic = walletTopics.state
 const fewestMessages = 20
-const patienceMs = 120_000
+const timeoutMs = 120_000
 
 export async function staleBroker(
   { cluster, members: pods, walletFleet }: Stage,
@@ -17,7 +17,7 @@ export async function staleBroker(
   aim: (target: Target) => void,
 ): Promise<void> {
   const messagesOn = () => rowsOn(node, topic).filter(({ key }) => String(key).startsWith('/m/'))
-  await holdsWithin(patienceMs, () => messagesOn().length >= 2 * fewestMessages)
+  await holdsWithin(timeoutMs, () => messagesOn().length >= 2 * fewestMessages)
   await node.stop()
   const pending = messagesOn()
   try {
@@ -31,7 +31,7 @@ export async function staleBroker(
   aim({ cameBack: Array.from(back, ({ key }) => key?.toString('latin1') ?? '') })
   // Only a process that reads a partition from its start meets the messages.
   for (const pod of pods) await pod.deploy()
-  await holdsWithin(patienceMs, async () => {
+  await holdsWithin(timeoutMs, async () => {
     const { stopped } = await walletFleet.backlog().catch(() => ({ stopped: 0 }))
     aim({ stopped })
     return stopped >= back.size

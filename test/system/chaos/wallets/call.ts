@@ -3,7 +3,7 @@ import type { Journal } from '../journal.js'
 import type { Answer, Attempt } from './workload.js'
 
 /** Shorter than most faults, so a repeat may overtake an attempt that still waits in a pod. */
-const patienceMs = 6_000
+const timeoutMs = 6_000
 
 /** The port of a pod, or a function that calls from this process. */
 export type Route = number | ((attempt: Attempt) => Promise<Answer>)
@@ -21,7 +21,7 @@ async function answerOf(port: number, attempt: Attempt): Promise<Answer> {
   const response = await fetch(`http://127.0.0.1:${port}/${attempt.wallet}`, {
     method: 'POST',
     body: JSON.stringify(attempt),
-    signal: AbortSignal.timeout(patienceMs),
+    signal: AbortSignal.timeout(timeoutMs),
   })
   const text = await response.text()
   if (response.ok) return JSON.parse(text)

@@ -10,7 +10,7 @@ import { walletTopics } from './workload.js'
 /** Before EndTxn the broker has appended the state. After it the coordinator has committed, and the pod does not know. */
 export type KillPoint = 'before EndTxn' | 'after EndTxn'
 
-const patienceMs = 30_000
+const timeoutMs = 30_000
 /** Each state and each message has this field. A write of tombstones alone could not be found in the log. */
 const ofValue = '"version":'
 
@@ -24,7 +24,7 @@ export async function killInWrite(
   point: KillPoint,
   killed: (pod: Pod) => void = () => {},
 ): Promise<void> {
-  const signal = AbortSignal.timeout(patienceMs)
+  const signal = AbortSignal.timeout(timeoutMs)
   const rules: Rule[] = []
   const holdAnswer = (pod: Pod, api: 'Produce' | 'EndTxn', ...texts: string[]): Promise<ProxiedRequest> => {
     const rule = pod.proxy.rule(
@@ -56,7 +56,7 @@ export async function killInWrite(
     await pod.end('SIGKILL')
     killed(pod)
     // Another fault may have taken a leader away, or may delay the marker.
-    const isMet = await holdsWithin(patienceMs, async () => {
+    const isMet = await holdsWithin(timeoutMs, async () => {
       const log = await readCommittedLog(bootstrap, walletTopics.state).catch(() => [])
       const written = log.filter(({ key, value }) => key && value && holdsPair(produce.body, key, value))
       return written.some(({ outcome }) => (outcome === 'committed') === (point === 'after EndTxn'))

@@ -11,7 +11,7 @@ import { type ContractCase, hasThreeBrokers, isBefore } from './case.js'
 
 const shortestSessionMs = 6_000
 /** Waited out by those that go on without a member. Whoever is to stay has to ask within it, however busy the machine is. */
-const patience = { rebalanceTimeoutMs: 3_000 }
+const timeout = { rebalanceTimeoutMs: 3_000 }
 /** Of 'consumer' Kafka reads what members say of themselves, and leaves a JoinGroup unanswered for ever that says nonsense (4.1.2). */
 const protocolOfAll = 'conformance'
 /** JoinGroup from this version on gives a newcomer its id before it is let in. */
@@ -289,10 +289,10 @@ export const groupCases: readonly ContractCase[] = [
     name: 'goes on without a member that does not come back within the time that the members give each other',
     body: async (client) => {
       const [lost, other] = await twoMembers(client)
-      await lost.enter(patience)
+      await lost.enter(timeout)
       expect(await lost.sync({})).toBe('')
-      await other.join(patience)
-      expect(await other.join(patience)).toMatchObject({ errorCode: 0, generationId: 2, leaderId: other.memberId })
+      await other.join(timeout)
+      expect(await other.join(timeout)).toMatchObject({ errorCode: 0, generationId: 2, leaderId: other.memberId })
       expect(await lost.heartbeat()).toBe(25)
     },
   },
@@ -376,12 +376,12 @@ export const groupCases: readonly ContractCase[] = [
     name: 'goes on without a member that lives and never asks what it has to do',
     body: async (client) => {
       const [leader, idle] = await twoMembers(client)
-      // The longest patience of all members counts, so only the generation that the idle one is in has the short one.
+      // The longest timeout of all members counts, so only the generation that the idle one is in has the short one.
       await leader.enter()
-      await idle.join(patience)
-      const entering = idle.join(patience)
+      await idle.join(timeout)
+      const entering = idle.join(timeout)
       await untilCalledBack(client, leader)
-      await Promise.all([leader.join(patience), entering])
+      await Promise.all([leader.join(timeout), entering])
       await leader.sync({})
       await client.until(
         async () => [await idle.heartbeat(), await leader.heartbeat()],

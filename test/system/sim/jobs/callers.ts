@@ -27,7 +27,7 @@ export async function visit(stage: Stage, life: MemberLife, how: Pick<Visit, 'is
     const startedAt = process.monotonicNow()
     const waits = !how.isAlone && process.random() < 0.2
     const leadership = await (waits
-      ? called(stage, life, 'client.acquire', client.acquire(role, { signal: patience(life) }))
+      ? called(stage, life, 'client.acquire', client.acquire(role, { signal: timeout(life) }))
       : called(stage, life, 'client.tryAcquire', client.tryAcquire(role)))
     tell(leadership === undefined ? 'undefined' : 'led')
     if (leadership !== undefined) {
@@ -100,7 +100,7 @@ async function job(stage: Stage, life: MemberLife, leadership: Leadership, run: 
   if (dice < 0.25) await sleep(process, process.random() * 7_000, leadership.signal)
 }
 
-function patience({ process }: MemberLife): AbortSignal {
+function timeout({ process }: MemberLife): AbortSignal {
   const controller = new AbortController()
   process.setTimer(process.random() * 6_000, () => controller.abort(impatience))
   return controller.signal
