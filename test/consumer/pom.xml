@@ -6,7 +6,7 @@
     <groupId>mandate.test</groupId>
     <artifactId>kafka</artifactId>
     <version>1</version>
-    <relativePath>../tools/brokers/pom.xml</relativePath>
+    <relativePath>../../tools/brokers/pom.xml</relativePath>
   </parent>
   <artifactId>streams</artifactId>
   <packaging>pom</packaging>

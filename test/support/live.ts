@@ -1,6 +1,6 @@
 /**
  * The harness for clients in the test's process on brokers behind sockets. The brokers come from
- * `tools/brokers/suites.ts`, and members in processes of their own from `live-member.ts`.
+ * `kafka-suites.ts`, and members in processes of their own from `live-member.ts`.
  */
 import type { Admin, Kafka, KafkaConfig } from 'kafkajs'
 import { afterAll, afterEach, beforeAll } from 'vitest'
