@@ -34,7 +34,7 @@ test('the reference lists every entry and every optional package', () => {
 // `npm pack` removes the script while it packs. If it fails meanwhile, `npm run postpack` puts the script back.
 test('the clone has the `prepare` script, which builds the package from a git URL', () => {
   const { scripts } = JSON.parse(textOf('package.json'))
-  expect(scripts.prepare).toBe('npm run build:fresh')
+  expect(scripts.prepare).toBe('node tools/package/rebuild.mjs')
   expect(scripts.postpack).toContain(`"scripts.prepare=${scripts.prepare}"`)
 })
 

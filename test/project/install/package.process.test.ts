@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -32,7 +32,7 @@ function shippedFor(path: string): readonly string[] {
   }
   const isShipped =
     /^(?:docs|examples|golden-vectors)\//.test(path) ||
-    ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'].includes(path)
+    ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json', 'tools/package/rebuild.mjs'].includes(path)
   return isShipped ? [path] : []
 }
 
@@ -56,6 +56,14 @@ describe('the package', () => {
   test('has no `prepare` script, which npm would warn about, and packing leaves the clone as it was', () => {
     expect(JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')).scripts).not.toHaveProperty('prepare')
     expect(git(copy, 'diff')).toBe('')
+  })
+
+  test('can be packed again from an installed copy, as for a machine without a registry', async () => {
+    const again = join(folder, 'again')
+    cpSync(installed, again, { recursive: true })
+    const { code, stdout, stderr } = await run('npm', ['pack', again, '--dry-run', '--json'])
+    expect(code, `${stderr}`).toBe(0)
+    expect(JSON.parse(`${stdout}`)).toMatchObject([{ entryCount: filesIn(installed).length }])
   })
 
   // The budget catches a large file that is shipped by mistake.
