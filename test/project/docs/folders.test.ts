@@ -25,16 +25,18 @@ test('the map of the source has every folder, and no other', () => {
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 
+const suitesPage = 'docs/internals/test-suites.md'
+
 test.each([
-  ['test', '## Folders'],
-  ['test/system', '### The whole system'],
-  ['test/project', '### The project'],
-  ['test/tools', '### Tools'],
-])('the map of %s has every folder, and no other', (parent, heading) => {
+  ['test', suitesPage, '## Folders'],
+  ['test/system', suitesPage, '### The whole system'],
+  ['test/project', suitesPage, '### The project'],
+  ['tools', 'tools/README.md', '## Folders'],
+])('the map of %s has every folder, and no other', (parent, page, heading) => {
   const folders = readdirSync(projectPath(parent), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map((entry) => `${entry.name}/`)
-  const mapped = tableOf('docs/internals/test-suites.md', heading).flatMap(([names]) => unquoted(names).split(', '))
+  const mapped = tableOf(page, heading).flatMap(([names]) => unquoted(names).split(', '))
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 

@@ -4,8 +4,11 @@ import { filesBelow, textOf } from '../docs/pages.js'
 
 /** Their names say all: each holds the codec of one request. */
 const codecs = /^src\/(kafka\/wire\/protocol|testing\/dev-broker\/codecs)\//
+const installedOrBuilt = /\/(node_modules|build)\//
 
 test('each source file begins with a comment that states its job', () => {
-  const paths = filesBelow('src').filter((path) => path.endsWith('.ts') && !codecs.test(path))
+  const paths = ['src', 'tools']
+    .flatMap(filesBelow)
+    .filter((path) => /\.(ts|mjs)$/.test(path) && !codecs.test(path) && !installedOrBuilt.test(path))
   expect(paths.filter((path) => !/^(?:#!.*\n)?\/\*\*[\s*]*[^\s*/]/.test(textOf(path)))).toEqual([])
 })

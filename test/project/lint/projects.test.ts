@@ -11,7 +11,7 @@ test('each test file is in exactly one project besides `oldest` and `newest`, an
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
   const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot })
   const listed: { file: string; projectName: string }[] = JSON.parse(String(output))
-  const files = ['test', 'examples'].flatMap((folder) =>
+  const files = ['test', 'tools', 'examples'].flatMap((folder) =>
     readdirSync(projectPath(folder), { recursive: true })
       .map((path) => `${folder}/${path}`)
       .filter((path) => /\.test\.(ts|mjs)$/.test(path) && !path.includes('node_modules')),
