@@ -1,5 +1,6 @@
 /** AddOffsetsToTxn: enlists a consumer group before its offsets are committed (I4, I11). */
 import type { ApiCodec } from './codec.js'
+import { decodeErrorCode } from './responses.js'
 
 export const addOffsetsToTxn: ApiCodec<'AddOffsetsToTxn'> = {
   name: 'AddOffsetsToTxn',
@@ -11,10 +12,5 @@ export const addOffsetsToTxn: ApiCodec<'AddOffsetsToTxn'> = {
     writer.string(request.transactionalId).int64(request.producerId).int16(request.producerEpoch)
     writer.string(request.groupId).end()
   },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const response = { errorCode: reader.int16() }
-    reader.end()
-    return { throttleMs, response }
-  },
+  decodeResponse: decodeErrorCode,
 }

@@ -1,6 +1,6 @@
 /** AddPartitionsToTxn: enlists partitions before anything is produced to them (I11). Version 3 is the last for clients (I4). */
 import type { ApiCodec } from './codec.js'
-import { readTopicErrors, writeTopicPartitions } from './topics.js'
+import { decodeTopicErrors, writeTopicPartitions } from './topics.js'
 
 export const addPartitionsToTxn: ApiCodec<'AddPartitionsToTxn'> = {
   name: 'AddPartitionsToTxn',
@@ -13,10 +13,5 @@ export const addPartitionsToTxn: ApiCodec<'AddPartitionsToTxn'> = {
     writeTopicPartitions(writer, request.topics)
     writer.end()
   },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const topics = readTopicErrors(reader)
-    reader.end()
-    return { throttleMs, response: { topics } }
-  },
+  decodeResponse: decodeTopicErrors,
 }

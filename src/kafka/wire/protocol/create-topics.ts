@@ -1,7 +1,7 @@
 /** CreateTopics: one topic with its configuration. */
 
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'
+import { onlyOne } from './responses.js'
 
 export const createTopics: ApiCodec<'CreateTopics'> = {
   name: 'CreateTopics',
@@ -40,10 +40,6 @@ export const createTopics: ApiCodec<'CreateTopics'> = {
       return { errorCode, errorMessage }
     })
     reader.end()
-    const [response] = topics
-    if (response === undefined || topics.length !== 1) {
-      throw new MalformedError(`expected one topic in the response, but got ${topics.length}`)
-    }
-    return { throttleMs, response }
+    return { throttleMs, response: onlyOne('topic', topics) }
   },
 }

@@ -1,7 +1,7 @@
 /** DeleteTopics: one topic by its name. */
 
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'
+import { onlyOne } from './responses.js'
 
 export const deleteTopics: ApiCodec<'DeleteTopics'> = {
   name: 'DeleteTopics',
@@ -24,10 +24,6 @@ export const deleteTopics: ApiCodec<'DeleteTopics'> = {
       return { errorCode }
     })
     reader.end()
-    const [response] = topics
-    if (response === undefined || topics.length !== 1) {
-      throw new MalformedError(`expected one topic in the response, but got ${topics.length}`)
-    }
-    return { throttleMs, response }
+    return { throttleMs, response: onlyOne('topic', topics) }
   },
 }

@@ -2,8 +2,8 @@
 
 import type { ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec, Decoded } from './codec.js'
+import { onlyOne } from './responses.js'
 
 const layout = { apiKey: 32, minVersion: 3, maxVersion: 4, flexibleFrom: 4 } as const
 const topicResource = 2
@@ -60,9 +60,5 @@ function decodeResource(reader: FieldReader): Decoded<ApiResponse<'DescribeConfi
     return { errorCode, errorMessage, configs }
   })
   reader.end()
-  const [response] = results
-  if (response === undefined || results.length !== 1) {
-    throw new MalformedError(`expected one resource in the response, but got ${results.length}`)
-  }
-  return { throttleMs, response }
+  return { throttleMs, response: onlyOne('resource', results) }
 }

@@ -1,5 +1,6 @@
 /** EndTxn: commits or aborts. Version 4 is the last that leaves the producer epoch alone (I4, KIP-890). */
 import type { ApiCodec } from './codec.js'
+import { decodeErrorCode } from './responses.js'
 
 export const endTxn: ApiCodec<'EndTxn'> = {
   name: 'EndTxn',
@@ -11,10 +12,5 @@ export const endTxn: ApiCodec<'EndTxn'> = {
     writer.string(request.transactionalId).int64(request.producerId).int16(request.producerEpoch)
     writer.boolean(request.committed).end()
   },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const response = { errorCode: reader.int16() }
-    reader.end()
-    return { throttleMs, response }
-  },
+  decodeResponse: decodeErrorCode,
 }

@@ -1,8 +1,8 @@
 /** FindCoordinator: the brokers that coordinate groups or transactional ids. From version 4 on, a request has many keys. */
 import type { ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
-import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'
+import { onlyOne } from './responses.js'
 
 const layout = { apiKey: 10, maxVersion: 4, flexibleFrom: 3 } as const
 const batchedFrom = 4
@@ -20,7 +20,7 @@ export const findCoordinator: ApiCodec<'FindCoordinator'> = {
     const throttleMs = reader.int32()
     const { errorCode, errorMessage, node } =
       version >= batchedFrom
-        ? onlyOne(reader.array(readCoordinator))
+        ? onlyOne('coordinator', reader.array(readCoordinator))
         : { errorCode: reader.int16(), errorMessage: reader.nullableString(), node: readNode(reader) }
     reader.end()
     return { throttleMs, response: { errorCode, errorMessage, node } }
@@ -58,10 +58,4 @@ function readCoordinator(reader: FieldReader): ApiResponse<'FindCoordinator'> & 
 
 function readNode(reader: FieldReader): ApiResponse<'FindCoordinator'>['node'] {
   return { id: reader.int32(), host: reader.string(), port: reader.int32() }
-}
-
-function onlyOne<Coordinator>(coordinators: readonly Coordinator[]): Coordinator {
-  const [coordinator] = coordinators
-  if (coordinator !== undefined && coordinators.length === 1) return coordinator
-  throw new MalformedError(`expected one coordinator in the response, but got ${coordinators.length}`)
 }

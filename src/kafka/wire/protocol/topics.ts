@@ -3,6 +3,7 @@
 import type { TopicErrors, TopicPartitions } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
+import type { Decoded } from './codec.js'
 
 export function writeTopicPartitions(writer: FieldWriter, topics: readonly TopicPartitions[]): void {
   writer.array(topics, (_, { topic, partitions }) => {
@@ -22,12 +23,16 @@ export function readTopics<Partition>(
   })
 }
 
-export function readTopicErrors(reader: FieldReader): TopicErrors[] {
-  return readTopics(reader, () => {
+/** A response that has an error code for each partition and nothing else. */
+export function decodeTopicErrors(reader: FieldReader): Decoded<{ topics: TopicErrors[] }> {
+  const throttleMs = reader.int32()
+  const topics = readTopics(reader, () => {
     const partition = { partition: reader.int32(), errorCode: reader.int16() }
     reader.end()
     return partition
   })
+  reader.end()
+  return { throttleMs, response: { topics } }
 }
 
 /** The partitions in an answer about one topic: none where the broker left the topic out. */

@@ -1,6 +1,6 @@
 /** TxnOffsetCommit: commits a group's offsets in a transaction (I4). No generation and no member: the token fences. */
 import type { ApiCodec } from './codec.js'
-import { readTopicErrors } from './topics.js'
+import { decodeTopicErrors } from './topics.js'
 
 const noGeneration = -1
 const noMember = ''
@@ -28,10 +28,5 @@ export const txnOffsetCommit: ApiCodec<'TxnOffsetCommit'> = {
     })
     writer.end()
   },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const topics = readTopicErrors(reader)
-    reader.end()
-    return { throttleMs, response: { topics } }
-  },
+  decodeResponse: decodeTopicErrors,
 }
