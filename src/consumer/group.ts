@@ -9,7 +9,7 @@ import { sleep } from '../base/runtime.js'
 import type { ApiRequest, ApiResponse } from '../kafka/requests/api-table.js'
 import { readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import { dispositionOf, isTopicForbidden, isUndecidedOffset } from '../kafka/requests/error-table.js'
+import { dispositionOf, isTopicForbidden, isUndecidedOffset, ownCode } from '../kafka/requests/error-table.js'
 import { checkAnswer, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
 import { backoffMs } from '../kafka/requests/retry.js'
 import { nameOf, persist, type Source } from '../kafka/requests/source.js'
@@ -229,14 +229,7 @@ export class Group {
     const attempted = { operation: 'Read', resource: `group '${this.id}'` }
     const key = { keyType: 'group', key: this.id } as const
     const deadline = this.#cluster.deadline(1)
-    const answer = await this.#cluster.coordinators.ask<A>(
-      key,
-      'work',
-      request,
-      ({ errorCode }) => errorCode,
-      attempted,
-      deadline,
-    )
+    const answer = await this.#cluster.coordinators.ask<A>(key, 'work', request, ownCode, attempted, deadline)
     if (answer.disposition !== 'absent') checkAnswer(request.api, answer.errorCode, attempted)
     return answer.response
   }

@@ -257,7 +257,6 @@ export interface ApiTable {
            * The leader epoch of the record before `offset`, so that a later reader notices a truncated log (KIP-320).
            * Default -1.
            */
-          /** Of the record before `offset`, so that a later reader notices a log that was cut (KIP-320). Default -1. */
           readonly leaderEpoch?: number
           /** A text that Kafka stores with the offset, or null. */
           readonly metadata: string | null

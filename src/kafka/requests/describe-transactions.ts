@@ -4,6 +4,7 @@
  * No mint may rest on such a lookup (I10): a challenger uses the `mint` channel, in its turn.
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import { entryOf } from '../../base/maps.js'
 import type { Node } from './api-table.js'
 import type { Cluster } from './cluster.js'
 import { RequestFailure } from './connection.js'
@@ -46,12 +47,9 @@ export class SharedLookups {
     const node = coordinators.known(key)
     if (node === undefined) return undefined
     const broker = `${node.id} ${node.host}:${node.port}`
-    const lookups =
-      this.#lookups.get(broker) ??
-      new SharedRequests(runtime, (ids: readonly string[], within) =>
-        describeAt(this.#cluster, node, ids, within, new Map()),
-      )
-    this.#lookups.set(broker, lookups)
+    const describe = (ids: readonly string[], within: Deadline) =>
+      describeAt(this.#cluster, node, ids, within, new Map())
+    const lookups = entryOf(this.#lookups, broker, () => new SharedRequests(runtime, describe))
     return (await lookups.ask(deadline, role)).get(role)
   }
 }

@@ -319,3 +319,8 @@ export function isCoordinatorLoading(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   return ('kafkaCode' in error && error.kafkaCode === 14) || isCoordinatorLoading(error.cause)
 }
+
+/** The code that stands for a response which has one code for the whole request. */
+export function ownCode({ errorCode }: { readonly errorCode: number }): number {
+  return errorCode
+}

@@ -13,11 +13,8 @@ import { SharedRequests } from './shared-requests.js'
  * Makes a function that asks for the cluster's finalized `transaction.version`: 0 if it has none (before Kafka 4.0).
  * The function retries until the deadline, and throws as `retryRequest`.
  */
-export function transactionVersionAsker({
-  connection,
-  runtime,
-  requestTimeoutMs,
-}: Cluster): (deadline: Deadline) => Promise<number> {
+export function transactionVersionAsker(cluster: Cluster): (deadline: Deadline) => Promise<number> {
+  const { connection, runtime, requestTimeoutMs } = cluster
   const requests = new SharedRequests(runtime, (_, deadline) => {
     const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
     return askAnyBroker(connection, runtime, { api: 'ApiVersions' }, { expiresAt })

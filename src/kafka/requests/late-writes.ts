@@ -8,7 +8,8 @@ import { instantOf, longestSince } from '../../base/runtime.js'
 import type { Cluster } from './cluster.js'
 import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
-import { LookupFailure, type MintOutcome, type ProducerPair } from './mint.js'
+import { ownCode } from './error-table.js'
+import { LookupFailure, type MintOutcome, type ProducerPair, repeatLookups } from './mint.js'
 import { retry } from './retry.js'
 
 /** A lookup that took longer may have missed a take-over. Challengers have the same limit (I10). */
@@ -27,12 +28,9 @@ export function raiseEpoch(
   pair: ProducerPair,
   deadline: Deadline,
 ): Promise<MintOutcome | undefined> {
-  const check = (error: unknown): void => {
-    if (!(error instanceof LookupFailure)) throw error
-  }
   const notRaised = (cause?: unknown): Error => new LookupFailure(`Timed out fencing producer '${id}'`, cause)
   let outcome: MintOutcome | undefined
-  return retry(runtime, deadline, { check }, async () => {
+  return retry(runtime, deadline, repeatLookups, async () => {
     const turn = await minting.takeTurn(id, 'seal', deadline)
     try {
       const limitMs = Math.max(freshLookupMs, 2 * (turn.fastestLookupMs ?? 0))
@@ -63,18 +61,12 @@ export async function fenceGroups(
   if (next?.kind !== 'minted') return
   const identity = { transactionalId, ...next.pair }
   const attempted = { operation: 'Write', resource: `transactional id '${transactionalId}'` }
+  const key = transactionKey(transactionalId)
   const requests = [
     ...[...groupIds].map((groupId) => ({ api: 'AddOffsetsToTxn', ...identity, groupId }) as const),
     { api: 'EndTxn', ...identity, committed: false } as const,
   ]
   for (const request of requests) {
-    await cluster.coordinators.ask<'AddOffsetsToTxn' | 'EndTxn'>(
-      transactionKey(transactionalId),
-      'work',
-      request,
-      ({ errorCode }) => errorCode,
-      attempted,
-      deadline,
-    )
+    await cluster.coordinators.ask<'AddOffsetsToTxn' | 'EndTxn'>(key, 'work', request, ownCode, attempted, deadline)
   }
 }

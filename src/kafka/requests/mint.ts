@@ -8,13 +8,12 @@
 import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Node, TransactionDescription } from './api-table.js'
-import type { ClusterConnection } from './connection.js'
-import { RequestFailure } from './connection.js'
+import { type ClusterConnection, RequestFailure } from './connection.js'
 import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
 import { type Deadline, type Waiting, waitWithin } from './deadline.js'
-import { dispositionOf, refusalError } from './error-table.js'
+import { dispositionOf, ownCode, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
-import { retry } from './retry.js'
+import { type RetryRules, retry } from './retry.js'
 import { type DescribedIds, settleUnknownIds } from './unknown-ids.js'
 
 /** A producer id with its epoch, as InitProducerId answers them. */
@@ -112,10 +111,7 @@ export class Minting {
     deadline: Deadline,
     permission: NeededPermission = 'Describe',
   ): Promise<TransactionLookup> {
-    const check = (error: unknown): void => {
-      if (!(error instanceof LookupFailure)) throw error
-    }
-    return await retry(this.#cluster.runtime, deadline, { check }, async () => {
+    return await retry(this.#cluster.runtime, deadline, repeatLookups, async () => {
       const turn = await this.takeTurn(role, 'challenge', deadline, undefined, permission)
       return await turn.describeTransaction(deadline).finally(() => turn.release())
     })
@@ -127,15 +123,9 @@ export class Minting {
   }
 
   async #wait(queue: TurnQueue, priority: TurnPriority, deadline: Deadline, prepare: () => void): Promise<void> {
-    const waiter: TurnWaiter = {
-      priority,
-      turn: waitWithin(
-        this.#cluster.runtime,
-        deadline,
-        () => new LookupFailure('Timed out behind other requests to the transaction coordinator; try again', undefined),
-      ),
-      prepare,
-    }
+    const late = (): Error =>
+      new LookupFailure('Timed out behind other requests to the transaction coordinator; try again')
+    const waiter: TurnWaiter = { priority, turn: waitWithin(this.#cluster.runtime, deadline, late), prepare }
     const firstChallenge = queue.waiting.findIndex((other) => other.priority === 'challenge')
     if (priority === 'seal' && firstChallenge >= 0) queue.waiting.splice(firstChallenge, 0, waiter)
     else queue.waiting.push(waiter)
@@ -161,9 +151,16 @@ export class Minting {
 export class LookupFailure extends OperatingFailure {
   override readonly name = 'LookFailure'
 
-  constructor(message: string, cause: unknown) {
+  constructor(message: string, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause })
   }
+}
+
+/** Lets `retry` repeat a step after a `LookupFailure` only. */
+export const repeatLookups: RetryRules = {
+  check(error) {
+    if (!(error instanceof LookupFailure)) throw error
+  },
 }
 
 /** Exclusive use of a broker's `mint` channel until it is released. */
@@ -205,12 +202,8 @@ export class MintTurn {
     let described: DescribedIds
     try {
       const options = { expiresAt: this.#cluster.coordinators.requestDeadline(deadline) }
-      const response = await this.#cluster.connection.request(
-        this.#node,
-        'mint',
-        { api: 'DescribeTransactions', transactionalIds: [this.#role] },
-        options,
-      )
+      const request = { api: 'DescribeTransactions', transactionalIds: [this.#role] } as const
+      const response = await this.#cluster.connection.request(this.#node, 'mint', request, options)
       described = await settleUnknownIds(this.#cluster, this.#node, 'mint', response, options)
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
@@ -222,7 +215,7 @@ export class MintTurn {
     const { transactions, repeatedAt } = described
     const description = transactions.find(({ transactionalId }) => transactionalId === this.#role)
     if (description === undefined)
-      throw new LookupFailure(`The coordinator's response does not include '${this.#role}'`, undefined)
+      throw new LookupFailure(`The coordinator's response does not include '${this.#role}'`)
     const disposition = dispositionOf('DescribeTransactions', description.errorCode)
     if (disposition === 'ok' || disposition === 'absent') {
       const roundTrip = answeredAt - (repeatedAt ?? sentAt)
@@ -306,7 +299,7 @@ export async function mintExpecting(
       producerId: expected.producerId,
       producerEpoch: expected.producerEpoch,
     },
-    ({ errorCode }) => errorCode,
+    ownCode,
     attempted,
     deadline,
   )

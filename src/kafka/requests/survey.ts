@@ -21,9 +21,10 @@ import type { Cluster } from './cluster.js'
 import { RequestFailure } from './connection.js'
 import { type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
-import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
+import { type Attempted, dispositionOf, kafkaErrorName, ownCode, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
 import { backoffMs } from './retry.js'
+import { maxItemsAtOnce } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 import { servesUpTo } from './versions.js'
 
@@ -43,10 +44,9 @@ export type Asked<T> =
 /** Kafka's numbers of the operations that matter here. */
 export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
 
+const describeCluster: Attempted = { operation: 'Describe', resource: 'the cluster' }
 const listTransactionsKey = 66
 const maxAttempts = 6
-/** More ids in one request would delay other requests on the channel. */
-const maxIdsAtOnce = 500
 /** No coordinator ever assigns this producer id, so a request under it is refused before it changes anything. */
 const nobodysProducerId = 2n ** 63n - 1n
 
@@ -62,50 +62,41 @@ export class Survey {
 
   /** The brokers and the named topics, with what this principal may do with each. */
   metadata(topics: readonly string[], deadline: Deadline): Promise<Asked<ApiResponse<'Metadata'>>> {
-    const attempted = { operation: 'Describe', resource: 'the cluster' }
     const request = { api: 'Metadata', topics, withAuthorizedOperations: true } as const
-    return this.#ask('seed', request, () => 0, attempted, deadline)
+    return this.#ask('seed', request, () => 0, describeCluster, deadline)
   }
 
   /** The names of all topics that this principal may describe. The request needs no permission. */
   async topicNames(deadline: Deadline): Promise<Asked<readonly string[]>> {
-    const attempted = { operation: 'Describe', resource: 'the cluster' }
     const request = { api: 'Metadata', topics: [], withAllTopics: true } as const
-    const asked = await this.#ask('seed', request, () => 0, attempted, deadline)
+    const asked = await this.#ask('seed', request, () => 0, describeCluster, deadline)
     return mapAnswer(asked, ({ topics }) => topics.map(({ topic }) => topic))
   }
 
   apiVersions(node: Node, deadline: Deadline): Promise<Asked<ApiResponse<'ApiVersions'>>> {
     const attempted = { operation: 'Describe', resource: `broker ${node.id}` }
-    return this.#ask(node, { api: 'ApiVersions' }, ({ errorCode }) => errorCode, attempted, deadline)
+    return this.#ask(node, { api: 'ApiVersions' }, ownCode, attempted, deadline)
   }
 
   async brokerSettings(node: Node, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
     const attempted = { operation: 'DescribeConfigs', resource: 'the cluster' }
     const request = { api: 'DescribeBrokerConfigs', broker: node.id } as const
-    return mapAnswer(
-      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline),
-      ({ configs }) => configs,
-    )
+    const asked = await this.#ask(node, request, ownCode, attempted, deadline)
+    return mapAnswer(asked, ({ configs }) => configs)
   }
 
   async topicSettings(topic: string, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
     const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
     const request = { api: 'DescribeConfigs', topic } as const
-    return mapAnswer(
-      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, deadline),
-      ({ configs }) => configs,
-    )
+    const asked = await this.#ask('seed', request, ownCode, attempted, deadline)
+    return mapAnswer(asked, ({ configs }) => configs)
   }
 
   /** The ACLs of the topic; `absent` where the cluster has no authorizer. */
   async acls(topic: string, deadline: Deadline): Promise<Asked<readonly AclBinding[]>> {
-    const attempted = { operation: 'Describe', resource: 'the cluster' }
     const request = { api: 'DescribeAcls', topic } as const
-    return mapAnswer(
-      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, deadline),
-      ({ bindings }) => bindings,
-    )
+    const asked = await this.#ask('seed', request, ownCode, describeCluster, deadline)
+    return mapAnswer(asked, ({ bindings }) => bindings)
   }
 
   /** Whether `unfinishedTransactions` leaves out the young ones at this broker. ListTransactions 0 cannot. */
@@ -127,10 +118,8 @@ export class Survey {
       states: ['Ongoing', 'PrepareCommit', 'PrepareAbort'],
       longerThanMs,
     } as const
-    return mapAnswer(
-      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline),
-      ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId),
-    )
+    const asked = await this.#ask(node, request, ownCode, attempted, deadline)
+    return mapAnswer(asked, ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId))
   }
 
   /** By producer id. Asks all coordinators, which leave out the ids that this principal may not describe. */
@@ -140,7 +129,7 @@ export class Survey {
     const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerIds[0]}` }
     const request = { api: 'ListTransactions', states: [], producerIds, longerThanMs: -1 } as const
     const answers = await Promise.all(
-      metadata.value.brokers.map((node) => this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline)),
+      metadata.value.brokers.map((node) => this.#ask(node, request, ownCode, attempted, deadline)),
     )
     const listed = answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))
     return new Map(listed.map(({ producerId, transactionalId }) => [producerId, transactionalId]))
@@ -169,8 +158,8 @@ export class Survey {
     deadline: Deadline,
   ): Promise<ReadonlyMap<string, Asked<TransactionDescription>>> {
     const answers = new Map<string, Asked<TransactionDescription>>()
-    for (let from = 0; from < ids.length; from += maxIdsAtOnce) {
-      const some = ids.slice(from, from + maxIdsAtOnce)
+    for (let from = 0; from < ids.length; from += maxItemsAtOnce) {
+      const some = ids.slice(from, from + maxItemsAtOnce)
       const coordinators = await this.#coordinatorsOf(some, deadline)
       await Promise.all(
         coordinators.groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, answers)),
@@ -188,23 +177,13 @@ export class Survey {
     const coordinators = await this.#coordinatorsOf([id], deadline)
     const [group] = coordinators.groups
     if (group === undefined) return coordinators.failureOf(id)
-    const asked = await this.#ask(
-      group.node,
-      {
-        api: 'EndTxn',
-        transactionalId: id,
-        producerId: nobodysProducerId,
-        producerEpoch: 0,
-        committed: false,
-      },
-      ({ errorCode }) => errorCode,
-      { operation: 'Write', resource: `transactional id '${id}'` },
-      deadline,
-    )
+    const attempted = { operation: 'Write', resource: `transactional id '${id}'` }
+    const nobody = { transactionalId: id, producerId: nobodysProducerId, producerEpoch: 0 }
+    const request = { api: 'EndTxn', ...nobody, committed: false } as const
+    const asked = await this.#ask(group.node, request, ownCode, attempted, deadline)
     if (asked.kind === 'forbidden') return { kind: 'answered', value: false }
     // The broker checks the permission first, so a refusal of the producer id proves that the permission is there.
-    if (asked.kind === 'refused') return { kind: 'answered', value: true }
-    return asked.kind === 'answered' ? { kind: 'answered', value: true } : asked
+    return asked.kind === 'refused' || asked.kind === 'answered' ? { kind: 'answered', value: true } : asked
   }
 
   async #coordinatorsOf(

@@ -10,8 +10,8 @@ import { limitOf, retentionSetting } from '../../base/retention.js'
 import { askAnyBroker } from './any-broker.js'
 import type { Cluster } from './cluster.js'
 import { type Deadline, requestDeadline, withinTime } from './deadline.js'
-import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
-import { isUnserved, OperatingFailure } from './failures.js'
+import { dispositionOf, refusalError } from './error-table.js'
+import { checkAnswer, isUnserved } from './failures.js'
 import type { MissingCodec } from './record-types.js'
 import { retryRequest } from './retry.js'
 import { fewestInSyncOf, findOrCreate, type TopicSpec } from './topic-creation.js'
@@ -44,15 +44,8 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
     throw coordinationError('UNAUTHORIZED', message, { operation: 'DescribeConfigs', resource })
   }
   if (configs === undefined) {
-    return {
-      partitions,
-      topicId: found.topicId,
-      deleteRetentionMs: undefined,
-      warnings: [
-        ...warnings,
-        `The settings of topic '${spec.topic}' could not be read, so they are not checked. Grant DESCRIBE_CONFIGS on the topic, if the cluster supports DescribeConfigs`,
-      ],
-    }
+    const unchecked = `The settings of topic '${spec.topic}' could not be read, so they are not checked. Grant DESCRIBE_CONFIGS on the topic, if the cluster supports DescribeConfigs`
+    return { partitions, topicId: found.topicId, deleteRetentionMs: undefined, warnings: [...warnings, unchecked] }
   }
   const replicas = minOf(found.partitions.map((partition) => partition.replicas.length))
   refuseMisfits(spec, configs, replicas)
@@ -158,14 +151,11 @@ export async function readSettings(
   return await retryRequest(runtime, attempted, deadline, async () => {
     const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
     const request = { api: 'DescribeConfigs', topic } as const
-    const described = await askAnyBroker(connection, runtime, request, { expiresAt })
-    const disposition = dispositionOf('DescribeConfigs', described.errorCode)
-    if (disposition === 'ok') return described.configs
-    if (disposition !== 'permanent')
-      throw new OperatingFailure(`DescribeConfigs answered ${kafkaErrorName(described.errorCode)}`)
-    const refusal = refusalError('DescribeConfigs', described.errorCode, attempted)
-    if (refusal.code === 'UNAUTHORIZED') return undefined
-    throw refusal
+    const { errorCode, configs } = await askAnyBroker(connection, runtime, request, { expiresAt })
+    const isFinal = dispositionOf('DescribeConfigs', errorCode) === 'permanent'
+    if (isFinal && refusalError('DescribeConfigs', errorCode, attempted).code === 'UNAUTHORIZED') return undefined
+    checkAnswer('DescribeConfigs', errorCode, attempted)
+    return configs
   }).catch((error: unknown) => {
     if (!isUnserved(error)) throw error
     return undefined

@@ -18,6 +18,7 @@ import {
   isTooLarge,
   isTopicForbidden,
   kafkaErrorName,
+  ownCode,
   refusalError,
 } from './error-table.js'
 import { isOperatingFailure, OperatingFailure, transportError, Unanswered } from './failures.js'
@@ -338,7 +339,7 @@ export class Transaction {
           this.#key,
           'work',
           { api: 'AddOffsetsToTxn', ...identity, groupId },
-          ({ errorCode }) => errorCode,
+          ownCode,
           attempted,
           deadline,
         )
@@ -430,7 +431,7 @@ export class Transaction {
         this.#key,
         'work',
         { api: 'EndTxn', transactionalId, producerId, producerEpoch, committed },
-        ({ errorCode }) => errorCode,
+        ownCode,
         attempted,
         deadline,
       )
@@ -699,7 +700,7 @@ export async function abortStrayTransaction(
     { keyType: 'transaction', key: transactionalId },
     'work',
     { api: 'EndTxn', transactionalId, ...pair, committed: false },
-    ({ errorCode }) => errorCode,
+    ownCode,
     { operation: 'Write', resource: `transactional id '${transactionalId}'` },
     deadline,
   )

@@ -157,6 +157,7 @@ function hidden(name: string, value: unknown, wanted: string): Error {
   return refusal(`${name} is ${isHarmless ? JSON.stringify(value) : `of type ${typeof value}`}, but must be ${wanted}`)
 }
 
-function refusal(message: string): Error {
+/** An error in the option `kafka`. */
+export function refusal(message: string): Error {
   return coordinationError('CONFIG', message, { option: 'kafka' })
 }

@@ -7,7 +7,7 @@
  */
 import type { Socket } from 'node:net'
 import { coordinationError } from '../../base/errors.js'
-import { settingsForm } from './kafka-settings.js'
+import { refusal, settingsForm } from './kafka-settings.js'
 
 /** A request in kafkajs's queue. Its callbacks run inside a socket's `data` handler and must not throw. */
 export interface QueueEntry {
@@ -115,16 +115,15 @@ export function isSettings(kafka: unknown): kafka is object {
  * part that is needed.
  */
 export function brokerPoolOf(kafka: unknown): KafkajsBrokerPool {
-  if (typeof kafka !== 'object' || kafka === null) {
-    throw coordinationError('CONFIG', `the option \`kafka\` is ${describe(kafka)}: ${wayOut}`, { option: 'kafka' })
-  }
+  if (typeof kafka !== 'object' || kafka === null)
+    throw refusal(`the option \`kafka\` is ${describe(kafka)}: ${wayOut}`)
   const createCluster = createClusterOf(kafka)
   if (typeof createCluster !== 'function') {
     const message = `the option \`kafka\` is ${describe(kafka)}, which is not a kafkajs 2.2 client: ${wayOut}`
     if (has(kafka, 'producer', 'function')) {
       throw coordinationError('UNSUPPORTED', message, { wanted: `kafkajs ~2.2.4 with '${createClusterSymbol}'` })
     }
-    throw coordinationError('CONFIG', message, { option: 'kafka' })
+    throw refusal(message)
   }
   const cluster: unknown = createCluster.call(kafka, {
     metadataMaxAge: 300_000,

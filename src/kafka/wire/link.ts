@@ -189,22 +189,17 @@ export class Link {
   destroy(cause: Error): void {
     if (this.#downBecause !== undefined) return
     this.#downBecause = cause
-    this.#discard(cause)
-  }
-
-  #fail(cause: Error): void {
-    if (this.#downBecause !== undefined) return
-    this.#downBecause = cause
-    this.#discard(cause)
-    this.#observer.onDown(cause)
-  }
-
-  #discard(cause: Error): void {
     this.#connectTimer?.cancel()
     this.#queue?.rejectAll(cause)
     this.#queue?.destroy()
     // With an error, so that kafkajs sees it: it has no handler for 'close', and its connection timer would stay.
     this.#socket?.destroy(cause)
+  }
+
+  #fail(cause: Error): void {
+    if (this.#downBecause !== undefined) return
+    this.destroy(cause)
+    this.#observer.onDown(cause)
   }
 
   /**

@@ -2,7 +2,7 @@
  * Chooses the next broker of the user's kafkajs list, and refuses a list with which no connection can ever be made.
  */
 import type { KafkaConfig } from 'kafkajs'
-import { coordinationError } from '../../base/errors.js'
+import { refusal } from './kafka-settings.js'
 import type { KafkajsBrokerPool, KafkajsConnectionPool } from './kafkajs-internals.js'
 
 const wayOut = 'write each as host:port, such as localhost:9092'
@@ -32,9 +32,7 @@ export async function nextSeedBroker({ connectionPoolBuilder }: KafkajsBrokerPoo
     const pool = await connectionPoolBuilder.build().catch((error: unknown) => {
       // kafkajs has read the list and found no text in it. An error of a `brokers` function has another name, and may pass.
       if (!(error instanceof Error) || error.name !== 'KafkaJSNonRetriableError') throw error
-      throw coordinationError('CONFIG', `The \`brokers\` of the kafkajs client: ${error.message}; ${wayOut}`, {
-        option: 'kafka',
-      })
+      throw refusal(`The \`brokers\` of the kafkajs client: ${error.message}; ${wayOut}`)
     })
     const { host, port } = pool
     if (Number.isInteger(port) && port > 0 && port < 65_536) {
@@ -47,12 +45,10 @@ export async function nextSeedBroker({ connectionPoolBuilder }: KafkajsBrokerPoo
       if (host === '' || (host.startsWith('[') && !host.endsWith(']'))) {
         const message =
           "A kafkajs `Kafka` cannot read an IPv6 address or an empty host in `brokers`: use a host name, or pass kafka: { brokers: '[::1]:9092' }"
-        throw coordinationError('CONFIG', message, { option: 'kafka' })
+        throw refusal(message)
       }
       const hosts = [...skipped].map((name) => `'${name}'`).join(', ')
-      throw coordinationError('CONFIG', `The \`brokers\` of the kafkajs client have no port: ${hosts}; ${wayOut}`, {
-        option: 'kafka',
-      })
+      throw refusal(`The \`brokers\` of the kafkajs client have no port: ${hosts}; ${wayOut}`)
     }
     skipped.add(host)
   }
