@@ -5,6 +5,7 @@
  * After a send that failed, the transaction is aborted even if the callback catches the error. Commit and abort are in `transactions.ts`.
  */
 
+import { deferred } from '../base/deferred.js'
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { noOptions } from '../base/option-checks.js'
@@ -66,13 +67,11 @@ export class GuardedTransaction implements TransactionScope {
   async run<T>(work: (scope: TransactionScope) => Promise<T>): Promise<T> {
     const { runtime, diagnostics } = this.#parts.services
     const { signal, state } = this.#parts.term
-    let overrun: (error: unknown) => void = () => undefined
-    const cutShort = new Promise<never>((_resolve, reject) => {
-      overrun = (error) => {
-        this.#closed = error
-        reject(error)
-      }
-    })
+    const cutShort = deferred<never>()
+    const overrun = (error: unknown): void => {
+      this.#closed = error
+      cutShort.reject(error)
+    }
     const limitMs = this.#deadline.expiresAt - runtime.monotonicNow()
     const halfway = runtime.setTimer(limitMs / 2, () =>
       diagnostics.warn(state.fields, 'transact() has used half of its timeout; move slow work out of its callback'),
@@ -86,7 +85,7 @@ export class GuardedTransaction implements TransactionScope {
     )
     const unlisten = whenAborted(signal, () => overrun(signal.reason))
     try {
-      const result = await Promise.race([work(this), cutShort])
+      const result = await Promise.race([work(this), cutShort.promise])
       await this.#pumping
       if (this.#failure !== undefined) throw this.#failure.error
       return result

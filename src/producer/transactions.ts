@@ -5,6 +5,7 @@
  * the producer's lane sees to it.
  */
 import { coordinationError, isPermanent, withBrokerAdvice } from '../base/errors.js'
+import { entryOf } from '../base/maps.js'
 import { stateTopicPrefix } from '../format/fleet/state.js'
 import { fleetTopic } from '../format/fleet/topic.js'
 import { notesPlace, notesTopic } from '../format/notes/topic.js'
@@ -247,17 +248,13 @@ export class Transactions {
  */
 function lostMarkersOf({ cluster, settings, memory, diagnostics }: ClientServices, won: TermIdentity): LostMarkers {
   const { role, epoch } = won
-  const [notes, fleet, state] = [
-    notesTopic(settings.topic),
-    fleetTopic(settings.topic),
-    stateTopicPrefix(settings.topic),
-  ]
-  const lastCommits = memory.lastCommits.get(role) ?? new Map()
-  memory.lastCommits.set(role, lastCommits)
+  const notes = notesTopic(settings.topic)
+  const fleet = fleetTopic(settings.topic)
+  const state = stateTopicPrefix(settings.topic)
   return new LostMarkers({
     cluster,
     pair: epoch.pair,
-    lastCommits,
+    lastCommits: entryOf(memory.lastCommits, role, () => new Map()),
     covers: (topic, isGuarded) => topic === notes || (isGuarded && topic === fleet) || topic.startsWith(state),
     found: ({ topic, partition }, offset) => {
       diagnostics.emit('healed', { transactionalId: role, topic, partition, cause: 'lost-marker' })

@@ -5,6 +5,7 @@
  */
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
+import { entryOf } from '../base/maps.js'
 import type { Runtime } from '../base/runtime.js'
 import { readRecord } from '../election/record.js'
 import { applyRuns } from '../election/renewal-runs.js'
@@ -169,9 +170,7 @@ export class CoordinationLog {
   async readAllToEnd(roles: Iterable<Role> | undefined, deadline: Deadline): Promise<void> {
     this.throwIfTopicChanged()
     const partitions =
-      roles === undefined
-        ? Array.from({ length: this.partitions }, (_, partition) => partition)
-        : new Set([...roles].map((role) => this.partitionOf(role)))
+      roles === undefined ? Array(this.partitions).keys() : new Set([...roles].map((role) => this.partitionOf(role)))
     await this.#readEachToEnd([...partitions], deadline)
   }
 
@@ -182,10 +181,8 @@ export class CoordinationLog {
    * @throws `TOPIC` where that is so.
    */
   async readElsewhere(deadline: Deadline): Promise<void> {
-    const unread = Array.from({ length: this.partitions }, (_, partition) => partition).filter(
-      (partition) => this.#folds.get(partition)?.liveSince === undefined,
-    )
-    await this.#readEachToEnd(unread, deadline)
+    const isUnread = (partition: number): boolean => this.#folds.get(partition)?.liveSince === undefined
+    await this.#readEachToEnd([...Array(this.partitions).keys()].filter(isUnread), deadline)
   }
 
   /** The roles of which the followed partitions hold anything. */
@@ -252,8 +249,7 @@ export class CoordinationLog {
 
   /** Calls `changed` in the tick in which records of the role were folded, or its state became unknown or known. */
   listen(role: Role, listener: RoleListener): () => void {
-    const listeners = this.#listeners.get(role) ?? new Set()
-    this.#listeners.set(role, listeners.add(listener))
+    const listeners = entryOf(this.#listeners, role, () => new Set()).add(listener)
     if (listener.mayLag !== true) this.#urgentCount += 1
     return () => {
       if (!listeners.delete(listener)) return
@@ -346,12 +342,8 @@ export class CoordinationLog {
     applyRuns(records, (record) => {
       const read = readRecord(record)
       if (read.kind === 'unreadable-key') {
-        this.#report(partition, {
-          kind: 'unreadable-record',
-          role: undefined,
-          offset: read.offset,
-          reason: read.reason,
-        })
+        const { offset, reason } = read
+        this.#report(partition, { kind: 'unreadable-record', role: undefined, offset, reason })
         return false
       }
       const before = fold.roles.get(read.role) ?? emptyRoleState(read.role)

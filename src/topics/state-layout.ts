@@ -16,7 +16,7 @@ import {
   type StateLayout,
   wayOf,
 } from '../format/fleet/state.js'
-import { fetchAt, listOffset, readingOf } from '../kafka/requests/at-leader.js'
+import { fetchAt, listOffset, readingOf, retryListOffset } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
@@ -300,9 +300,7 @@ export async function isEmptyTopic(
   apartFrom = 0,
 ): Promise<boolean> {
   const endOf = (partition: number): Promise<bigint> =>
-    retryRequest(cluster.runtime, readingOf({ topic }), deadline, () =>
-      listOffset(cluster, { topic, partition }, 'latest', deadline),
-    )
+    retryListOffset(cluster, { topic, partition }, 'latest', deadline)
   const ends = await Promise.all(Array.from({ length: count }, (_, partition) => endOf(partition)))
   return ends.every((end, partition) => end <= (partition === 0 ? apartFrom : 0))
 }

@@ -154,9 +154,7 @@ function within(step: string | number, read: Read, tap: Tap): unknown {
   try {
     return read(tap)
   } catch (error) {
-    throw error instanceof Misfit
-      ? new Misfit([String(step), ...error.steps], error.problem, error.incompatible)
-      : error
+    throw error instanceof Misfit ? error.within(String(step)) : error
   }
 }
 

@@ -1,5 +1,6 @@
 /** Finds the fields of a value that its Avro schema lacks. avsc drops them without a word. */
 
+import { groupBy } from '../../base/maps.js'
 import { isObject } from '../schemas.js'
 import { type AvroField, type AvroType, isWrapped } from './avsc.js'
 
@@ -55,8 +56,7 @@ function layoutOf(fields: readonly AvroField[]): RecordLayout {
   const known = layouts.get(fields)
   if (known) return known
   const names = new Set(fields.map(({ name }) => name))
-  const namesByFolded = new Map<string, readonly string[]>()
-  for (const name of names) namesByFolded.set(folded(name), [...(namesByFolded.get(folded(name)) ?? []), name])
+  const namesByFolded = groupBy(names, folded)
   const layout = { names, namesByFolded, nested: fields.filter(({ type }) => mayHoldRecord(type)) }
   layouts.set(fields, layout)
   return layout

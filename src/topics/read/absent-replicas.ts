@@ -5,6 +5,7 @@
  * Kafka does not say since when a replica is out of sync, so all times count from this process's first sight of it.
  */
 
+import { entryOf } from '../../base/maps.js'
 import { durationText, retentionSetting, shortestRetentionMs, staleReplicaRunbook } from '../../base/retention.js'
 import type { MetadataTopic } from '../../kafka/requests/api-table.js'
 
@@ -86,8 +87,7 @@ export class AbsentReplicas {
       const absent = replicasOutOfSync(one)
       for (const [broker, { since }] of this.#absences) if (!absent.includes(broker)) since.delete(one.partition)
       for (const broker of absent) {
-        const absence = this.#absences.get(broker) ?? { since: new Map<number, number>(), reported: 0 }
-        this.#absences.set(broker, absence)
+        const absence = entryOf(this.#absences, broker, () => ({ since: new Map(), reported: 0 }))
         if (!absence.since.has(one.partition)) absence.since.set(one.partition, now)
       }
     }

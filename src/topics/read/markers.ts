@@ -7,11 +7,7 @@
 import type { FetchedBatch, FetchedRecord, RecordHeader } from '../../kafka/requests/record-types.js'
 
 /** A record that a committed reader may see, with what its batch header and its receipt say of it. */
-export interface SettledRecord {
-  readonly offset: bigint
-  readonly key: Uint8Array | null
-  readonly value: Uint8Array | null
-  readonly headers: readonly RecordHeader[]
+export interface SettledRecord extends FetchedRecord {
   readonly transactional: boolean
   readonly producerId: bigint
   readonly producerEpoch: number
