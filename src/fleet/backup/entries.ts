@@ -88,7 +88,7 @@ type Checks = Readonly<Record<string, Check>>
 
 const isText: Check = (value) => typeof value === 'string'
 const isBoolean: Check = (value) => typeof value === 'boolean'
-const isNumber: Check = (value) => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
+const isNumber: Check = (value) => isWithin(value, 0)
 const isCount: Check = (value) => isWithin(value, 1, maxInt32)
 const optional =
   (check: Check): Check =>

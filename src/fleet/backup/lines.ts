@@ -80,7 +80,7 @@ export class LineReader {
         'is not the first line that `mandate fleet export` writes: the file is truncated, modified, not a backup, or compressed with something other than gzip',
       )
     }
-    if (isWithin(version, backupVersion + 1, Number.MAX_SAFE_INTEGER)) {
+    if (isWithin(version, backupVersion + 1)) {
       const problem = `has version ${version}, and this release reads version ${backupVersion}`
       throw lineError(this.number, problem, 'upgrade mandate')
     }

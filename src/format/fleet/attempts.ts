@@ -3,9 +3,9 @@
  *
  * It has a key of its own, because writing the message again would change its order and its due time.
  */
-import { describeThrown, type Failure } from '../../base/thrown.js'
+import { describeThrown, type Failure, orUndefined } from '../../base/thrown.js'
 import { formatVersion } from '../version.js'
-import { type Document, documentIn, integerIn } from './document.js'
+import { type Document, documentIn, integerIn, textIn } from './document.js'
 import { keyKind } from './key-kind.js'
 import { type MessageKey, messageNamedBy, messagePath } from './message.js'
 import type { FleetName } from './names.js'
@@ -139,12 +139,8 @@ export function encodeAttempts(attempts: Attempts): string {
 export function decodeAttempts(bytes: Uint8Array): Attempts {
   const document = documentIn('attempts', bytes)
   const { fields, refusal } = document
-  const count = (field: string): number => integerIn(document, field, 0, Number.MAX_SAFE_INTEGER)
-  const text = (field: string): string | undefined => {
-    const value = fields[field]
-    if (value === undefined || typeof value === 'string') return value
-    throw refusal(field, 'it is not a string')
-  }
+  const count = (field: string): number => integerIn(document, field)
+  const text = (name: string): string | undefined => (fields[name] === undefined ? undefined : textIn(document, name))
   const error = text('error')
   return {
     failures: count('failures'),
@@ -167,27 +163,21 @@ function policyIn(document: Document): PolicyProgress {
   const { error, nextAt } = document.fields
   if (typeof error !== 'string') throw document.refusal('policy', 'its error is not a string')
   return {
-    step: integerIn(document, 'step', 1, Number.MAX_SAFE_INTEGER),
+    step: integerIn(document, 'step', 1),
     error: errorTextOf(error),
     ...reasonIn(document.fields),
-    nextAt: nextAt === undefined ? undefined : integerIn(document, 'nextAt', 0, Number.MAX_SAFE_INTEGER),
+    nextAt: nextAt === undefined ? undefined : integerIn(document, 'nextAt'),
   }
 }
 
 function postponedIn(document: Document): Postponed {
-  const [count, { until }] = [integerIn(document, 'count', 1, Number.MAX_SAFE_INTEGER), document.fields]
+  const count = integerIn(document, 'count', 1)
+  const { until } = document.fields
   if (until === undefined) return { count }
-  return {
-    count,
-    until: until === null ? Number.POSITIVE_INFINITY : integerIn(document, 'until', 0, Number.MAX_SAFE_INTEGER),
-  }
+  return { count, until: until === null ? Number.POSITIVE_INFINITY : integerIn(document, 'until') }
 }
 
 /** A record that cannot be decoded counts as none, because the counts are lower bounds. */
 export function attemptsIn(value: Uint8Array | null | undefined): Attempts {
-  try {
-    return value ? decodeAttempts(value) : noAttempts
-  } catch {
-    return noAttempts
-  }
+  return (value && orUndefined(() => decodeAttempts(value))) ?? noAttempts
 }

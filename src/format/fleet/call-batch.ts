@@ -12,10 +12,8 @@ import {
   type OwnerClock,
   outcomeIn,
   signatureOf,
-  textIn,
 } from './call.js'
-import type { Document } from './document.js'
-import { documentIn, isWithin } from './document.js'
+import { type Document, documentIn, isWithin, textIn } from './document.js'
 import { fingerprintDigest } from './state.js'
 
 const batchVersion = 1

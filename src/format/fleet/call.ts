@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer'
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { formatVersion } from '../version.js'
-import { type Document, documentIn, integerIn } from './document.js'
+import { type Document, documentIn, integerIn, textIn } from './document.js'
 
 export const callPathPrefix = '/_mandate/'
 export const callContentType = 'application/vnd.mandate.call'
@@ -133,7 +133,7 @@ export function callIn(document: Document): CallRequest {
     input,
     call,
     id: fields.id === undefined ? undefined : textIn(document, 'id'),
-    deadline: integerIn(document, 'deadline', 0, Number.MAX_SAFE_INTEGER),
+    deadline: integerIn(document, 'deadline'),
     isInDoubt: fields.isInDoubt === true,
     trace: isTexts(fields.trace) ? fields.trace : undefined,
     origin: typeof fields.origin === 'string' ? fields.origin : undefined,
@@ -154,8 +154,8 @@ export function decodeCallResponse(bytes: Uint8Array): CallResponse {
 /** @throws `FORMAT` */
 export function clockIn(document: Document): OwnerClock {
   return {
-    now: integerIn(document, 'now', 0, Number.MAX_SAFE_INTEGER),
-    callMs: integerIn(document, 'callMs', 1, Number.MAX_SAFE_INTEGER),
+    now: integerIn(document, 'now'),
+    callMs: integerIn(document, 'callMs', 1),
   }
 }
 
@@ -183,12 +183,6 @@ function plainOutcomeIn(document: Document): CallOutcome {
   const { name, message }: Document['fields'] = Object(error)
   if (typeof name === 'string' && typeof message === 'string') return { outcome, error: error as CallError }
   throw document.refusal('error', 'it lacks a name or a message')
-}
-
-export function textIn({ fields, refusal }: Document, field: string): string {
-  const value = fields[field]
-  if (typeof value === 'string') return value
-  throw refusal(field, 'it is not a string')
 }
 
 function isTexts(value: unknown): value is Readonly<Record<string, string>> {

@@ -51,8 +51,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   const document = documentIn('command', bytes)
   const { kind, term, digest, state } = document.fields
   if (kind === 'retry') return { kind }
-  if (kind === 'wake' && typeof term === 'string')
-    return { kind, term, runs: integerIn(document, 'runs', 0, Number.MAX_SAFE_INTEGER) }
+  if (kind === 'wake' && typeof term === 'string') return { kind, term, runs: integerIn(document, 'runs') }
   if (kind === 'set' && typeof digest === 'string' && typeof state === 'object' && state !== null)
     return { kind, digest, state }
   throw document.refusal('kind', 'it is unknown, or lacks a field')

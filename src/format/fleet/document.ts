@@ -2,6 +2,8 @@
 import { byteReader, formatError, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 
+const maxWhole = Number.MAX_SAFE_INTEGER
+
 export interface Document {
   readonly fields: Readonly<Record<string, unknown>>
   refusal(field: string, why: string): Error
@@ -22,12 +24,19 @@ export function documentIn(thing: string, bytes: Uint8Array, newestVersion: numb
 }
 
 /** @throws `FORMAT` */
-export function integerIn({ fields, refusal }: Document, field: string, min: number, max: number): number {
+export function textIn({ fields, refusal }: Document, field: string): string {
+  const value = fields[field]
+  if (typeof value === 'string') return value
+  throw refusal(field, 'it is not a string')
+}
+
+/** @throws `FORMAT` */
+export function integerIn({ fields, refusal }: Document, field: string, min = 0, max: number = maxWhole): number {
   const value = fields[field]
   if (isWithin(value, min, max)) return value
   throw refusal(field, `it is not a whole number from ${min} to ${max}`)
 }
 
-export function isWithin(value: unknown, min: number, max: number): value is number {
+export function isWithin(value: unknown, min: number, max: number = maxWhole): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
 }

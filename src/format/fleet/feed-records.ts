@@ -1,7 +1,7 @@
 /** The records of feeds in a state topic, and their offsets in a backup. `golden-vectors/backup.md` describes them. */
 import { maxInt32, utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
-import { documentIn, integerIn, isWithin } from './document.js'
+import { documentIn, integerIn, isWithin, textIn } from './document.js'
 import { keyKind } from './key-kind.js'
 
 /** A running feed writes this record, so that an export finds its offsets. */
@@ -58,16 +58,9 @@ export function decodeFeedRecord(key: Uint8Array, value: Uint8Array): FeedRow | 
   const [, partition, topic] = (keyKind(key) === 'other' && keyPattern.exec(utf8Text(key) ?? '')) || []
   if (topic === undefined) return undefined
   const document = documentIn('feed', value)
-  if (partition !== undefined)
-    return {
-      kind: 'start',
-      topic,
-      partition: Number(partition),
-      partitions: integerIn(document, 'partitions', 1, maxInt32),
-    }
-  const { groupId } = document.fields
-  if (typeof groupId !== 'string') throw document.refusal('groupId', 'it is not a string')
-  return { kind: 'source', topic, groupId }
+  if (partition === undefined) return { kind: 'source', topic, groupId: textIn(document, 'groupId') }
+  const partitions = integerIn(document, 'partitions', 1, maxInt32)
+  return { kind: 'start', topic, partition: Number(partition), partitions }
 }
 
 export function startCovers(row: FeedRow, topic: string, partition: number): boolean {

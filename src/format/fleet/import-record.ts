@@ -1,7 +1,7 @@
 /** The record by which an import holds a state topic. `golden-vectors/backup.md` describes it. */
 import { maxInt32 } from '../bytes.js'
 import { formatVersion } from '../version.js'
-import { documentIn, integerIn } from './document.js'
+import { documentIn, integerIn, textIn } from './document.js'
 import { isFedTopics, isSavedFeed, type SavedFeed, type SavedFeeds } from './feed-records.js'
 
 export interface ImportRecord {
@@ -32,8 +32,8 @@ export function encodeImportRecord({ file, partitions, isDone, origin }: ImportR
 /** @throws `FORMAT` */
 export function decodeImportRecord(bytes: Uint8Array): ImportRecord {
   const document = documentIn('import', bytes)
-  const { file, isDone, origin } = document.fields
-  if (typeof file !== 'string') throw document.refusal('file', 'it is not a string')
+  const { isDone, origin } = document.fields
+  const file = textIn(document, 'file')
   if (typeof isDone !== 'boolean') throw document.refusal('isDone', 'it is neither true nor false')
   return {
     file,

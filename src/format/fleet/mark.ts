@@ -5,7 +5,7 @@
  */
 import { utf8 } from '../bytes.js'
 import { formatVersion } from '../version.js'
-import { documentIn, integerIn, isWithin } from './document.js'
+import { documentIn, integerIn, isWithin, textIn } from './document.js'
 
 /** Each message below `offset` that was due before `dueAt` is received or discarded, unless `except` has its offset. */
 export interface Mark {
@@ -32,10 +32,10 @@ export function encodeMark({ topicId, offset, dueAt, except }: Mark): string {
 /** @throws `FORMAT` */
 export function decodeMark(bytes: Uint8Array): Mark {
   const document = documentIn('mark', bytes)
-  const { topicId, except } = document.fields
-  if (typeof topicId !== 'string') throw document.refusal('topicId', 'it is not a string')
-  const offset = integerIn(document, 'offset', 0, Number.MAX_SAFE_INTEGER)
-  const dueAt = integerIn(document, 'dueAt', 0, Number.MAX_SAFE_INTEGER)
+  const { except } = document.fields
+  const topicId = textIn(document, 'topicId')
+  const offset = integerIn(document, 'offset')
+  const dueAt = integerIn(document, 'dueAt')
   if (!Array.isArray(except) || except.length > maxExceptions || !except.every((one) => isWithin(one, 0, offset - 1))) {
     throw document.refusal('except', `it is not a list of at most ${maxExceptions} offsets below the watermark`)
   }

@@ -58,6 +58,7 @@ export interface MessageReport {
   readonly pausedEntities?: readonly DueEntity[]
 }
 
+type NamedMessage = Pick<StuckMessage, 'entity' | 'id'> & { readonly method?: string | undefined }
 type DueReport = Pick<MessageReport, 'due' | 'mostDue' | 'paused'>
 
 const maxMostDue = 5
@@ -153,15 +154,7 @@ export function readStuckTexts(reader: ByteReader, field: string): readonly stri
 }
 
 /** Names a message for people, as in `4fQz (deposit) to 'carol'`. */
-export function messageText({
-  entity,
-  id,
-  method,
-}: {
-  readonly entity: string
-  readonly id: string
-  readonly method?: string | undefined
-}): string {
+export function messageText({ entity, id, method }: NamedMessage): string {
   return `${id}${method === undefined ? '' : ` (${method})`} to '${entity}'`
 }
 

@@ -213,7 +213,7 @@ function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly S
   }
   return ids.map((entry: unknown, index) => {
     const [id, ageMs, answer]: readonly unknown[] = Array.isArray(entry) ? entry : []
-    if (typeof id !== 'string' || !isWithin(ageMs, 0, Number.MAX_SAFE_INTEGER)) {
+    if (typeof id !== 'string' || !isWithin(ageMs, 0)) {
       throw refusal('ids', 'an entry is not a list of an id and its age')
     }
     try {
@@ -227,14 +227,13 @@ function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly S
 function clocksIn({ fields: { clocks }, refusal }: Document): Pick<StoredIds, 'clocks'> {
   if (clocks === undefined) return {}
   const [member, broker]: readonly unknown[] = Array.isArray(clocks) ? clocks : []
-  const isTime = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
-  if (isTime(member) && isTime(broker)) return { clocks: { member, broker } }
+  if (isWithin(member, 0) && isWithin(broker, 0)) return { clocks: { member, broker } }
   throw refusal('clocks', 'it is not a list of two times')
 }
 
 /** A summary that cannot be read counts as none, because it only saves work. */
 function summaryIn({ fields: { calls } }: Document): Pick<StateHeader, 'summary'> {
   const [deadline, count, characters]: readonly unknown[] = Array.isArray(calls) ? calls : []
-  const isCount = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
+  const isCount = (value: unknown): value is number => isWithin(value, 0)
   return isCount(deadline) && isCount(count) && isCount(characters) ? { summary: { deadline, count, characters } } : {}
 }

@@ -62,8 +62,26 @@ export function encodeTimers(timers: readonly StoredTimer[]): string {
 
 /** @throws `FORMAT` */
 export function decodeTimers(bytes: Uint8Array): readonly StoredTimer[] {
-  const { fields, refusal } = documentIn('timers', bytes)
-  return timersIn(fields.timers, (why) => refusal('timers', why))
+  const document = documentIn('timers', bytes)
+  const list = document.fields.timers
+  const refusal = (why: string): Error => document.refusal('timers', why)
+  if (!Array.isArray(list) || list.length > maxTimers) throw refusal(`it is not a list of at most ${maxTimers} timers`)
+  const timers: StoredTimer[] = []
+  for (const entry of list) {
+    const [dueAt, name, id, body]: readonly unknown[] = Array.isArray(entry) ? entry : []
+    if (!isWithin(dueAt, 0, latestDueAt) || !isTimerName(name) || !isMessageId(id) || body === undefined) {
+      throw refusal('an entry is not a list of a time, a name, an id and a body')
+    }
+    if (timers.some((other) => other.dueAt > dueAt || other.name === name || other.id === id)) {
+      throw refusal('the timers are not in the order of their times, or two have the same name or id')
+    }
+    try {
+      timers.push({ dueAt, name, id, body: JSON.stringify(body) })
+    } catch {
+      throw refusal('a body is nested too deeply')
+    }
+  }
+  return timers
 }
 
 /** A record that cannot be decoded counts as one timer that is due since its append. It then fails, and is reported. */
@@ -95,27 +113,6 @@ function dueAtOfSoleTimer(bytes: Uint8Array): number | undefined {
     dueAt = 10 * dueAt + byte - 0x30
   const isSole = bytes[at] === 0x2c && dueAt <= latestDueAt && !bytes.includes(0x5b, at)
   return isSole ? dueAt : undefined
-}
-
-/** Checks the decoded JSON list of a record. @throws the result of `refusal` */
-function timersIn(list: unknown, refusal: (why: string) => Error): readonly StoredTimer[] {
-  if (!Array.isArray(list) || list.length > maxTimers) throw refusal(`it is not a list of at most ${maxTimers} timers`)
-  const timers: StoredTimer[] = []
-  for (const entry of list) {
-    const [dueAt, name, id, body]: readonly unknown[] = Array.isArray(entry) ? entry : []
-    if (!isWithin(dueAt, 0, latestDueAt) || !isTimerName(name) || !isMessageId(id) || body === undefined) {
-      throw refusal('an entry is not a list of a time, a name, an id and a body')
-    }
-    if (timers.some((other) => other.dueAt > dueAt || other.name === name || other.id === id)) {
-      throw refusal('the timers are not in the order of their times, or two have the same name or id')
-    }
-    try {
-      timers.push({ dueAt, name, id, body: JSON.stringify(body) })
-    } catch {
-      throw refusal('a body is nested too deeply')
-    }
-  }
-  return timers
 }
 
 export function isTimerName(name: unknown): name is string {
