@@ -5,8 +5,8 @@
 
 import type { DurableSettings, EntityTurn } from '../../fleet/durable/options.js'
 import { encodeInitial } from '../../fleet/durable/turns/encoding.js'
-import type { TurnControl } from '../../fleet/durable/turns/methods.js'
 import { controlOf } from '../../fleet/durable/turns/turn.js'
+import type { TurnControl } from '../../fleet/durable/turns/turn-control.js'
 import { erasureBody, erasureTimer } from '../../format/fleet/method-body.js'
 import { stateDigest } from '../../format/fleet/state.js'
 

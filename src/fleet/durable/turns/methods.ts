@@ -1,5 +1,4 @@
-/** The interface between a fleet and the definitions that run on it. `src/entities` uses nothing else of an update. */
-import type { ShapedState } from './encoding.js'
+/** What a definition tells the fleet about a call and its method. `TurnControl` is the other direction. */
 
 /** A call of a method, as the entity's queue sees it. */
 export interface MethodCall {
@@ -35,29 +34,4 @@ export interface MethodHooks {
   /** @throws `CONFIG` for a body that the entity could not receive */
   checkTimerBody(body: unknown): void
   of(definition: unknown): unknown
-}
-
-/** The fleet's side of one run of a method. */
-export interface TurnControl {
-  /** Set for a message. It is the same for all runs between two failures that the message has caused by itself. */
-  readonly messageRun: string | undefined
-  /** Whether the function has neither returned nor thrown. */
-  readonly isOpen: boolean
-  /** While the turn is open, whether it can no longer commit. */
-  readonly isGivenUp: boolean
-  /** How long the function may still run. */
-  readonly msLeft: number
-  readonly hasForgotten: boolean
-  readonly hasTimers: boolean
-  /** The state before this turn. */
-  readonly storedState: ShapedState | undefined
-  readonly msUntilIdsExpire: number
-  /** Makes the turn that of a method. */
-  begin(hooks: MethodHooks): void
-  /** Stores this state in place of the function's, and of an erasure by `turn.forget`. The ids stay. */
-  resetTo(state: ShapedState): void
-  /** Lets the entity's next message wait for this turn's commit. */
-  holdMessages(): void
-  /** Whether the function has caused this error of its update, by a throw, a bad state or a timeout. */
-  hasCaused(error: unknown): boolean
 }

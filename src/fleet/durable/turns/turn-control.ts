@@ -1,10 +1,10 @@
-/** Implements `TurnControl` for an update. */
+/** The fleet's side of one run of a method. A definition reaches the run's update only through it. */
 import type { ShapedState } from './encoding.js'
 import type { EntityWrites, WritesContext } from './entity-writes.js'
-import type { MethodHooks, TurnControl } from './methods.js'
+import type { MethodHooks } from './methods.js'
 import type { Update } from './update.js'
 
-export class UpdateControl implements TurnControl {
+export class TurnControl {
   readonly #update: Update
   readonly #writes: EntityWrites
   readonly #context: WritesContext
@@ -15,19 +15,23 @@ export class UpdateControl implements TurnControl {
     this.#context = context
   }
 
+  /** Set for a message. It is the same for all runs between two failures that the message has caused by itself. */
   get messageRun(): string | undefined {
     const { messageId, caller } = this.#update
     return caller.delivery && `${messageId}/${caller.delivery.round}`
   }
 
+  /** Whether the function has neither returned nor thrown. */
   get isOpen(): boolean {
     return this.#update.isTurnOpen
   }
 
+  /** While the turn is open, whether it can no longer commit. */
   get isGivenUp(): boolean {
     return this.#update.isSettled
   }
 
+  /** How long the function may still run. */
   get msLeft(): number {
     const { overdueAt } = this.#update
     return overdueAt === undefined ? this.#context.settings.timeoutMs : overdueAt - this.#context.runtime.monotonicNow()
@@ -41,6 +45,7 @@ export class UpdateControl implements TurnControl {
     return (this.#update.timers ?? this.#writes.timers).length > 0
   }
 
+  /** The state before this turn. */
   get storedState(): ShapedState | undefined {
     return this.#writes.state
   }
@@ -49,19 +54,23 @@ export class UpdateControl implements TurnControl {
     return this.#writes.msUntilIdsExpire(this.#update.calledAt)
   }
 
+  /** Makes the turn that of a method. */
   begin(hooks: MethodHooks): void {
     this.#update.method = hooks
   }
 
+  /** Stores this state in place of the function's, and of an erasure by `turn.forget`. The ids stay. */
   resetTo(state: ShapedState): void {
     this.#update.forgets = false
     this.#update.resetsTo = state
   }
 
+  /** Lets the entity's next message wait for this turn's commit. */
   holdMessages(): void {
     this.#update.holdsMessages = true
   }
 
+  /** Whether the function has caused this error of its update, by a throw, a bad state or a timeout. */
   hasCaused(error: unknown): boolean {
     return this.#update.fault?.error === error
   }

@@ -10,10 +10,10 @@ import type { GuardedRecord, Sendable } from '../../../index.js'
 import type { EntityTurn, ReceiveTurn, TimerOptions } from '../options.js'
 import { encodeBody, named } from './encoding.js'
 import type { EntityWrites, WritesContext } from './entity-writes.js'
-import type { MethodHooks, TurnControl } from './methods.js'
+import type { MethodHooks } from './methods.js'
 import { checkTimerName, dueAtOf, isDelay, noTimers, withoutTimer, withTimer } from './named-timers.js'
 import type { EntityStorage } from './storage.js'
-import { UpdateControl } from './turn-control.js'
+import { TurnControl } from './turn-control.js'
 import type { Update } from './update.js'
 
 const checkPostponement = optionChecker<{ readonly afterMs?: number | undefined }>('turn.postpone', {
@@ -126,7 +126,7 @@ export class UpdateTurn implements ReceiveTurn {
 
   static controlOf(given: EntityTurn): TurnControl {
     const turn = given as UpdateTurn
-    return new UpdateControl(turn.#update, turn.#writes, turn.#context)
+    return new TurnControl(turn.#update, turn.#writes, turn.#context)
   }
 
   /**
