@@ -6,7 +6,7 @@ import { whenAborted } from '../../base/linked-signal.js'
 import { nextTurnOf } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { checkId, durableDefaults } from '../../fleet/durable/options.js'
-import { encodeInput, named } from '../../fleet/durable/turns/encoding.js'
+import { encodeJson, named } from '../../fleet/durable/turns/encoding.js'
 import type { FleetInternals } from '../../fleet/internals.js'
 import { refusalText } from '../../fleet/routing/destination.js'
 import type { Hop } from '../../fleet/routing/router.js'
@@ -120,7 +120,7 @@ export class Caller {
       checkOptionsOf.call(options)
       const { id, signal } = options
       checkId(id)
-      const input = given === undefined ? undefined : encodeInput({ fleet: this.#fleet, entity }, given)
+      const input = given === undefined ? undefined : encodeJson({ fleet: this.#fleet, entity }, 'input', given)
       noteNoEffect(signal)
       signal?.throwIfAborted()
       this.#client.closing.throwIfAborted()

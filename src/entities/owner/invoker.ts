@@ -3,7 +3,7 @@
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { thrownText } from '../../base/thrown.js'
 import type { Services } from '../../client/internals.js'
-import { type EntityNames, encodeResult, isThenable, named } from '../../fleet/durable/turns/encoding.js'
+import { type EntityNames, encodeJson, isThenable, named } from '../../fleet/durable/turns/encoding.js'
 import type { CallOutcome, CallRequest } from '../../format/fleet/call.js'
 import type { Method, Read } from '../behaviour.js'
 import { isMeantForCaller, thrownByMethod } from '../call-rules.js'
@@ -69,7 +69,7 @@ export class Invoker {
 
   /** A local caller must get what a remote one gets. @throws `SCHEMA` */
   #copy(request: CallRequest, result: unknown): unknown {
-    return result === undefined ? undefined : JSON.parse(encodeResult(this.#namesOf(request), result))
+    return result === undefined ? undefined : JSON.parse(encodeJson(this.#namesOf(request), 'result', result))
   }
 
   #thrown(request: CallRequest, thrown: unknown): Ended {

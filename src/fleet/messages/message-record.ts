@@ -5,7 +5,7 @@ import { encodeMessageKey, encodeMessageValue } from '../../format/fleet/message
 import { type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
 import type { DurableSettings } from '../durable/options.js'
-import { encodeBody } from '../durable/turns/encoding.js'
+import { encodeJson } from '../durable/turns/encoding.js'
 
 /** Options of `message`. */
 export interface MessageOptions {
@@ -27,7 +27,7 @@ export function messageRecord(
   checkTakesMessages(fleet, durable)
   const entity = parseEntityName(fleet, name)
   const key = encodeMessageKey({ afterMs: Math.ceil(afterMs), id: '', entity })
-  const value = encodeMessageValue(encodeBody({ fleet, entity }, body))
+  const value = encodeMessageValue(encodeJson({ fleet, entity }, 'body', body))
   return { topic: stateTopic(coordinationTopic, fleet), messages: [{ key, value }], isMessage: true }
 }
 

@@ -443,10 +443,8 @@ export class Cell implements WritesOwner {
 
   /** True if the update needs no function: its id is known or is one too many, or it only stores a failure. */
   #answersById(update: Update, state: ShapedState, oldestCall: number): boolean {
-    const {
-      id,
-      caller: { call },
-    } = update
+    const { id } = update
+    const { call } = update.caller
     if (id === undefined) return false
     const { settings } = this.#context
     const known = storedOutcome(settings, this.storage, this.#writes, update, id)

@@ -100,24 +100,9 @@ export function checkTimersSize(names: EntityNames, timers: readonly StoredTimer
   if (4 * characters > maxBytes) withinLimit(names, 'timers', encodeTimers(timers))
 }
 
-/** @throws `SCHEMA` */
-export function encodeAnswer(names: EntityNames, answer: unknown): string | undefined {
-  return answer === undefined ? undefined : withinLimit(names, 'answer', jsonOf(names, 'answer', answer))
-}
-
-/** @throws `SCHEMA` */
-export function encodeBody(names: EntityNames, body: unknown): string {
-  return withinLimit(names, 'body', jsonOf(names, 'body', body))
-}
-
-/** @throws `SCHEMA` */
-export function encodeInput(names: EntityNames, input: unknown): string {
-  return withinLimit(names, 'input', jsonOf(names, 'input', input))
-}
-
-/** @throws `SCHEMA` */
-export function encodeResult(names: EntityNames, result: unknown): string {
-  return withinLimit(names, 'result', jsonOf(names, 'result', result))
+/** `root` says what the value is, for a refusal. @throws `SCHEMA` */
+export function encodeJson(names: EntityNames, root: 'answer' | 'body' | 'input' | 'result', value: unknown): string {
+  return withinLimit(names, root, jsonOf(names, root, value))
 }
 
 /** A record's value in the form that `encodeState` gives, so that the two can be compared. It is a copy. */

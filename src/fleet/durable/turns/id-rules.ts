@@ -24,11 +24,8 @@ export function storedOutcome(
   update: Update,
   id: string,
 ): UpdateOutcome | undefined {
-  const {
-    digest,
-    calledAt,
-    caller: { call },
-  } = update
+  const { digest, calledAt } = update
+  const { call } = update.caller
   const known = writes.findId(id, calledAt)
   if (known === undefined) {
     const failure = call && writes.findId(call.failureId, calledAt)

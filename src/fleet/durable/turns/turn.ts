@@ -8,7 +8,7 @@ import { checkIsData, trusted } from '../../../format/fleet/method-body.js'
 import { type StoredTimer, timerIdBytes } from '../../../format/fleet/timers.js'
 import type { GuardedRecord, Sendable } from '../../../index.js'
 import type { EntityTurn, ReceiveTurn, TimerOptions } from '../options.js'
-import { encodeBody, named } from './encoding.js'
+import { encodeJson, named } from './encoding.js'
 import type { EntityWrites, WritesContext } from './entity-writes.js'
 import type { MethodHooks } from './methods.js'
 import { checkTimerName, dueAtOf, isDelay, noTimers, withoutTimer, withTimer } from './named-timers.js'
@@ -155,7 +155,7 @@ export class UpdateTurn implements ReceiveTurn {
     if (this.#context.settings.mixesBodies) checkIsData(body)
     this.#update.method?.checkTimerBody(body)
     const id = messageIdOf(this.#context.runtime.randomBytes(timerIdBytes))
-    this.#update.timers = withTimer(names, this.#timers, { dueAt, name, id, body: encodeBody(names, body) })
+    this.#update.timers = withTimer(names, this.#timers, { dueAt, name, id, body: encodeJson(names, 'body', body) })
   }
 
   /** A method that sees a doubtful time is given up, because the library runs it again. Nobody would retry a plain update. */

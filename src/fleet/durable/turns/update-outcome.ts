@@ -1,7 +1,7 @@
 /** Derives the outcome of an update from its function's result and changes. */
 
 import type { DurableSettings } from '../options.js'
-import { aTurnOf, type EntityNames, encodeAnswer, type ShapedState } from './encoding.js'
+import { aTurnOf, type EntityNames, encodeJson, type ShapedState } from './encoding.js'
 import type { NewId } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
 import type { Update } from './update.js'
@@ -48,11 +48,12 @@ export function outcomeOf(
       context.warn(names, message)
     }
     if (id !== undefined) {
+      const json = answer === undefined ? undefined : encodeJson(names, 'answer', answer)
       return {
         kind: 'wrote',
         result: answer,
         state,
-        id: { id, answer: encodeAnswer(names, answer), digest, deadline: update.caller.call?.latestDeadline },
+        id: { id, answer: json, digest, deadline: update.caller.call?.latestDeadline },
       }
     }
     if (state !== before) return { kind: 'wrote', result: answer, state }
