@@ -17,6 +17,11 @@ import { Cell, type CellContext, cellContext } from './turns/cell.js'
 import { statePlace } from './turns/state-records.js'
 
 export class Durables {
+  readonly store: StateStore
+  readonly settings: DurableSettings
+  readonly budget: CellContext['budget']
+  /** The runtime that the client was given, which it shares with the other clients of its process. */
+  readonly processRuntime: Runtime
   readonly #context: StorageContext & CellContext
   readonly #services: Services
   readonly #roller: SegmentRoller
@@ -31,26 +36,13 @@ export class Durables {
       { runtime, settings, userWork, warn: diagnostics.alert, countIrreversible },
       membership.leaseMs,
     )
+    this.store = store
+    this.settings = settings
+    this.budget = shared.budget
+    this.processRuntime = services.settings.runtime
     this.#context = { ...shared, membership, store }
     this.#services = services
     this.#roller = new SegmentRoller(this.#context, services)
-  }
-
-  get store(): StateStore {
-    return this.#context.store
-  }
-
-  get budget(): CellContext['budget'] {
-    return this.#context.budget
-  }
-
-  /** The runtime that the client was given, which it shares with the other clients of its process. */
-  get processRuntime(): Runtime {
-    return this.#services.settings.runtime
-  }
-
-  get settings(): DurableSettings {
-    return this.#context.settings
   }
 
   get problem(): string | undefined {
@@ -103,6 +95,6 @@ export class Durables {
 
   close(): void {
     this.#roller.stop()
-    this.#context.store.close()
+    this.store.close()
   }
 }

@@ -55,7 +55,7 @@ export class AttemptLog {
   }
 
   isLoaded({ id }: MessageKey): boolean {
-    return this.#known.has(id) || !this.#options.inbox.hasAttempts(id)
+    return this.#known.has(id) || !this.#options.inbox.attempted.has(id)
   }
 
   mayHaveRecord({ id }: MessageKey): boolean {

@@ -96,8 +96,8 @@ async function endPause(
   // At a new owner, the paused message may not have reached its mailbox yet.
   await store.readPast(partition, (key) => keyKind(key) === 'attempts')
   const waiting = mailbox.waiting?.id === sparedId ? undefined : mailbox.waiting
-  const messages = inbox
-    .attemptedOf(mailbox.entity)
+  const messages = inbox.attempted
+    .of(mailbox.entity)
     .filter(({ id }) => id !== waiting?.id && id !== sparedId)
     .concat(waiting ?? [])
   if (!mailbox.isClosed) await log.load(messages)

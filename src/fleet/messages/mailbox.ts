@@ -126,7 +126,7 @@ export class Mailbox implements BatchOwner {
   /** Queues for a slot, whatever the mailbox waits for. A command, or a past that may show a lone suspect, is looked at early. */
   admit(isUrgent: boolean = this.#hasCommands): void {
     const { slots, inbox } = this.#context
-    if (!this.#isRunning) slots.admit(this, () => isUrgent || inbox.attemptedOf(this.entity).length > 0)
+    if (!this.#isRunning) slots.admit(this, () => isUrgent || inbox.attempted.of(this.entity).length > 0)
   }
 
   /** Call it when a planned pause is over. Thousands may end at once, so they leave the queue `retry` free. */

@@ -95,7 +95,7 @@ export class Mailboxes {
     }
     for (const message of this.inbox.takeDiscards()) this.#of(message.entity).discard(message).resume()
     while (this.#context.slots.takesCommand) {
-      const [commanded, gone] = [this.inbox.commands.takeFresh(), this.inbox.takeGone()]
+      const [commanded, gone] = [this.inbox.commands.takeFresh(), this.inbox.attempted.takeGone()]
       if (commanded !== undefined) this.#of(commanded).noteCommand().admit()
       if (gone !== undefined) this.#of(gone.entity).discard(gone).admit(true)
       else if (commanded === undefined) return

@@ -24,7 +24,7 @@ function isRightFor(order: readonly Step[]): boolean {
   for (const [offset, step] of order.entries()) {
     if (step === 'look') {
       const isGone = isNews && offsets.get(messageKey) === undefined && offsets.get(attemptsKey) !== undefined
-      if (inbox.takeGone()?.id !== (isGone ? 'id' : undefined)) return false
+      if (inbox.attempted.takeGone()?.id !== (isGone ? 'id' : undefined)) return false
       isNews = false
       continue
     }

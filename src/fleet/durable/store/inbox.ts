@@ -88,11 +88,11 @@ export class Inbox {
   /** Counts the messages that this member has begun to receive. */
   runs = 0
   readonly commands: OpenCommands = new OpenCommands()
+  attempted: AttemptedMessages = new AttemptedMessages((message) => this.#offsetOf(message))
   /** The entities that were forgotten while they had due messages. The owner takes them out. */
   readonly forgotten: EntityName[] = []
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
-  #attempted = new AttemptedMessages((message) => this.#offsetOf(message))
   /** By the offset of a record of named timers, how many it holds. The usual count of 1 is left out. */
   readonly #timerCounts = new Map<number, number>()
   /** By offset, the messages that have come back below the mark. */
@@ -185,7 +185,7 @@ export class Inbox {
     this.#waiting = new MessageQueue()
     this.#held.clear()
     this.#discards.clear()
-    this.#attempted = new AttemptedMessages((message) => this.#offsetOf(message))
+    this.attempted = new AttemptedMessages((message) => this.#offsetOf(message))
     this.commands.clear()
     this.#timerCounts.clear()
   }
@@ -194,12 +194,12 @@ export class Inbox {
   take(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     if (keyKind(key) === 'discard') return void this.#takeDiscard(key, record)
     if (replaced !== undefined && !this.#stopped.delete(replaced) && !this.#ignored.delete(replaced)) this.count -= 1
-    if (replaced !== undefined) this.#attempted.noteReplaced(replaced)
+    if (replaced !== undefined) this.attempted.noteReplaced(replaced)
     if (record.value === null) return void this.#takeTombstone(record)
     const message = this.#parse(key, record)
     if (message === undefined) return void this.#ignored.add(Number(record.offset))
     // Its record of attempts may have come first, when the message had no offset.
-    if (this.#attempted.has(message.id)) this.#attempted.add(message)
+    if (this.attempted.has(message.id)) this.attempted.add(message)
     const { isTimer, dueAt, offset } = timingOf(message, record)
     this.count += 1
     this.#waiting.add({ isTimer, dueAt, offset, hash: this.hashOf(key) })
@@ -210,8 +210,8 @@ export class Inbox {
   takeAttempts(key: Uint8Array, { value }: SettledRecord): void {
     const message = parseAttemptsKey(this.#options.fleet, key)
     if (message === undefined || !this.#belongsHere(key)) return
-    if (value === null) this.#attempted.delete(message)
-    else if (this.#attempted.add(message)) this.#options.changed()
+    if (value === null) this.attempted.delete(message)
+    else if (this.attempted.add(message)) this.#options.changed()
   }
 
   /** Call it when the index has taken a record of a command. */
@@ -236,7 +236,7 @@ export class Inbox {
     if (value === null) this.noteDeleted(offset, appendedAt)
     else if (count !== 1) this.#timerCounts.set(offset, count)
     if (dueAt !== undefined) this.#waiting.add({ isTimer: true, dueAt, offset, hash: this.hashOf(key) })
-    this.#attempted.noteTimers(entity, value)
+    this.attempted.noteTimers(entity, value)
     this.#dropSpareRefs()
     this.#options.changed()
   }
@@ -258,19 +258,6 @@ export class Inbox {
   noteForgotten(entity: EntityName): void {
     if (this.#due.has(entity)) this.forgotten.push(entity)
     this.#options.changed()
-  }
-
-  hasAttempts(id: string): boolean {
-    return this.#attempted.has(id)
-  }
-
-  /** The entity's messages that have a record of attempts. */
-  attemptedOf(entity: EntityName): readonly MessageKey[] {
-    return this.#attempted.of(entity)
-  }
-
-  takeGone(): MessageKey | undefined {
-    return this.#attempted.takeGone()
   }
 
   /** Undefined if the index shows that the message is deleted, or the mark stops it. */
