@@ -5,6 +5,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { coordinationError } from '../../base/errors.js'
+import { orUndefined } from '../../base/thrown.js'
 import { isWithin } from '../../format/fleet/document.js'
 import { backupVersion, type Entry, entryIn } from './entries.js'
 
@@ -57,7 +58,7 @@ export class LineReader {
           : 'does not end with a checksum: it was truncated or modified',
       )
     }
-    const entry = entryIn(jsonIn(text))
+    const entry = entryIn(orUndefined(() => JSON.parse(text)))
     if (typeof entry === 'string') throw this.#error(`has no valid '${entry}'`)
     if (entry.kind === 'backup' && this.#id !== undefined) throw this.#error('begins a second backup')
     if (entry.kind === 'backup') this.#id = entry.id
@@ -74,7 +75,7 @@ export class LineReader {
 
   /** A later version may have another checksum. */
   #checkVersion(text: string): void {
-    const { kind, version } = Object(jsonIn(text))
+    const { kind, version } = Object(orUndefined(() => JSON.parse(text)))
     if (kind !== 'backup') {
       throw this.#error(
         'is not the first line that `mandate fleet export` writes: the file is truncated, modified, not a backup, or compressed with something other than gzip',
@@ -88,13 +89,5 @@ export class LineReader {
 
   #error(problem: string): Error {
     return lineError(this.number, problem)
-  }
-}
-
-function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

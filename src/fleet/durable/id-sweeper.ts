@@ -4,6 +4,7 @@
  * A member sweeps its own entities and vacant ones. Members need no agreement: their rounds begin at random times, each
  * index lists its keys in another order, and a record that one has deleted leaves the indexes of all.
  */
+import { entryOf } from '../../base/maps.js'
 import { sleep, wallNow } from '../../base/runtime.js'
 import { splitBySize } from '../../base/split-by-size.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -101,7 +102,7 @@ export class IdSweeper {
     for (const key of store.idRecordDatesOf(partition)?.keysBelow(writtenBefore) ?? []) {
       const { entity, number } = parseIdsKey(membership.fleet, key) ?? {}
       if (entity === undefined || number === undefined) continue
-      if (found.get(entity)?.push(number) === undefined) found.set(entity, [number])
+      entryOf(found, entity, () => []).push(number)
       if (++keys % batch.keys === 0 || found.size === batch.entities) yield take()
     }
     if (found.size > 0) yield take()

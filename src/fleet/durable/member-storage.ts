@@ -1,6 +1,7 @@
 /** The storage of an entity that a member owns: it loads from the state store, and writes with the member's token. */
 import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
 import { uncharged } from '../../base/loop-time.js'
+import { entryOf } from '../../base/maps.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import { noBrokerTimeError, type PreparedSend } from '../../client/internals.js'
@@ -84,13 +85,11 @@ export class MemberStorage implements EntityStorage {
 
   answersIn(record: number): Promise<ReadonlyMap<string, string | undefined>> {
     this.#answerReads ??= new Map()
-    const reading =
-      this.#answerReads.get(record) ??
+    return entryOf(this.#answerReads, record, () =>
       this.#idRecord(record, datingOf(this.#context), this.#context.store.loadDeadline())
         .then((ids) => new Map(ids.map(({ id, answer }) => [id, answer])))
-        .finally(() => this.#answerReads?.delete(record))
-    this.#answerReads.set(record, reading)
-    return reading
+        .finally(() => this.#answerReads?.delete(record)),
+    )
   }
 
   timersNow(): number {

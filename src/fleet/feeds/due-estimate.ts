@@ -2,8 +2,7 @@
  * Estimates how many messages are due on the fullest member: what it has reported, and all that this process has sent
  * too recently to be in that report. No I/O.
  */
-import type { DueEntity, MessageReport } from '../../format/fleet/message-report.js'
-import { dueEntitiesText } from '../../format/fleet/message-report.js'
+import { type DueEntity, dueEntitiesText, type MessageReport } from '../../format/fleet/message-report.js'
 import { loadOf } from '../log/fleet-view.js'
 import { partitionsOwnedBy } from '../log/partitions.js'
 import type { Membership } from '../member/membership.js'

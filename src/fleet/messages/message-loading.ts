@@ -1,4 +1,5 @@
 /** Reads the due messages of one entity from its partition, with its named timers in their places. */
+import { orUndefined } from '../../base/thrown.js'
 import { utf8 } from '../../format/bytes.js'
 import { decodeMessageValue, type MessageKey } from '../../format/fleet/message.js'
 import { methodIn } from '../../format/fleet/method-body.js'
@@ -101,13 +102,7 @@ export async function namedTimersOf(
 }
 
 /** Undefined also for a message that was not loaded, or cannot be decoded. */
-export function methodOfMessage({
-  value,
-  timerBody = 'null',
-}: MessageKey & Partial<LoadedMessage>): string | undefined {
-  try {
-    return methodIn(value === undefined ? JSON.parse(timerBody) : decodeMessageValue(value))
-  } catch {
-    return undefined
-  }
+export function methodOfMessage(message: MessageKey & Partial<LoadedMessage>): string | undefined {
+  const { value, timerBody = 'null' } = message
+  return methodIn(orUndefined(() => (value === undefined ? JSON.parse(timerBody) : decodeMessageValue(value))))
 }

@@ -4,9 +4,10 @@
  * The suspects of the same number of deaths form a *class*, of which only a part runs at once, beside all other work.
  * Only a suspect that runs alone makes other messages wait.
  */
+
+import { entryOf } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
-import type { Runtime, Timer } from '../../base/runtime.js'
-import { inMicrotask } from '../../base/runtime.js'
+import { inMicrotask, type Runtime, type Timer } from '../../base/runtime.js'
 import type { Attempts } from '../../format/fleet/attempts.js'
 import { groupSizeOf, longestTrialMs, mustRunAlone } from './attempt-rules.js'
 
@@ -59,9 +60,7 @@ const searches = new WeakMap<Runtime, Search>()
 
 /** The runtime stands for the process, so that simulated processes have a search each. */
 export function searchOf(runtime: Runtime): Search {
-  const search = searches.get(runtime) ?? new Search(runtime)
-  searches.set(runtime, search)
-  return search
+  return entryOf(searches, runtime, () => new Search(runtime))
 }
 
 export class Search {
