@@ -6,7 +6,7 @@
  */
 import { createSecureContext } from 'node:tls'
 import { binaryFormatOf, tlsMessageOf } from '../../base/certificate-formats.js'
-import { orUndefined } from '../../base/thrown.js'
+import { passes } from '../../base/passes.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText } from '../text-file.js'
 
@@ -80,7 +80,7 @@ function blocksOf(text: string): readonly Block[] {
 
 function derCertificate(bytes: Uint8Array): string | undefined {
   const cert = pemOf('CERTIFICATE', [], Buffer.from(bytes).toString('base64'))
-  return orUndefined(() => createSecureContext({ cert })) && cert
+  return passes(() => createSecureContext({ cert })) ? cert : undefined
 }
 
 function pemOf(label: string, headers: readonly string[], base64: string): string {

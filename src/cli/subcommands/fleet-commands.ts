@@ -147,10 +147,12 @@ async function send(
 function report(output: Output, outcome: Ending, subject: object, changes?: readonly Difference[]): number {
   const [exitCode, sentence] = endings[outcome]
   const shown = (value: unknown): string => JSON.stringify(value) ?? '(none)'
-  const lines = changes?.map(({ path, before, after }) => printable(`${path}: ${shown(before)} -> ${shown(after)}`))
+  const lines = (changes ?? []).map(({ path, before, after }) =>
+    printable(`${path}: ${shown(before)} -> ${shown(after)}`),
+  )
   output.print({
     document: { ...subject, outcome, changes },
-    text: [...(lines ?? []), exitCode === exitCodes.ok ? sentence : `Outcome: ${outcome}`].join('\n'),
+    text: [...lines, exitCode === exitCodes.ok ? sentence : `Outcome: ${outcome}`].join('\n'),
   })
   if (exitCode !== exitCodes.ok) printMessage(sentence)
   return exitCode

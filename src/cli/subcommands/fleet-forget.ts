@@ -17,7 +17,8 @@ export interface ForgetFlags extends ResultFlags, OutcomeFlags {
 
 /** Ends with 0 once the request is written, whatever comes of it. */
 export async function forgetEntity(name: string, typed: string, flags: ForgetFlags): Promise<number> {
-  const [output, { fleet, entity }] = [openOutput(flags.output, 'json'), namesOf(name, typed)]
+  const output = openOutput(flags.output, 'json')
+  const { fleet, entity } = namesOf(name, typed)
   const messages = flags.messages === true
   return await withSession(flags, fleetSession, async ({ client }) => {
     const wanted = { entity, withMessages: messages }

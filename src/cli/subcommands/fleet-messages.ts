@@ -99,7 +99,8 @@ export async function discardMessage(
 ): Promise<number> {
   if ((id === undefined) !== (flags.all === true)) throw usageError('Give either the id of a message, or --all')
   if (flags.keepTimers && !flags.all) throw usageError('--keep-timers works only with --all; leave it out for one id')
-  const [output, { fleet, entity }] = [openOutput(flags.output, 'json'), namesOf(name, typed)]
+  const output = openOutput(flags.output, 'json')
+  const { fleet, entity } = namesOf(name, typed)
   return await withSession(flags, fleetSession, async ({ client }) => {
     if (id === undefined) {
       output.print(await discardDue(client, { fleet, entity }, flags))
@@ -128,7 +129,8 @@ export async function discardMessage(
 async function discardDue(client: CoordinationClient, { fleet, entity }: Names, flags: DiscardFlags): Promise<Result> {
   const { timeoutMs, waitMs, keepTimers } = flags
   const requests = await requestDueDiscards(internalsOf(client), fleet, entity, { timeoutMs, keepTimers })
-  const [due, dueTimers] = [requests.keys.length, new Map(requests.timers)]
+  const due = requests.keys.length
+  const dueTimers = new Map(requests.timers)
   let [discarded, received] = [0, 0]
   await outcomeWithin(waitMs, async (signal) => {
     for await (const [key, outcome] of dueOutcomes(client, requests, signal)) {

@@ -37,8 +37,10 @@ export async function saveFeeds(
     return asking.finally(() => done.abort())
   }
   const records = [...(known ?? [])]
-  for await (const batch of known ? [] : passOver(services, 0, pass))
-    records.push(...batch.flatMap((record) => feedRecordIn(record) ?? []))
+  if (known === undefined) {
+    for await (const batch of passOver(services, 0, pass))
+      records.push(...batch.flatMap((record) => feedRecordIn(record) ?? []))
+  }
   const read = `The read of '${pass.topic}'`
   const { lastImport } = await readTopicHead(services.cluster, pass.topic, (request) => ask(read, request), maxSearches)
   const groups = new Map(records.flatMap((one) => (one.kind === 'source' ? [[one.topic, one.groupId]] : [])))

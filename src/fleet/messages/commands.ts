@@ -160,8 +160,8 @@ function checkReplacement(settings: DurableSettings, names: EntityNames, before:
   const load = (encoded: string): object => currentState(settings, names, { encoded, shape: before.shape })
   const loaded = load(JSON.stringify(state))
   // A broken state says nothing about its shape, and `initial` has only the newest shape.
-  const [stored, migrated = {}] =
-    orUndefined(() => [decodeState(settings, names, before.encoded), currentState(settings, names, before)]) ?? []
+  const migrated = orUndefined(() => currentState(settings, names, before))
+  const stored = migrated && decodeState(settings, names, before.encoded)
   const initial = orUndefined(() => settings.initial(names.entity))
   const model = stored ?? (before.shape === settings.migrations.length ? initial : undefined)
   if (model && [model, initial ?? model].every((one) => Array.isArray(one) !== Array.isArray(state)))
@@ -174,7 +174,7 @@ function checkReplacement(settings: DurableSettings, names: EntityNames, before:
     return orUndefined(() => isSameData(load(without), loaded)) === true
   }
   const early =
-    Object.keys(state).find((field) => Object.hasOwn(migrated, field) && !Object.hasOwn(stored ?? {}, field)) ??
+    Object.keys(state).find((field) => Object.hasOwn(migrated ?? {}, field) && !Object.hasOwn(stored ?? {}, field)) ??
     overwrittenFields(state, stored, loaded).slice(0, maxProbes).find(isLost)?.[1]
   if (early === undefined) return
   const message = `its field ${JSON.stringify(early)} belongs to a later state version than ${before.shape}; leave that field out`
@@ -184,7 +184,8 @@ function checkReplacement(settings: DurableSettings, names: EntityNames, before:
 /** The fields at any depth that `given` adds to `stored`, and that have another value in `loaded`. */
 function overwrittenFields(given: object, stored: unknown, loaded: object): readonly Field[] {
   return Object.entries(given).flatMap(([field, value]): readonly Field[] => {
-    const [old, next] = [Object(stored)[field], Reflect.get(loaded, field)]
+    const old = Object(stored)[field]
+    const next = Reflect.get(loaded, field)
     const own: Field[] = old === undefined && next !== undefined && next !== value ? [[given, field]] : []
     if (Object(value) !== value || Object(next) !== next) return own
     // A migration that sets an empty list or object overwrites nothing within it.

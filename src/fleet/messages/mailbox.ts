@@ -365,8 +365,10 @@ export class Mailbox implements BatchOwner {
   /** Keeps a step of the wall clock out of a pause. It waits for at most a lease. */
   async #awaitBrokerTime(): Promise<void> {
     const { membership, runtime } = this.#context
-    for (let looks = 0; looks < clockLooksPerLease && !this.isClosed && isBrokerTimeInDoubt(membership); looks++)
+    for (let looks = 0; looks < clockLooksPerLease && !this.isClosed; looks++) {
+      if (!isBrokerTimeInDoubt(membership)) return
       await sleep(runtime, membership.leaseMs / clockLooksPerLease)
+    }
   }
 
   #pauseAfter(message: MessageKey, attempts: Attempts, error: unknown): Wait {

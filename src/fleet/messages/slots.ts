@@ -218,15 +218,18 @@ export class Slots implements Workload {
       this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
       turn.add(takeFirst(this.#isTurnOfStuck ? stuck : retry))
     }
-    // Retries that begin together share their transactions.
-    if (retry.size + stuck.size > 0)
-      this.#timer ??= this.#options.runtime.setTimer(100, () => {
-        this.#timer = undefined
-        this.grant()
-      })
+    if (retry.size + stuck.size > 0) this.#grantLater()
     while (suspect.size + turn.size > 0 && this.hasRoom && !this.#isAtBound)
       takeFirst(suspect.size > 0 ? suspect : turn).resume()
     if (this.takesNew || this.takesCommand) this.#options.freed()
+  }
+
+  /** Retries that begin together share their transactions. */
+  #grantLater(): void {
+    this.#timer ??= this.#options.runtime.setTimer(100, () => {
+      this.#timer = undefined
+      this.grant()
+    })
   }
 
   #takeRetry(): boolean {

@@ -43,7 +43,8 @@ export async function requestDueDiscards(
     for (const entry of entries) {
       if (entry.kind !== 'message' || isStopped(entry)) continue
       const { key, timer, record } = entry
-      const [request, dueAt] = [encodeDiscardKey(key), dueAtOfEntry(entry)]
+      const request = encodeDiscardKey(key)
+      const dueAt = dueAtOfEntry(entry)
       const isEarlier = timer !== undefined || BigInt(record.message.offset) < cut.offset
       if (!isEarlier || dueAt > (now ?? 0)) continue
       if (timer !== undefined || key.afterMs > 0) timers.set(request, timer?.name)

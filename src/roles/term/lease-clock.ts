@@ -161,7 +161,8 @@ export class LeaseClock {
     if (this.#state === 'renewing') {
       this.#renewTimer = this.#runtime.setTimer(this.#renewAt - now, () => this.#events.renewalDue())
     }
-    const next = this.#isLate ? this.deadline : Math.min(this.deadline, this.#confirmedAt + this.#policy.leaseMs / 2)
+    const lateAt = this.#confirmedAt + this.#policy.leaseMs / 2
+    const next = this.#isLate ? this.deadline : Math.min(this.deadline, lateAt)
     this.#deadlineTimer = this.#runtime.setTimer(next - now, () => this.#deadlineIsNear())
   }
 
