@@ -3,10 +3,13 @@
  *
  * A mistake throws `CONFIG`. One that a release has let pass only warns, so that programs keep working.
  */
+
 import { badValueError, noObjectError, unknownNameError } from './config-errors.js'
 import { type CoordinationError, coordinationError } from './errors.js'
+import { entryOf } from './maps.js'
 import { ofType, unchecked, type ValueRule } from './option-rules.js'
 import { similarName } from './similar-name.js'
+import { WarningLimit } from './warning-limit.js'
 
 export type OptionTable<Options> = { readonly [Name in keyof Options]-?: ValueRule }
 
@@ -55,7 +58,7 @@ export const toleratesAllButNull: CheckerSettings = { toleratesNames: true, tole
 export const noOptions: Readonly<Record<never, never>> = Object.freeze({})
 
 const processWarnings: Warnings = { alert: (_, message) => process.emitWarning(message, { type: 'MandateWarning' }) }
-const warned = new WeakMap<Warnings, Set<string>>()
+const limits = new WeakMap<Warnings, WarningLimit>()
 
 /** Call it once for each table, when the module loads. `call` is what the user has written, such as `fleet.describe`. */
 export function optionChecker<Options>(
@@ -72,9 +75,7 @@ export function optionChecker<Options>(
 
   function report(errorOf: () => Error, name: string, isTolerated: boolean, warnings = processWarnings): void {
     if (!isTolerated) throw errorOf()
-    const given = warned.get(warnings) ?? new Set()
-    if (given.has(`${call} ${name}`)) return
-    warned.set(warnings, given.add(`${call} ${name}`))
+    if (!entryOf(limits, warnings, () => new WarningLimit()).allows(`${call} ${name}`)) return
     warnings.alert({}, `${call} continues, but fix its options: ${errorOf().message}`)
   }
 

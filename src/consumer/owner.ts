@@ -1,5 +1,6 @@
 /** The owner of a read loop (a client, a leader or a shard) gives it a signal, a log and a way to commit. */
 
+import { WarningLimit } from '../base/warning-limit.js'
 import type { NoteStall } from '../kafka/requests/source.js'
 import type { GuardedOffsets } from '../producer/records.js'
 import type { Services } from '../services/services.js'
@@ -33,10 +34,9 @@ export interface ReadOwner {
 
 /** A `warn` that logs each text once. */
 export function warnOnce({ diagnostics }: Services, subject: Subject): (text: string) => void {
-  const warned = new Set<string>()
+  const limit = new WarningLimit()
   return (text) => {
-    if (!warned.has(text)) diagnostics.alert(subject, text)
-    warned.add(text)
+    if (limit.allows(text)) diagnostics.alert(subject, text)
   }
 }
 

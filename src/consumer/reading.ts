@@ -2,6 +2,7 @@
 
 import { entryOf } from '../base/maps.js'
 import type { Timer } from '../base/runtime.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Services } from '../services/services.js'
 import { Fetcher } from './fetch/fetcher.js'
@@ -35,7 +36,7 @@ export class Reading {
   readonly #groups = new Map<string, Group>()
   readonly #watched = new Set<WatchedLoop>()
   #nextCheck: Timer | undefined
-  #hasWarnedOfBatchSize = false
+  readonly #batchSizeWarning = new WarningLimit()
 
   constructor({ cluster, diagnostics, firstReads }: Services) {
     this.#warn = (text) => diagnostics.alert({}, text)
@@ -51,8 +52,7 @@ export class Reading {
 
   /** Warns once for the client, however many loops, terms and shards ask for too much. */
   checkBatchSize(maxMessages: number): void {
-    if (maxMessages <= maxBatchMessages || this.#hasWarnedOfBatchSize) return
-    this.#hasWarnedOfBatchSize = true
+    if (maxMessages <= maxBatchMessages || !this.#batchSizeWarning.allows()) return
     this.#warn(
       `maxMessages is ${maxMessages}, but a batch holds at most ${maxBatchMessages} messages. Lower it, or leave it out`,
     )

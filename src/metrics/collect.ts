@@ -6,6 +6,7 @@ import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { optionChecker } from '../base/option-checks.js'
 import { aClient, aFunction, required, withMethods } from '../base/option-rules.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import { internalsOf, type Services } from '../client/internals.js'
 import type { CoordinationClient } from '../index.js'
 import { type GaugeSource, registerGauges } from './gauges.js'
@@ -110,10 +111,9 @@ function roleLabeller(
   roleLabel: (role: string) => string,
 ): (role: string) => string {
   const ownEnd = `/${settings.memberId}`
-  let hasWarned = false
+  const limit = new WarningLimit()
   const fallBack = (role: string, why: string, err?: unknown): string => {
-    if (!hasWarned) diagnostics.alert({ role, err }, `Metrics label the role '${role}' as ${otherRoles}: ${why}`)
-    hasWarned = true
+    if (limit.allows()) diagnostics.alert({ role, err }, `Metrics label the role '${role}' as ${otherRoles}: ${why}`)
     return otherRoles
   }
   const choose = (role: string): string => {

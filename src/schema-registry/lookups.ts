@@ -1,6 +1,8 @@
 /** Fetches a schema with its references, and compiles it. */
+
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { thrownText } from '../base/thrown.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { compileAvro } from './avro/compile.js'
 import { avroSchema } from './avro/schema.js'
@@ -132,10 +134,9 @@ function deadlineOf({ runtime, timeoutMs }: RegistrySettings, signal?: AbortSign
 }
 
 function warningsOf({ logger }: RegistrySettings, name: string, schemaId: Schema['id']): WarnOnce {
-  const given = new Set<string>()
+  const limit = new WarningLimit()
   return (key, problem, fields) => {
-    if (given.has(key)) return
-    given.add(key)
+    if (!limit.allows(key)) return
     const message = `${name}: ${problem}`
     try {
       if (logger) return logger.warn({ schemaId, ...fields }, message)

@@ -1,8 +1,10 @@
 /**
  * Turns the `kafka` option into the connection seam: the only file of this folder that knows of `src/kafka/wire`.
  */
+
 import { coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import type { ApiRange } from '../kafka/requests/api-table.js'
 import type { ClusterConnection, ConnectableCluster } from '../kafka/requests/connection.js'
 import { isSupported } from '../kafka/wire/bytes/compression.js'
@@ -52,12 +54,10 @@ const quotaOfAll = 'Requests take longer; raise request_percentage'
 
 /** Warns that a quota slows this client down, at most once a minute for each quota. */
 export function quotaWarning(runtime: Runtime, diagnostics: Pick<Diagnostics, 'warn'>): OnThrottled {
-  const quietUntil = new Map<string, number>()
+  const limit = new WarningLimit({ runtime, everyMs: warningIntervalMs })
   return (broker, pauseMs, api = '') => {
-    const now = runtime.monotonicNow()
     const advice = quotasByApi[api] ?? quotaOfAll
-    if (pauseMs < shortestReportedPauseMs || now < (quietUntil.get(advice) ?? now)) return
-    quietUntil.set(advice, now + warningIntervalMs)
+    if (pauseMs < shortestReportedPauseMs || !limit.allows(advice)) return
     diagnostics.warn(
       { broker, pauseMs },
       `This client has exceeded a quota: ${broker} asked for a pause of ${pauseMs} ms. ${advice} of its user or client id`,

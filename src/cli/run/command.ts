@@ -10,6 +10,7 @@ import { delimiter, join } from 'node:path'
 import { passes } from '../../base/passes.js'
 import { systemRuntime, type Timer } from '../../base/runtime.js'
 import { orUndefined } from '../../base/thrown.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import { CommandError, type ExitStatus, exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 
@@ -21,7 +22,7 @@ export class Command {
   readonly ended: Promise<ExitStatus>
   readonly #process: ChildProcess
   #hasEnded = false
-  #hasReportedUnsent = false
+  readonly #unsentWarning = new WarningLimit()
   #killing: { readonly at: number; readonly timer: Timer } | undefined
 
   private constructor(child: ChildProcess) {
@@ -64,8 +65,7 @@ export class Command {
   }
 
   #reportUnsent({ message }: Error): void {
-    if (this.#hasReportedUnsent) return
-    this.#hasReportedUnsent = true
+    if (!this.#unsentWarning.allows()) return
     printMessage(
       `The command (pid ${this.#process.pid}) cannot be signalled (${message}), probably because it runs as another user. mandate waits until it ends by itself`,
     )

@@ -1,9 +1,11 @@
 /** Makes the calls of one process to one fleet. It retries each under one id, until the call has an outcome or its deadline. */
+
 import { AsyncResource } from 'node:async_hooks'
 import { coordinationError, isRetriableTransport, overloadError, thrownMessage } from '../../base/errors.js'
 import { noteNoEffect, noteUnknownEffect } from '../../base/http-errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { nextTurnOf } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { checkId, durableDefaults } from '../../fleet/durable/options.js'
 import { encodeJson, named } from '../../fleet/durable/turns/encoding.js'
@@ -61,7 +63,7 @@ export class Caller {
   #unlinkClosing: (() => void) | undefined
   /** Undefined until the first response. Each response corrects this, and the time limit of the waiting calls. */
   #brokerAheadMs: number | undefined
-  #hasWarnedOfDeploy = false
+  readonly #deployWarning = new WarningLimit()
 
   /** A caller that knows only the type of the definition has no `behaviour`. */
   constructor(client: ClientInternals, fleet: FleetInternals, secrets: readonly string[], behaviour?: Behaviour) {
@@ -314,8 +316,7 @@ export class Caller {
         return void (this.#mayGoTo(call, call.state.suspect) && this.#pause(call, 0))
       case 'awaitDeploy': {
         const message = `A call waits for a deploy, because ${call.state.why}. It is retried until its deadline; deploy the new code to all members`
-        if (!this.#hasWarnedOfDeploy) this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
-        this.#hasWarnedOfDeploy = true
+        if (this.#deployWarning.allows()) this.#client.services.diagnostics.warn({ fleet: this.#fleet }, message)
         return void this.#pause(call, deployPauseMs)
       }
       case 'stop':

@@ -2,6 +2,7 @@
 
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { thrownText } from '../../base/thrown.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityNames, encodeJson, isThenable, named } from '../../fleet/durable/turns/encoding.js'
 import type { CallOutcome, CallRequest } from '../../format/fleet/call.js'
@@ -27,13 +28,14 @@ export class Invoker {
   readonly #services: Services
   readonly #fleet: string
   readonly #callMs: number
-  readonly #alertedAt = new Map<string | null, number>()
-  #hasWarnedOfOptions = false
+  readonly #alerts: WarningLimit
+  readonly #optionsWarning = new WarningLimit()
 
   constructor(services: Services, fleet: string, callMs: number) {
     this.#services = services
     this.#fleet = fleet
     this.#callMs = callMs
+    this.#alerts = new WarningLimit({ runtime: services.runtime, everyMs: alertEveryMs })
   }
 
   method(request: CallRequest, method: Method, state: unknown, run: MethodRun): unknown {
@@ -73,22 +75,19 @@ export class Invoker {
   }
 
   #thrown(request: CallRequest, thrown: unknown): Ended {
-    const { diagnostics, runtime } = this.#services
-    const [names, error, now] = [this.#namesOf(request), thrownByMethod(thrown), runtime.monotonicNow()]
+    const names = this.#namesOf(request)
+    const error = thrownByMethod(thrown)
     const isExpected = isMeantForCaller(thrown)
-    const isNews =
-      !isExpected && now - (this.#alertedAt.get(request.method) ?? Number.NEGATIVE_INFINITY) >= alertEveryMs
-    if (isNews) this.#alertedAt.set(request.method, now)
+    const isNews = !isExpected && this.#alerts.allows(request.method)
     const message = `${request.method ?? 'forget'} of ${named(names)} has thrown, and its caller gets the error: ${thrownText(thrown)}`
     const fields = { ...names, err: thrown, isExpected }
-    diagnostics[isNews ? 'alert' : 'warn'](fields, message)
+    this.#services.diagnostics[isNews ? 'alert' : 'warn'](fields, message)
     return new Ended({ outcome: 'failed', error })
   }
 
   /** The call is not refused, because a parameter with a default does not count in a function's `length`. */
   #warnOfOptions({ method }: CallRequest): void {
-    if (this.#hasWarnedOfOptions) return
-    this.#hasWarnedOfOptions = true
+    if (!this.#optionsWarning.allows()) return
     const fleet = this.#fleet
     const message = `${method} of '${fleet}' seems to take no input, but got { id } as its input; to pass an idempotency key, call ${method}(undefined, { id })`
     this.#services.diagnostics.alert({ fleet }, message)

@@ -7,6 +7,7 @@
 
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { nextTurnOf, sleep, waitAtMost } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { Services } from '../../client/internals.js'
 import { callText, encodeCallRequest } from '../../format/fleet/call.js'
 import { batchPrefixOf, encodeCallBatch, maxBatchCalls, type Withdrawal } from '../../format/fleet/call-batch.js'
@@ -38,7 +39,7 @@ export class MemberLink implements ExchangeTarget {
   #isDue = false
   #responses: 'unknown' | 'streamed' | 'buffered'
   #ping: Promise<boolean> | undefined
-  #warnedAt = Number.NEGATIVE_INFINITY
+  readonly #warnings: WarningLimit
 
   constructor(
     services: Services,
@@ -50,6 +51,7 @@ export class MemberLink implements ExchangeTarget {
     this.network = target.network
     this.key = target.key
     this.#services = services
+    this.#warnings = new WarningLimit({ runtime: services.runtime, everyMs: warnEveryMs })
     this.#idPrefix =
       batchPrefixOf(hop.calls?.token ?? '') + Buffer.from(services.runtime.randomBytes(9)).toString('base64url')
     this.#hop = hop
@@ -84,10 +86,11 @@ export class MemberLink implements ExchangeTarget {
   }
 
   warn(why: string): void {
-    const { runtime, diagnostics } = this.#services
-    if (runtime.monotonicNow() < this.#warnedAt + warnEveryMs) return
-    this.#warnedAt = runtime.monotonicNow()
-    diagnostics.warn({ fleet: this.fleet, member: this.#hop.member }, `Calls are retried, because ${why}`)
+    if (!this.#warnings.allows()) return
+    this.#services.diagnostics.warn(
+      { fleet: this.fleet, member: this.#hop.member },
+      `Calls are retried, because ${why}`,
+    )
   }
 
   #flushSoon(): void {

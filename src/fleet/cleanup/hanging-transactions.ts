@@ -5,7 +5,9 @@
  * A later transaction under the same transactional id would end it. But a dead member's entities go to members with
  * other ids, so none may ever come. Each member therefore checks the topics that its client uses periodically.
  */
+
 import { sleep, wallNow } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
 import { parseRole, type Role } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -23,7 +25,7 @@ export function watchHangingTransactions(services: Services, log: FleetLog): () 
   const stopping = new AbortController()
   const { signal } = stopping
   const reported = new Set<string>()
-  let hasWarnedUnserved = false
+  const unservedWarning = new WarningLimit()
   let openBefore: ReadonlyMap<string, OpenTransaction> = new Map()
 
   async function watch(): Promise<void> {
@@ -83,8 +85,7 @@ export function watchHangingTransactions(services: Services, log: FleetLog): () 
   }
 
   function warnUnserved(reason: string): void {
-    if (hasWarnedUnserved) return
-    hasWarnedUnserved = true
+    if (!unservedWarning.allows()) return
     const message = `Hanging transactions cannot be checked, so none will be aborted: ${reason}. If readers stall, use \`kafka-transactions.sh find-hanging\``
     diagnostics.warn({ fleet: log.view.fleet }, message)
   }

@@ -5,7 +5,9 @@
  * It keeps nothing of its own. The erasure's tombstone stays in the log until the segment has ended, so any member that
  * reads the partition finds the same work.
  */
+
 import { sleep, type Timer, wallNow } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import { passOver, type Services } from '../../client/internals.js'
 import { utf8 } from '../../format/bytes.js'
 import { rollKey } from '../../format/fleet/erasure.js'
@@ -29,7 +31,7 @@ export class SegmentRoller {
   #searchTimer: Timer | undefined
   #isRunning = false
   #hasNews = false
-  #hasWarned = false
+  readonly #failureWarning = new WarningLimit()
 
   constructor(context: StorageContext, services: Services) {
     const { store, settings, membership } = context
@@ -96,7 +98,7 @@ export class SegmentRoller {
     // The write changes no key, so it needs no fence. In a transaction it could hold up the member's other writes.
     if (targets.length > 0) await appendPlain(cluster, 'the record that ends a segment', targets, deadline)
     for (const { partition } of targets) this.#found.delete(partition)
-    this.#hasWarned = false
+    this.#failureWarning.reset()
     return pauseMs
   }
 
@@ -127,10 +129,10 @@ export class SegmentRoller {
   #failed(error: unknown): number {
     const { membership, store } = this.#context
     const message = `Erased state may stay in '${store.topic}' for longer, because its log segment could not be rolled for compaction; trying again later`
-    if (!this.#hasWarned && !this.#stopped.signal.aborted) {
+    if (this.#failureWarning.allows() && !this.#stopped.signal.aborted) {
       this.#services.diagnostics.warn({ fleet: membership.fleet, topic: store.topic, err: error }, message)
     }
-    this.#hasWarned = this.#hasNews = true
+    this.#hasNews = true
     return intervalMs.most
   }
 }

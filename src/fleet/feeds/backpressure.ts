@@ -1,8 +1,10 @@
 /** Holds back the sends of a member's feeds while too many messages are due. They go on in the order in which they came. */
+
 import { isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { sleep } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { Services } from '../../client/internals.js'
 import type { MessageReport } from '../../format/fleet/message-report.js'
 import type { Membership } from '../member/membership.js'
@@ -22,14 +24,15 @@ export class Backpressure {
   readonly #estimate: DueEstimate
   readonly #waiting: { readonly topic: string; readonly since: number }[] = []
   readonly #left = new Notifier()
+  readonly #alerts: WarningLimit
   #refreshedAt = Number.NEGATIVE_INFINITY
-  #alertedAt = Number.NEGATIVE_INFINITY
 
   constructor(member: Membership, services: Services, maxDue: number, ownReport: () => MessageReport | undefined) {
     this.#services = services
     this.#fleet = member.fleet
     this.#maxDue = maxDue
     this.#estimate = new DueEstimate(member, ownReport)
+    this.#alerts = new WarningLimit({ runtime: services.runtime, everyMs: longPauseMs })
   }
 
   get notice(): string | undefined {
@@ -48,9 +51,8 @@ export class Backpressure {
     this.#refreshedAt = now
     this.#estimate.refresh(now)
     const { problem } = this
-    if (problem === undefined || now - this.#alertedAt < longPauseMs) return
-    this.#alertedAt = now
-    this.#services.diagnostics.alert({ fleet: this.#fleet }, problem)
+    if (problem !== undefined && this.#alerts.allows())
+      this.#services.diagnostics.alert({ fleet: this.#fleet }, problem)
   }
 
   /** Calls `send`, which sends `count` messages, when there is room. @throws the signal's reason; what `send` throws */

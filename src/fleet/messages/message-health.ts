@@ -1,8 +1,10 @@
 /** Tells operators about the messages of a member: its health, its figures and its warnings. */
+
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { failureText } from '../../base/thrown.js'
 import { waitingAdvice } from '../../base/waiting-advice.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { MessageStats } from '../../client/internals.js'
 import { type Attempts, isPostponed, isStuck, nextAttemptAt, unplannedFailures } from '../../format/fleet/attempts.js'
 import type { DiscardOutcome, MessageKey } from '../../format/fleet/message.js'
@@ -64,14 +66,15 @@ export class MessageHealth {
   readonly #failing = new Set<object>()
   /** By mailbox, in the order in which they got stuck. */
   readonly #stuck = new Map<object, MessageFailure>()
-  readonly #warnedAt = new Map<string, number>()
+  readonly #warnings: WarningLimit
+  readonly #stoppedAlert = new WarningLimit()
   #givenUp = 0
-  #hasReportedStopped = false
   #timeouts = { count: 0, until: Number.NEGATIVE_INFINITY }
 
   constructor(options: MessageHealthOptions, indexed: () => readonly IndexedPartition[]) {
     this.#options = options
     this.#indexed = indexed
+    this.#warnings = new WarningLimit({ runtime: options.runtime, everyMs: warnEveryMs })
   }
 
   get problem(): string | undefined {
@@ -152,7 +155,7 @@ export class MessageHealth {
         failure.isNamed || failure.afterMs > 0 ? ' It is a timer, and repeats only if giveUp sets it.' : ''
       const message = `${start} given up: ${failureText(policy)}.${ofTimer} Given up by this member: ${++this.#givenUp}`
       // The powers of two show the size of a burst.
-      const isNews = this.#isTimeFor(ofTimer ? 'timer' : 'message') || Number.isInteger(Math.log2(this.#givenUp))
+      const isNews = this.#warnings.allows(ofTimer ? 'timer' : 'message') || Number.isInteger(Math.log2(this.#givenUp))
       return void diagnostics[isNews ? 'alert' : 'warn'](fields, message)
     }
     this.#failing.add(mailbox)
@@ -175,12 +178,12 @@ export class MessageHealth {
   reportStopped(): void {
     const { diagnostics, membership } = this.#options
     const problem = this.#stoppedProblem
-    if (problem !== undefined && !this.#hasReportedStopped) diagnostics.alert({ fleet: membership.fleet }, problem)
-    this.#hasReportedStopped = problem !== undefined
+    if (problem === undefined) this.#stoppedAlert.reset()
+    else if (this.#stoppedAlert.allows()) diagnostics.alert({ fleet: membership.fleet }, problem)
   }
 
   reportSearch(): void {
-    if (!this.#isTimeFor('search')) return
+    if (!this.#warnings.allows('search')) return
     const message =
       'Searching for a poison message: owners have died repeatedly while some messages were due, so these suspects run in groups and take longer; see docs/reference/messages.md#a-message-that-ends-its-process'
     this.#options.diagnostics.warn({ fleet: this.#options.membership.fleet }, message)
@@ -189,7 +192,7 @@ export class MessageHealth {
   reportForgotten({ entity, id }: MessageKey, due: number): void {
     const fields = { fleet: this.#options.membership.fleet, entity }
     const message = `'${entity}' is forgotten, but its message ${id} stays in backoff or postponed. Due messages that wait: ${due}. ${waitingAdvice(fields.fleet, entity)}`
-    this.#options.diagnostics[this.#isTimeFor('forgotten') ? 'alert' : 'warn'](fields, message)
+    this.#options.diagnostics[this.#warnings.allows('forgotten') ? 'alert' : 'warn'](fields, message)
   }
 
   reportDiscards(entity: EntityName, all: readonly (readonly [MessageKey, DiscardOutcome])[]): void {
@@ -200,13 +203,6 @@ export class MessageHealth {
     for (const [{ id }, outcome] of all)
       if (discarded <= maxNamed || outcome !== 'discarded')
         warn(`The message ${id} to '${entity}' ${discardTexts[outcome]}`)
-  }
-
-  #isTimeFor(warning: 'search' | 'message' | 'timer' | 'forgotten'): boolean {
-    const now = this.#options.runtime.monotonicNow()
-    const isTime = now >= (this.#warnedAt.get(warning) ?? Number.NEGATIVE_INFINITY) + warnEveryMs
-    if (isTime) this.#warnedAt.set(warning, now)
-    return isTime
   }
 
   #sum(figure: 'count' | 'stoppedCount' | 'pausedMessages'): number {

@@ -2,6 +2,7 @@
 
 import { noOptions } from '../../base/option-checks.js'
 import { waitAtMost } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { Services } from '../../client/internals.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
 import { type EntityName, isShard, parseEntityName, partitionShard } from '../../format/fleet/names.js'
@@ -250,13 +251,12 @@ export class PartitionedEntities<State> extends EntityHost<State> {
 }
 
 function withoutNotes<State>({ hooks, warn }: PartitionedOptions<State>): EntityHooks<State> {
-  let hasWarned = false
+  const limit = new WarningLimit()
   return {
     start: hooks.start,
     async finish(entity) {
       const note = await hooks.finish(entity)
-      if (typeof note !== 'string' || hasWarned) return
-      hasWarned = true
+      if (typeof note !== 'string' || !limit.allows()) return
       const message =
         "The checkpoint (note) that `finish` returned is dropped, because placement: 'partition' stores none; store it with update()"
       warn(entity.name as EntityName, undefined, message)

@@ -4,7 +4,9 @@
  * Every member computes the same plan. The target of a move reads the partition ahead, and says so in its row. The source
  * serves on until then, so that callers wait only for the handoff.
  */
+
 import { Notifier } from '../../base/notifier.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityName, partitionSet, partitionShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -34,7 +36,7 @@ export class Partitions<State> implements SetDefinition, MoveRules {
   /** The partitions that this member has shown as ready, and has not got yet: when it last showed each, in monotonic ms. */
   readonly #expected = new Map<number, number>()
   readonly #lastFinish = { at: Number.NEGATIVE_INFINITY }
-  #hasReportedProblem = false
+  readonly #problemAlert = new WarningLimit()
   #wanted: ReadonlySet<number> = new Set()
   #ready: readonly number[] = []
   #shownProgress = { count: 0, bytes: 0, at: Number.NEGATIVE_INFINITY }
@@ -91,8 +93,8 @@ export class Partitions<State> implements SetDefinition, MoveRules {
     this.changes.notify()
     // A plan is made every second, so the check needs no timer of its own.
     const problem = this.#options.store.ended === undefined ? this.problem : undefined
-    if (problem !== undefined && !this.#hasReportedProblem) this.#options.alert(problem)
-    this.#hasReportedProblem = problem !== undefined
+    if (problem === undefined) this.#problemAlert.reset()
+    else if (this.#problemAlert.allows()) this.#options.alert(problem)
   }
 
   mayGo(partition: number, target: MemberId | undefined): boolean {

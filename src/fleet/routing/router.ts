@@ -2,7 +2,9 @@
  * Picks the member for a request, and picks again if that member does not take it. `forward` and `fetch` send it.
  * Routing cannot loop: a process tries each member once, and a request is forwarded at most five times.
  */
+
 import { withSignal } from '../../base/linked-signal.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { CallAccess } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -63,11 +65,13 @@ export class Router {
   readonly #calls: CallHealth
   readonly #placements = new RecentPlacements()
   /** The members that a warning has named since `#warnedAt`. */
-  readonly #warnedOf = new Set<MemberId>()
-  #warnedAt = Number.NEGATIVE_INFINITY
+  readonly #warnings = new WarningLimit()
+  /** Limits how often `#warnings` is reset. The reset also forgets the members that have left. */
+  readonly #resets: WarningLimit
 
   constructor(client: ClientInternals, source: LogSource, policy: Placement, calls: CallHealth) {
     this.#client = client
+    this.#resets = new WarningLimit({ runtime: client.services.runtime, everyMs: warnEveryMs })
     this.#source = source
     this.#policy = policy
     this.#calls = calls
@@ -201,13 +205,9 @@ export class Router {
 
   #warnUnreachable(refusal: Refusal, isRetried: boolean): void {
     const { member, error } = refusal
-    const { runtime, diagnostics } = this.#client.services
-    if (runtime.monotonicNow() >= this.#warnedAt + warnEveryMs) {
-      this.#warnedAt = runtime.monotonicNow()
-      this.#warnedOf.clear()
-    }
-    if (this.#warnedOf.has(member)) return
-    this.#warnedOf.add(member)
+    const { diagnostics } = this.#client.services
+    if (this.#resets.allows()) this.#warnings.reset()
+    if (!this.#warnings.allows(member)) return
     const { fleet } = this.#source
     const check = 'if this lasts, check that the member runs, and that this host reaches its address'
     // A stack would make an ordinary failover look like a failed call.

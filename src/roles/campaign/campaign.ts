@@ -3,10 +3,12 @@
  *
  * The rules are in `election/`, and the steps of a challenge in `challenge.ts`. `roles/term/` takes over the won term.
  */
+
 import { retriableError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import { expiryOf, wallExpiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { ageIsProven, type Receipt } from '../../election/receipt.js'
@@ -60,7 +62,7 @@ export class Campaign {
   #busyLookups = 0
   #busySince: number | undefined
   #loadingSince: number | undefined
-  #warnedOfWedge = false
+  readonly #wedgeWarning = new WarningLimit()
   #saidAt: number
 
   constructor(
@@ -386,7 +388,7 @@ export class Campaign {
     if (this.#busySince === undefined) {
       this.#busySince = now
       this.#busyLookups = 0
-      this.#warnedOfWedge = false
+      this.#wedgeWarning.reset()
     }
     this.#outage.noteStep(this.#busySince)
     const error = stuckError(this.#services, this.#role, lookup, this.#busySince)
@@ -394,8 +396,7 @@ export class Campaign {
     const isWedged = error?.code === 'WEDGED'
     if (isWedged) {
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
-      if (!this.#warnedOfWedge) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
-      this.#warnedOfWedge = true
+      if (this.#wedgeWarning.allows()) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
       this.#say('wedged', error.message)
     }
     if (error !== undefined) this.#health.failed(error)

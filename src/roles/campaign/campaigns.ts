@@ -4,6 +4,7 @@
  * A caller who aborts is answered promptly; what the campaign left with the broker is taken back in the background, and the next campaign for
  * that role waits for it. How a role is won is in `campaign.ts`.
  */
+
 import {
   type CoordinationError,
   coordinationError,
@@ -13,6 +14,7 @@ import {
 } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep, waitAtMost } from '../../base/runtime.js'
+import { WarningLimit } from '../../base/warning-limit.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
@@ -270,14 +272,13 @@ function withStallAlert(
   health: CampaignHealth,
 ): CampaignHealth {
   let succeededAt = runtime.monotonicNow()
-  let hasAlerted = false
+  const limit = new WarningLimit()
   return {
     ...health,
     failed(error) {
       health.failed(error)
       const stalledForMs = runtime.monotonicNow() - succeededAt
-      if (hasAlerted || failures.isClusterSilent || stalledForMs < stalledAfterMs) return
-      hasAlerted = true
+      if (failures.isClusterSilent || stalledForMs < stalledAfterMs || !limit.allows()) return
       const reason = thrownMessage(error)
       const seconds = Math.round(stalledForMs / 1_000)
       const problem =
@@ -289,7 +290,7 @@ function withStallAlert(
     succeeded() {
       health.succeeded()
       succeededAt = runtime.monotonicNow()
-      hasAlerted = false
+      limit.reset()
     },
   }
 }

@@ -1,4 +1,5 @@
 /** Reads the records of entities from a fleet's state topic. Each partition is indexed when it is first needed. */
+
 import {
   type CoordinationError,
   coordinationError,
@@ -7,6 +8,7 @@ import {
 } from '../../../base/errors.js'
 import { withSignal } from '../../../base/linked-signal.js'
 import { retentionSetting } from '../../../base/retention.js'
+import { WarningLimit } from '../../../base/warning-limit.js'
 import {
   checkNewestLayout,
   ensureLayout,
@@ -89,7 +91,7 @@ export class StateStore {
   readonly #bodyBudget: ValueBudget
   #unwritable: Promise<readonly number[]> | undefined
   #isLayoutWatched = false
-  #hasWarnedOfMisplaced = false
+  readonly #misplacedWarning = new WarningLimit()
   #ended: CoordinationError | undefined
 
   constructor(
@@ -344,8 +346,7 @@ export class StateStore {
   }
 
   #warnOfMisplaced(partition: number, offset: bigint): void {
-    if (this.#hasWarnedOfMisplaced) return
-    this.#hasWarnedOfMisplaced = true
+    if (!this.#misplacedWarning.allows()) return
     const message = `The message at offset ${offset} of ${this.topic}-${partition} is never processed, because its entity belongs to another partition. Further ones are not reported; if the topic was recreated, restart the senders`
     this.#services.diagnostics.warn({ fleet: this.#fleet, topic: this.topic, partition }, message)
   }

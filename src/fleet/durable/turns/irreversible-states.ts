@@ -1,5 +1,7 @@
 /** Reports the states that were committed in a newer shape in spite of `down`. */
+
 import type { Runtime } from '../../../base/runtime.js'
+import { WarningLimit } from '../../../base/warning-limit.js'
 import type { CommittedEntity } from './committed-entity.js'
 import { type EntityNames, named } from './encoding.js'
 
@@ -7,7 +9,7 @@ export interface IrreversibleContext {
   readonly runtime: Runtime
   warn(fields: { readonly fleet: string; readonly err?: unknown }, message: string): void
   countIrreversible?(fleet: string): void
-  warnedOfIrreversibleAt?: number
+  irreversibleWarning?: WarningLimit
 }
 
 const warningIntervalMs = 60_000
@@ -22,9 +24,8 @@ export function reportIfIrreversible(
   if (after?.state.whyIrreversible === undefined || !after.hasState) return
   if (before?.hasState && before.state === after.state) return
   context.countIrreversible?.(names.fleet)
-  const now = context.runtime.monotonicNow()
-  if (now - (context.warnedOfIrreversibleAt ?? Number.NEGATIVE_INFINITY) < warningIntervalMs) return
-  context.warnedOfIrreversibleAt = now
+  context.irreversibleWarning ??= new WarningLimit({ runtime: context.runtime, everyMs: warningIntervalMs })
+  if (!context.irreversibleWarning.allows()) return
   const { shape, whyIrreversible } = after.state
   const message = `The state of ${named(names)} cannot be rolled back, and is stored in state version ${shape}, because ${whyIrreversible}. Nothing is lost, but code with fewer migrations refuses this entity; make the migration's \`down\` keep all of the state`
   context.warn(names, message)
