@@ -5,6 +5,7 @@
  * withdrawn. A call in doubt fails only once that failure is stored, so that "no effect" is certain.
  */
 
+import { BlockWatch } from '../../base/block-watch.js'
 import { Deadlines } from '../../base/deadlines.js'
 import {
   coordinationError,
@@ -34,7 +35,6 @@ import type { EntityName } from '../../format/fleet/names.js'
 import { type Method, type Read, unknownMethodError } from '../behaviour.js'
 import { callMsOf, expired, isInTime, raisedByLibrary, stillQueued } from '../call-rules.js'
 import { type Permit, Permits } from '../permits.js'
-import { BlockWatch } from './block-watch.js'
 import { Ended, Invoker } from './invoker.js'
 import { MethodRun, type RunHost, runBehind } from './method-run.js'
 
@@ -79,6 +79,7 @@ export class Owner {
   readonly #invoker: Invoker
   readonly #permits: Permits
   readonly #deadlines: Deadlines<Work>
+  /** Tells a lease that was lost to a blocked event loop from one that was lost to an outage of Kafka. */
   readonly #blocks: BlockWatch
   /** By the library's id. A local caller has one attempt at a time. */
   readonly #remote = new Map<string, Work>()
@@ -92,7 +93,8 @@ export class Owner {
     this.#invoker = new Invoker(services, host.behaviour.fleet, this.callMs)
     this.#permits = new Permits((entity) => router.partitionOf(entity as EntityName))
     this.#deadlines = new Deadlines(services.runtime, (work) => this.#expire(work))
-    this.#blocks = new BlockWatch(services.runtime, leaseMs, () => this.#permits.taken > 0)
+    const isNeeded = (): boolean => this.#permits.taken > 0
+    this.#blocks = new BlockWatch(services.runtime, { leaseMs, checkEveryMs: leaseMs / 4, isNeeded })
   }
 
   /** Whether the process is a member, or is becoming one. */

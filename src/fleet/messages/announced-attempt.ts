@@ -1,5 +1,6 @@
 /** Runs an attempt that may end the process. The log says beforehand what a death during the attempt would prove. */
-import type { Runtime, Timer } from '../../base/runtime.js'
+import { BlockWatch } from '../../base/block-watch.js'
+import type { Runtime } from '../../base/runtime.js'
 import type { PendingMessage } from '../durable/store/due-messages.js'
 import type { AttemptLog } from './attempt-log.js'
 import { aloneMsOf } from './attempt-rules.js'
@@ -35,36 +36,20 @@ async function attemptAlone<Result>(
   attempt: () => Promise<Result>,
 ): Promise<Result> {
   await log.announce([message], trial.isBesideSlow ? 'slow calls' : 'none')
-  const loop = watchEventLoop(runtime, membership.leaseMs / 2, () => log.noteBlocked())
+  const { leaseMs } = membership
+  const loop = new BlockWatch(runtime, { leaseMs, checkEveryMs: leaseMs / 8, onBlock: () => log.noteBlocked() })
+  loop.begin()
   let shared: Promise<void> | undefined
   const timer = runtime.setTimer(aloneMsOf(log.of(message)), () => {
-    loop.cancel()
+    loop.stop()
     // Other messages go on only once a death would no longer count against this one.
     shared = log.announce([message], 'sole suspect').then(trial.share, () => undefined)
   })
   try {
     return await attempt()
   } finally {
-    loop.cancel()
+    loop.stop()
     timer.cancel()
     await shared
   }
-}
-
-/** Calls `blocked` if the event loop stands still for `limitMs` before the watch is cancelled. */
-function watchEventLoop(runtime: Runtime, limitMs: number, blocked: () => void): Timer {
-  let seenAt = 0
-  let timer: Timer | undefined
-  const cancel = (): void => {
-    if (timer !== undefined && runtime.monotonicNow() - seenAt >= limitMs) blocked()
-    timer?.cancel()
-    timer = undefined
-  }
-  const look = (): void => {
-    cancel()
-    seenAt = runtime.monotonicNow()
-    timer = runtime.setTimer(limitMs / 4, look)
-  }
-  look()
-  return { cancel }
 }
