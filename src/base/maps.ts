@@ -1,4 +1,4 @@
-/** Stand-ins for `Map.prototype.getOrInsertComputed` and `Map.groupBy`, which Node 20 lacks. */
+/** What maps and sets lack. `entryOf` and `groupBy` stand in for `getOrInsertComputed` and `Map.groupBy` in Node 20. */
 
 /** The value of `key`. If the map has none, it gets the one that `make` returns. */
 export function entryOf<Key, Value>(
@@ -11,6 +11,14 @@ export function entryOf<Key, Value>(
   const made = make()
   map.set(key, made)
   return made
+}
+
+/** Deletes and returns the key that was added first. */
+export function takeFirst<Key>(items: Set<Key> | Map<Key, unknown>): Key | undefined {
+  if (items.size === 0) return undefined
+  const first = items.keys().next().value as Key
+  items.delete(first)
+  return first
 }
 
 export function groupBy<Key, Item>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {

@@ -1,4 +1,5 @@
 /** The schemas that were used last, by a key that never changes its schema, so no entry expires. */
+import { takeFirst } from '../base/maps.js'
 
 export class SchemaCache<Schema> {
   readonly #max: number
@@ -27,10 +28,7 @@ export class SchemaCache<Schema> {
   #remember(key: string, schema: Schema): Schema {
     this.#known.delete(key)
     this.#known.set(key, schema)
-    if (this.#known.size > this.#max) {
-      const [oldest = key] = this.#known.keys()
-      this.#known.delete(oldest)
-    }
+    if (this.#known.size > this.#max) takeFirst(this.#known)
     return schema
   }
 }

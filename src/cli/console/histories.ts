@@ -6,6 +6,7 @@
  */
 
 import { thrownMessage } from '../../base/errors.js'
+import { takeFirst } from '../../base/maps.js'
 import { type Runtime, waitAtMost } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
@@ -50,10 +51,7 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
     const reading: CachedHistory = { history: readOne(role), goodUntil: Number.POSITIVE_INFINITY }
     cache.delete(role)
     cache.set(role, reading)
-    for (const oldest of cache.keys()) {
-      if (cache.size <= maxKept) break
-      cache.delete(oldest)
-    }
+    if (cache.size > maxKept) takeFirst(cache)
     void reading.history.then(({ problem }) => {
       if (problem === undefined) reading.goodUntil = runtime.monotonicNow() + goodForMs
       else cache.delete(role)

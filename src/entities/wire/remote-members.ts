@@ -1,6 +1,7 @@
 /** Keeps one caller's link to each member, and chooses the key with which it signs. */
 
 import { coordinationError } from '../../base/errors.js'
+import { takeFirst } from '../../base/maps.js'
 import type { Services } from '../../client/internals.js'
 import type { CallAccess } from '../../format/fleet/member.js'
 import type { RemoteAttempt } from './exchange.js'
@@ -44,8 +45,8 @@ export class RemoteMembers {
       const key = keyFor(this.#target, member, calls)
       if (key instanceof Error) return void attempt.reply(key)
       link = new MemberLink(this.#services, { ...this.#target, key }, hop, this.#callMs)
-      const [oldest = ''] = this.#links.set(calls.token, link).keys()
-      if (this.#links.size > maxLinks) this.#links.delete(oldest)
+      this.#links.set(calls.token, link)
+      if (this.#links.size > maxLinks) takeFirst(this.#links)
     }
     link.send(attempt)
   }

@@ -5,6 +5,7 @@
  * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
  * Only the option `concurrency` still counts it.
  */
+import { takeFirst } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/turns/loop-budget.js'
@@ -216,11 +217,12 @@ export class Slots implements Workload {
     if (this.isQuiet) this.#options.search.noteQuiet()
     while (retry.size + stuck.size > 0 && this.#takeRetry()) {
       this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
-      turn.add(takeFirst(this.#isTurnOfStuck ? stuck : retry))
+      const holder = takeFirst(this.#isTurnOfStuck ? stuck : retry)
+      if (holder !== undefined) turn.add(holder)
     }
     if (retry.size + stuck.size > 0) this.#grantLater()
     while (suspect.size + turn.size > 0 && this.hasRoom && !this.#isAtBound)
-      takeFirst(suspect.size > 0 ? suspect : turn).resume()
+      takeFirst(suspect.size > 0 ? suspect : turn)?.resume()
     if (this.takesNew || this.takesCommand) this.#options.freed()
   }
 
@@ -238,11 +240,4 @@ export class Slots implements Workload {
     this.#retries = { left: left >= 1 ? left - 1 : left, at: now }
     return left >= 1
   }
-}
-
-/** The set must not be empty. */
-function takeFirst(holders: Set<SlotHolder>): SlotHolder {
-  const first = holders.values().next().value as SlotHolder
-  holders.delete(first)
-  return first
 }

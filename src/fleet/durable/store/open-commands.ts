@@ -1,5 +1,6 @@
 /** The keys of the commands in one partition that its index has not seen deleted. No I/O. */
 
+import { takeFirst } from '../../../base/maps.js'
 import type { CommandKey } from '../../../format/fleet/command.js'
 import type { EntityName } from '../../../format/fleet/names.js'
 
@@ -25,10 +26,7 @@ export class OpenCommands {
 
   /** Takes out an entity that has got a command since it was last taken. */
   takeFresh(): EntityName | undefined {
-    if (this.#fresh.size === 0) return undefined
-    const [entity] = this.#fresh
-    if (entity !== undefined) this.#fresh.delete(entity)
-    return entity
+    return takeFirst(this.#fresh)
   }
 
   /** Call it when a term ends, because this member may own the partition again. */
