@@ -1,8 +1,10 @@
 /** The rules of a Confluent data contract. None is run here, so those that keep data secret refuse the work. */
+
 import { coordinationError } from '../base/errors.js'
+import { isObject } from '../base/option-checks.js'
 import { descriptorIn } from './protobuf/outline.js'
 import type { SchemaAnswer } from './requests.js'
-import { isObject, type WarnOnce } from './schemas.js'
+import type { WarnOnce } from './schemas.js'
 
 /** Both throw `UNSUPPORTED`. */
 export interface Rules {

@@ -67,10 +67,6 @@ export function hidesContent(value: unknown): boolean {
   return value instanceof Promise || ((value instanceof Map || value instanceof Set) && value.size > 0)
 }
 
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
 // biome-ignore lint/style/noRestrictedGlobals: only the type is used
 export function isDate(value: unknown): value is Date {
   // biome-ignore lint/style/noRestrictedGlobals: it reads no clock

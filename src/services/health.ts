@@ -4,8 +4,10 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
+
 import { isCoordinationError } from '../base/errors.js'
 import { FailingCalls } from '../base/failing-calls.js'
+import { entryOf } from '../base/maps.js'
 import type { Runtime } from '../base/runtime.js'
 import { describeThrown, fieldOf } from '../base/thrown.js'
 import type { LeasePolicy } from '../election/policy.js'
@@ -272,9 +274,7 @@ export class HealthRegistry {
 
   #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {
     // A write may take most of a lease to fail, so a second failure would come too late.
-    const record = records.get(role) ?? new FailingCalls(this.#runtime, leaseMs, 1)
-    records.set(role, record)
-    return record
+    return entryOf(records, role, () => new FailingCalls(this.#runtime, leaseMs, 1))
   }
 
   #dropFailuresIfUnused(role: Role): void {

@@ -4,8 +4,10 @@
  * Contradictory settings are errors. An error names the setting, and never shows a value that may be secret. There is no flag for a password,
  * because everybody on the machine can read the flags of a process.
  */
+
 import { join } from 'node:path'
 import { brokerListOf, defaultConnectionTimeoutMs, type Protocol, protocols } from '../../base/broker-list.js'
+import { passes } from '../../base/passes.js'
 import { usageError } from '../exit-codes.js'
 import { certificatesIn, keyIn, pemIn } from './pem.js'
 import {
@@ -206,12 +208,7 @@ function authoritiesOf(
 }
 
 function isReadable(files: Files, path: string): boolean {
-  try {
-    files.read(path)
-    return true
-  } catch {
-    return false
-  }
+  return passes(() => files.read(path))
 }
 
 function timeoutOf(setting: Setting | undefined): number {

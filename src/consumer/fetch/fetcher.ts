@@ -1,5 +1,6 @@
 /** Fetches each partition from its current leader into a buffer. Resets offsets that have left the log. */
 
+import { entryOf } from '../../base/maps.js'
 import { sleep } from '../../base/runtime.js'
 import type { CommittedPartition, Node } from '../../kafka/requests/api-table.js'
 import { localStartAt, nextBatchAt, readingOf } from '../../kafka/requests/at-leader.js'
@@ -160,8 +161,6 @@ export class Fetcher {
 
   #pollAt(node: Node): BrokerPoll {
     const key = `${node.id} ${node.host} ${node.port}`
-    const poll = this.#polls.get(key) ?? new BrokerPoll(this.#cluster, node, this.budget)
-    this.#polls.set(key, poll)
-    return poll
+    return entryOf(this.#polls, key, () => new BrokerPoll(this.#cluster, node, this.budget))
   }
 }

@@ -1,7 +1,9 @@
 /** The definitions that one client serves, and their one listener. It checks each request's signature before anything runs. */
+
 import { badValueError } from '../../base/config-errors.js'
 import { deferred } from '../../base/deferred.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
+import { entryOf } from '../../base/maps.js'
 import type { ClientInternals } from '../../client/internals.js'
 import {
   type CallOutcome,
@@ -43,9 +45,7 @@ const endpoints = new WeakMap<ClientInternals, Endpoint>()
 
 /** `network` counts only at the first call for a client. */
 export function endpointOf(client: ClientInternals, network?: Network): Endpoint {
-  const endpoint = endpoints.get(client) ?? new Endpoint(client, network ?? httpNetwork(client))
-  endpoints.set(client, endpoint)
-  return endpoint
+  return entryOf(endpoints, client, () => new Endpoint(client, network ?? httpNetwork(client)))
 }
 
 export class Endpoint {

@@ -1,6 +1,7 @@
 /** Finds the parts of a value that avsc accepts, but would write as something else. Pure. */
+import { isObject } from '../../base/option-checks.js'
 import { isWellFormed } from '../../format/bytes.js'
-import { fitsFloat, hidesContent, isDate, isObject, kindOf, Misfit } from '../schemas.js'
+import { fitsFloat, hidesContent, isDate, kindOf, Misfit } from '../schemas.js'
 import { type AvroField, type AvroType, isWrapped } from './avsc.js'
 
 /** Takes only a value that is valid for avsc. */

@@ -1,6 +1,6 @@
 /** Makes avsc compile Avro schemas as registries store them. The user's options, and so the shapes of values, hold. */
 
-import { isObject } from '../schemas.js'
+import { isObject } from '../../base/option-checks.js'
 import { type AvroOptions, type AvroType, type Avsc, variantOf } from './avsc.js'
 import { readMap } from './blocks.js'
 import { usableDefault } from './defaults.js'

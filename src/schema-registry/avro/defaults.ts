@@ -1,6 +1,6 @@
 /** The defaults of fields as Avro 1.12 reads them: that of a union may be of any branch. avsc tries only the first. */
 
-import { isObject } from '../schemas.js'
+import { isObject } from '../../base/option-checks.js'
 import { type AvroType, avroKind, isWrapped } from './avsc.js'
 import { escapedName } from './names.js'
 

@@ -4,7 +4,7 @@
  * avsc puts names into generated code, so it gets escaped ones. Users see the names of the schema.
  */
 
-import { isObject } from '../schemas.js'
+import { isObject } from '../../base/option-checks.js'
 import { type AvroType, isWrapped } from './avsc.js'
 
 type Spelling = (name: string) => string

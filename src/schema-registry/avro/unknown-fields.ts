@@ -1,7 +1,7 @@
 /** Finds the fields of a value that its Avro schema lacks. avsc drops them without a word. */
 
 import { groupBy } from '../../base/maps.js'
-import { isObject } from '../schemas.js'
+import { isObject } from '../../base/option-checks.js'
 import { type AvroField, type AvroType, isWrapped } from './avsc.js'
 
 /** `meant` is a missing field of `record` whose name differs only in case, `_` or `-`. */

@@ -1,7 +1,7 @@
 /** Makes Ajv compile JSON Schemas as registries store them. */
 
+import { isObject } from '../../base/option-checks.js'
 import { ajvOfPackage } from '../engines.js'
-import { isObject } from '../schemas.js'
 import type { Ajv, Validate } from './ajv.js'
 import { asDraft7, withJavaScriptPatterns } from './drafts.js'
 

@@ -1,6 +1,6 @@
 /** Rewrites JSON Schemas of drafts 04 to 2020-12 for an Ajv that knows draft-07. */
 
-import { isObject } from '../schemas.js'
+import { isObject } from '../../base/option-checks.js'
 import { javaScriptPattern } from './patterns.js'
 
 type SchemaNode = Record<string, unknown>

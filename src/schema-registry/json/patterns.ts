@@ -1,4 +1,5 @@
 /** Translates Java's regular expressions. Ajv compiles with the flag `u`, which refuses much that Java takes. */
+import { passes } from '../../base/passes.js'
 
 /** What may stand between brackets, by the name in `\p{…}`. */
 const posixClasses: Readonly<Record<string, string>> = {
@@ -23,11 +24,7 @@ export function javaScriptPattern(pattern: string): string {
 }
 
 function compiles(pattern: string): boolean {
-  try {
-    return new RegExp(pattern, 'u').unicode
-  } catch {
-    return false
-  }
+  return passes(() => new RegExp(pattern, 'u'))
 }
 
 class Translation {

@@ -4,8 +4,9 @@
  * The libraries wrap, cut or drop much that does not fit, each in its own way. Another form of the same value is no
  * change: a number may come back as a `Long`, and base64 as bytes.
  */
+import { isObject } from '../../base/option-checks.js'
 import { parseTime } from '../../base/runtime.js'
-import { fitsFloat, isDate, isObject, kindOf, Misfit } from '../schemas.js'
+import { fitsFloat, isDate, kindOf, Misfit } from '../schemas.js'
 
 type Fields = Record<string, unknown>
 

@@ -1,7 +1,9 @@
 /** Writes and reads one message of a Protobuf schema, with the user's generated type for the bytes. */
+
 import { coordinationError, thrownMessage } from '../../base/errors.js'
+import { isObject } from '../../base/option-checks.js'
 import { passes } from '../../base/passes.js'
-import { formatOf, isObject, kindOf, Misfit, type Schema } from '../schemas.js'
+import { formatOf, kindOf, Misfit, type Schema } from '../schemas.js'
 import { changeOf } from './changes.js'
 import { culpritOf } from './culprit.js'
 import { indexesByName, messageAt } from './indexes.js'
