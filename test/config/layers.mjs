@@ -20,7 +20,7 @@ const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
 const inEntities = `${sendsNoRequest} fleet/ fleet/{durable,durable/turns,routing}/ fleet/serving/handle.ts fleet/messages/{attempt-rules,message-record}.ts entities/{behaviour,call-rules,options,permits,types}.ts node:async_hooks`
 const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names,command,state}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{backlog,durable-fleets,stored-messages,stored-state}.ts fleet/operate/{command,discard,discard-due,forget}.ts fleet/durable/turns/{differences,encoding}.ts fleet/placement/newest-shape.ts testing/index.ts version.ts`
 const nodeOfCli =
-  'node:{buffer,child_process,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,zlib}'
+  'node:{buffer,child_process,events,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,zlib}'
 
 const layers = {
   'base/': 'node:{async_hooks,fs,net,os,perf_hooks}',
@@ -94,7 +94,7 @@ const layers = {
   'schema-registry/{avro,json,protobuf}/': `${sendsNoRequest} schema-registry/{engines,options,schemas,zigzag}.ts`,
   'schema-registry/': `${sendsNoRequest} schema-registry/** npm:@kafkajs/confluent-schema-registry node:{http,https,querystring}`,
   'testing/memory/': `${seam} base/ format/ format/fleet/{key-kind,message,names}.ts`,
-  'testing/dev-broker/codecs/': `${seam} kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
+  'testing/dev-broker/codecs/': `${seam} base/maps.ts kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
   'testing/': `${allOfClient} entities/** fleet/durable/** fleet/messages/ fleet/internals.ts fleet/serving/handle.ts fleet/shards/shard-set.ts testing/** ${recordBuffer}`,
   'cli/console/page/': '',

@@ -4,6 +4,7 @@
  * It has no log-in, so it listens on the loopback by default, and `host-check.ts` keeps other web sites from reading it. The caller made the client
  * and closes it.
  */
+import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { addressOf } from '../../base/broker-list.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
@@ -141,13 +142,7 @@ async function listen(server: Server, host: string, port: number): Promise<numbe
       option: 'host',
     })
   try {
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen(port, host, () => {
-        server.off('error', reject)
-        resolve()
-      })
-    })
+    await once(server.listen(port, host), 'listening')
   } catch (error) {
     const reason = thrownMessage(error)
     const message = `The console cannot listen on ${host}, port ${port}: ${reason}. Choose another port, or 0 for a free one, and check that the host is an address of this machine`

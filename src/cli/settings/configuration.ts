@@ -189,7 +189,7 @@ function authoritiesOf(
 ): string | undefined {
   const { value, source } = setting
   if (value === 'probe') {
-    const found = systemAuthorities.find((path) => isReadable(files, path))
+    const found = systemAuthorities.find((path) => passes(() => files.read(path)))
     return found === undefined ? undefined : certificatesIn(files.read(found), found)
   }
   const folder = pemIn(value) === undefined ? value.trim() : undefined
@@ -205,10 +205,6 @@ function authoritiesOf(
   })
   if (certificates.length === 0) throw usageError(`${source} is a folder without a PEM certificate; name the CA's file`)
   return certificates.join('')
-}
-
-function isReadable(files: Files, path: string): boolean {
-  return passes(() => files.read(path))
 }
 
 function timeoutOf(setting: Setting | undefined): number {

@@ -5,6 +5,7 @@
  * here: a caller that finds a leader wrong calls `forget` and asks again on its own schedule.
  */
 
+import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { MetadataTopic, Node } from './api-table.js'
@@ -134,11 +135,7 @@ export class Metadata {
 
   /** Asks the cluster now; callers that come while a request is in flight share it. */
   fetchMetadata(topic: string, options: RequestOptions): Promise<TopicLookup> {
-    const inFlight = this.#inFlight.get(topic)
-    if (inFlight !== undefined) return inFlight
-    const asked = this.#ask(topic, options).finally(() => this.#inFlight.delete(topic))
-    this.#inFlight.set(topic, asked)
-    return asked
+    return entryOf(this.#inFlight, topic, () => this.#ask(topic, options).finally(() => this.#inFlight.delete(topic)))
   }
 
   forgetNode(nodeId: number): void {

@@ -2,6 +2,7 @@
  * The cluster's controller: it starts, stops, kills and pauses brokers, and elects a new leader for the partitions of a broker that is
  * gone.
  */
+import { type Deferred, deferred } from '../../base/deferred.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { noLeader, type Partition, type TakeOver } from './partition.js'
 import type { ClusterTimings } from './timings.js'
@@ -14,7 +15,7 @@ interface Broker {
   /** Whether the controller considers the broker alive. It notices a crash only when the session times out. */
   isAlive: boolean
   /** Set while the process is stopped: clients can connect and send, and get no answer until it resumes. */
-  paused: { readonly resumed: Promise<void>; resume(): void } | undefined
+  paused: Deferred<void> | undefined
   sessionTimer: Timer | undefined
 }
 
@@ -52,7 +53,7 @@ export class Brokers {
 
   /** Resolves when a paused broker is resumed; undefined when the broker is not paused. */
   paused(nodeId: number): Promise<void> | undefined {
-    return this.#brokers.get(nodeId)?.paused?.resumed
+    return this.#brokers.get(nodeId)?.paused?.promise
   }
 
   onChange(listener: (nodeId: number, isUp: boolean) => void): () => void {
@@ -89,11 +90,7 @@ export class Brokers {
   pause(nodeId: number): void {
     const broker = this.#broker(nodeId)
     if (!broker.isUp || broker.paused !== undefined) return
-    let resume: () => void = () => {}
-    const resumed = new Promise<void>((resolve) => {
-      resume = resolve
-    })
-    broker.paused = { resumed, resume }
+    broker.paused = deferred()
     this.#watchSession(broker)
   }
 
@@ -104,7 +101,7 @@ export class Brokers {
     broker.paused = undefined
     broker.sessionTimer?.cancel()
     if (!broker.isAlive) this.#rejoin(broker)
-    paused.resume()
+    paused.resolve()
   }
 
   /** Gives new partitions of a topic a leader that is alive. */
@@ -143,7 +140,7 @@ export class Brokers {
     broker.isUp = false
     const { paused } = broker
     broker.paused = undefined
-    paused?.resume()
+    paused?.resolve()
     this.#notify(broker.nodeId, false)
   }
 

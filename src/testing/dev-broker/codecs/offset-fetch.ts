@@ -1,4 +1,5 @@
 /** OffsetFetch 1 to 7: the offsets that a group committed, of named partitions or of all. */
+import { entryOf } from '../../../base/maps.js'
 import type { ApiResponse, TopicPartitions } from '../../../kafka/requests/api-table.js'
 import { offsetsOfPartitions } from '../../memory/group-offsets.js'
 import type { ServedResponse } from '../../memory/served.js'
@@ -59,10 +60,6 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
 
 function allOf(offsets: readonly FetchedOffset[]): readonly TopicPartitions[] {
   const partitionsByTopic = new Map<string, number[]>()
-  for (const { topic, partition } of offsets) {
-    const partitions = partitionsByTopic.get(topic)
-    if (partitions === undefined) partitionsByTopic.set(topic, [partition])
-    else partitions.push(partition)
-  }
+  for (const { topic, partition } of offsets) entryOf(partitionsByTopic, topic, () => []).push(partition)
   return [...partitionsByTopic].map(([topic, partitions]) => ({ topic, partitions }))
 }
