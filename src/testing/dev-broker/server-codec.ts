@@ -4,7 +4,7 @@
  * `codecs/` has one such codec for each API. The client's codecs are in `src/kafka/wire/protocol`.
  */
 import type { ApiRange, Node } from '../../kafka/requests/api-table.js'
-import type { FieldReader, FieldWriter } from '../../kafka/wire/bytes/fields.js'
+import type { FieldReader, FieldWriter, TaggedField } from '../../kafka/wire/bytes/fields.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../memory/served.js'
 
 /** Sends one request to the cluster. Rejects with `NoAnswer` if the cluster gives no answer. */
@@ -41,11 +41,13 @@ export interface Range extends ApiRange {
 
 /** The server's half of one API. */
 export interface ServerCodec<Request, Response> extends Range {
-  /** Reads the request's body. Throws `MalformedError`. */
+  /** Reads the request's body up to its tagged fields. Throws `MalformedError`. */
   readonly decodeRequest: (fields: FieldReader, version: number) => Request
   /** Asks the cluster, once or several times. */
   readonly serve: (request: Request, site: Site) => Promise<Response>
+  /** Writes the response's body up to its tagged fields. */
   readonly encodeResponse: (fields: FieldWriter, response: Response, version: number) => void
+  readonly tagsOf?: (response: Response) => readonly TaggedField[]
 }
 
 /** The codec of an API whose request goes to the cluster as it is. */
@@ -61,14 +63,18 @@ export interface ServedApi extends Range {
 }
 
 export function servedApi<Request, Response>(codec: ServerCodec<Request, Response>): ServedApi {
-  const { decodeRequest, serve, encodeResponse, ...range } = codec
+  const { decodeRequest, serve, encodeResponse, tagsOf, ...range } = codec
   return {
     ...range,
     async handle(fields, site) {
       const request = decodeRequest(fields, site.version)
+      fields.end()
       fields.expectEnd()
       const response = await serve(request, site)
-      return (writer) => encodeResponse(writer, response, site.version)
+      return (writer) => {
+        encodeResponse(writer, response, site.version)
+        writer.end(...(tagsOf?.(response) ?? []))
+      }
     },
   }
 }

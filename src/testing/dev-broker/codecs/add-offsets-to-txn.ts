@@ -8,13 +8,8 @@ export const addOffsetsToTxn: RelayedCodec<'AddOffsetsToTxn'> = {
   minVersion: 0,
   maxVersion: 3,
   flexibleFrom: 3,
-  decodeRequest: (fields) => {
-    const identity = readTransactionIdentity(fields)
-    const groupId = fields.string()
-    fields.end()
-    return { api: 'AddOffsetsToTxn', ...identity, groupId }
-  },
+  decodeRequest: (fields) => ({ api: 'AddOffsetsToTxn', ...readTransactionIdentity(fields), groupId: fields.string() }),
   encodeResponse: (fields, { errorCode }) => {
-    fields.int32(noThrottle).int16(errorCode).end()
+    fields.int32(noThrottle).int16(errorCode)
   },
 }

@@ -8,15 +8,13 @@ export const addPartitionsToTxn: RelayedCodec<'AddPartitionsToTxn'> = {
   minVersion: 0,
   maxVersion: 3,
   flexibleFrom: 3,
-  decodeRequest: (fields) => {
-    const identity = readTransactionIdentity(fields)
-    const topics = readTopicPartitions(fields)
-    fields.end()
-    return { api: 'AddPartitionsToTxn', ...identity, topics }
-  },
+  decodeRequest: (fields) => ({
+    api: 'AddPartitionsToTxn',
+    ...readTransactionIdentity(fields),
+    topics: readTopicPartitions(fields),
+  }),
   encodeResponse: (fields, { topics }) => {
     fields.int32(noThrottle)
     writeTopicErrors(fields, topics)
-    fields.end()
   },
 }

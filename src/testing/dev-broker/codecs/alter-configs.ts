@@ -39,7 +39,6 @@ export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfi
       return { type, name, settings }
     })
     const validateOnly = fields.boolean()
-    fields.end()
     return { resources, validateOnly }
   },
   serve: ({ resources, validateOnly }, { ask }) =>
@@ -48,7 +47,6 @@ export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfi
     fields.int32(noThrottle).array(answers, (writer, { resource: { type, name }, errorCode, errorMessage }) => {
       writer.int16(errorCode).string(errorMessage).int8(type).string(name).end()
     })
-    fields.end()
   },
 }
 

@@ -28,17 +28,18 @@ export function apiVersions(ranges: () => readonly Range[]): ServerCodec<null, A
       if (version < 3) return null
       fields.string() // Name and version of the client's software.
       fields.string()
-      fields.end()
       return null
     },
     serve: async (_request, { ask }) => await ask({ api: 'ApiVersions' }),
-    encodeResponse: (fields, { errorCode, features }, version) => {
+    encodeResponse: (fields, { errorCode }, version) => {
       fields.int16(errorCode).array(ranges(), (range, { apiKey, minVersion, maxVersion }) => {
         range.int16(apiKey).int16(minVersion).int16(maxVersion).end()
       })
       if (version >= 1) fields.int32(noThrottle)
+    },
+    tagsOf: ({ features }) => {
       const levels = [...features]
-      fields.end(
+      return [
         [
           supportedFeaturesTag,
           (tag) =>
@@ -54,7 +55,7 @@ export function apiVersions(ranges: () => readonly Range[]): ServerCodec<null, A
               feature.string(name).int16(level).int16(level).end()
             }),
         ],
-      )
+      ]
     },
   }
 }

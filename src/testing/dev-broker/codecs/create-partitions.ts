@@ -31,7 +31,6 @@ export const createPartitions: ServerCodec<CreatePartitionsQuestion, readonly Gr
     })
     fields.int32() // Timeout.
     const validateOnly = fields.boolean()
-    fields.end()
     return { topics, validateOnly }
   },
   serve: ({ topics, validateOnly }, { ask }) =>
@@ -46,6 +45,5 @@ export const createPartitions: ServerCodec<CreatePartitionsQuestion, readonly Gr
     fields.int32(noThrottle).array(grown, (writer, { topic, errorCode, errorMessage }) => {
       writer.string(topic).int16(errorCode).string(errorMessage).end()
     })
-    fields.end()
   },
 }

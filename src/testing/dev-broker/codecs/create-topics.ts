@@ -45,7 +45,6 @@ export const createTopics: ServerCodec<CreateTopicsQuestion, readonly CreatedTop
     })
     const timeoutMs = fields.int32()
     const validateOnly = fields.boolean()
-    fields.end()
     return { topics, timeoutMs, validateOnly }
   },
   serve: ({ topics, timeoutMs, validateOnly }, { ask }) =>
@@ -66,6 +65,5 @@ export const createTopics: ServerCodec<CreateTopicsQuestion, readonly CreatedTop
       }
       writer.end()
     })
-    fields.end()
   },
 }

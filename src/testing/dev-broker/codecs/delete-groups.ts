@@ -12,17 +12,12 @@ export const deleteGroups: ServerCodec<readonly string[], readonly DeletedGroup[
   minVersion: 0,
   maxVersion: 2,
   flexibleFrom: 2,
-  decodeRequest: (fields) => {
-    const groupIds = fields.array((groupId) => groupId.string())
-    fields.end()
-    return groupIds
-  },
+  decodeRequest: (fields) => fields.array((groupId) => groupId.string()),
   serve: (groupIds, { ask }) =>
     inTurn(groupIds, async (groupId) => ({ groupId, ...(await ask({ api: 'DeleteGroups', groupId })) })),
   encodeResponse: (fields, deleted) => {
     fields.int32(noThrottle).array(deleted, (writer, { groupId, errorCode }) => {
       writer.string(groupId).int16(errorCode).end()
     })
-    fields.end()
   },
 }

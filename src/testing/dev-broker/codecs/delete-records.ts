@@ -27,7 +27,6 @@ export const deleteRecords: ServerCodec<readonly CutTopic[], readonly ShortenedT
       return { partition, offset }
     })
     fields.int32() // Timeout.
-    fields.end()
     return topics
   },
   serve: (topics, { ask }) =>
@@ -42,6 +41,5 @@ export const deleteRecords: ServerCodec<readonly CutTopic[], readonly ShortenedT
     writeTopics(fields.int32(noThrottle), shortened, (writer, { partition, lowWatermark, errorCode }) => {
       writer.int32(partition).int64(lowWatermark).int16(errorCode).end()
     })
-    fields.end()
   },
 }

@@ -15,7 +15,6 @@ export const deleteTopics: ServerCodec<readonly string[], readonly DeletedTopic[
   decodeRequest: (fields) => {
     const topics = fields.array((topic) => topic.string())
     fields.int32() // Timeout.
-    fields.end()
     return topics
   },
   serve: (topics, { ask }) =>
@@ -26,6 +25,5 @@ export const deleteTopics: ServerCodec<readonly string[], readonly DeletedTopic[
       if (version >= 5) writer.string(null) // No message.
       writer.end()
     })
-    fields.end()
   },
 }

@@ -35,7 +35,6 @@ export const describeAcls: ServerCodec<AclFilter, AclAnswer> = {
     fields.nullableString()
     fields.int8() // Operation and permission.
     fields.int8()
-    fields.end()
     return { resourceType, resourceName }
   },
   async serve({ resourceType, resourceName }, { ask }) {
@@ -59,6 +58,5 @@ export const describeAcls: ServerCodec<AclFilter, AclAnswer> = {
       })
       resource.end()
     })
-    fields.end()
   },
 }

@@ -36,7 +36,6 @@ export const describeConfigs: ServerCodec<readonly ConfigResource[], readonly De
     })
     fields.boolean() // Whether synonyms, then documentation, are asked for.
     if (version >= 3) fields.boolean()
-    fields.end()
     return resources
   },
   serve: (resources, { ask }) =>
@@ -56,7 +55,6 @@ export const describeConfigs: ServerCodec<readonly ConfigResource[], readonly De
       })
       writer.end()
     })
-    fields.end()
   },
 }
 

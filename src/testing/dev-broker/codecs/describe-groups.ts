@@ -18,7 +18,6 @@ export const describeGroups: ServerCodec<readonly string[], readonly DescribedGr
   decodeRequest: (fields, version) => {
     const groupIds = fields.array((groupId) => groupId.string())
     if (version >= 3) fields.boolean() // Whether permissions are asked for, which nobody has or lacks here.
-    fields.end()
     return groupIds
   },
   serve: (groupIds, { ask }) =>
@@ -35,6 +34,5 @@ export const describeGroups: ServerCodec<readonly string[], readonly DescribedGr
       if (version >= 3) group.int32(operationsUnasked)
       group.end()
     })
-    fields.end()
   },
 }

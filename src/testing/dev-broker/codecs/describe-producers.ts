@@ -17,11 +17,7 @@ export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly
   minVersion: 0,
   maxVersion: 0,
   flexibleFrom: 0,
-  decodeRequest: (fields) => {
-    const topics = readTopicPartitions(fields)
-    fields.end()
-    return topics
-  },
+  decodeRequest: readTopicPartitions,
   serve: (topics, { ask }) =>
     inTurn(topics, async ({ topic, partitions }) => ({
       topic,
@@ -36,6 +32,5 @@ export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly
       })
       partitionFields.end()
     })
-    fields.end()
   },
 }

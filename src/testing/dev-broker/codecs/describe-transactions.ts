@@ -8,11 +8,7 @@ export const describeTransactions: RelayedCodec<'DescribeTransactions'> = {
   minVersion: 0,
   maxVersion: 0,
   flexibleFrom: 0,
-  decodeRequest: (fields) => {
-    const transactionalIds = fields.array((id) => id.string())
-    fields.end()
-    return { api: 'DescribeTransactions', transactionalIds }
-  },
+  decodeRequest: (fields) => ({ api: 'DescribeTransactions', transactionalIds: fields.array((id) => id.string()) }),
   encodeResponse: (fields, { transactions }) => {
     fields.int32(noThrottle).array(transactions, (writer, transaction) => {
       writer.int16(transaction.errorCode).string(transaction.transactionalId).string(transaction.state)
@@ -21,6 +17,5 @@ export const describeTransactions: RelayedCodec<'DescribeTransactions'> = {
       writeTopics(writer, transaction.topics, (partition, index) => partition.int32(index))
       writer.end()
     })
-    fields.end()
   },
 }

@@ -8,15 +8,9 @@ export const endTxn: RelayedCodec<'EndTxn'> = {
   minVersion: 0,
   maxVersion: 5,
   flexibleFrom: 3,
-  decodeRequest: (fields) => {
-    const identity = readTransactionIdentity(fields)
-    const committed = fields.boolean()
-    fields.end()
-    return { api: 'EndTxn', ...identity, committed }
-  },
+  decodeRequest: (fields) => ({ api: 'EndTxn', ...readTransactionIdentity(fields), committed: fields.boolean() }),
   encodeResponse: (fields, { errorCode, producerId, producerEpoch }, version) => {
     fields.int32(noThrottle).int16(errorCode)
     if (version >= 5) fields.int64(producerId).int16(producerEpoch)
-    fields.end()
   },
 }

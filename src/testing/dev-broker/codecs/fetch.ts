@@ -60,7 +60,6 @@ export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
     })
     if (version >= 7) readTopicPartitions(fields) // Topics to forget, which only a session has.
     if (version >= 11) fields.string() // Rack.
-    fields.end()
     return { isolation, maxWaitMs, minBytes, maxBytes, sessionId, topics }
   },
   async serve({ sessionId, ...asked }, { ask }) {
@@ -75,7 +74,6 @@ export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
     writeTopics(fields, topics, (partitionFields, partition) => {
       writePartition(partitionFields, partition, isolation, version)
     })
-    fields.end()
   },
 }
 

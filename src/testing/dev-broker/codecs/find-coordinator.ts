@@ -30,12 +30,10 @@ export const findCoordinator: ServerCodec<CoordinatorQuestion, readonly Coordina
     if (version >= batchedFrom) {
       const keyType = keyTypeOf(fields.int8())
       const keys = fields.array((key) => key.string())
-      fields.end()
       return { keyType, keys }
     }
     const keys = [fields.string()]
     const keyType = keyTypeOf(version >= 1 ? fields.int8() : group)
-    fields.end()
     return { keyType, keys }
   },
   serve: async ({ keyType, keys }, { ask, advertised }) => {
@@ -62,7 +60,6 @@ export const findCoordinator: ServerCodec<CoordinatorQuestion, readonly Coordina
       if (version >= 1) fields.string(coordinator.errorMessage)
       fields.int32(coordinator.node.id).string(coordinator.node.host).int32(coordinator.node.port)
     }
-    fields.end()
   },
 }
 

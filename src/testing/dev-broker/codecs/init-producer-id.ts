@@ -15,10 +15,9 @@ export const initProducerId: RelayedCodec<'InitProducerId'> = {
     const transactionTimeoutMs = fields.int32()
     const producerId = version >= 3 ? fields.int64() : noProducerId
     const producerEpoch = version >= 3 ? fields.int16() : noProducerEpoch
-    fields.end()
     return { api: 'InitProducerId', transactionalId, transactionTimeoutMs, producerId, producerEpoch }
   },
   encodeResponse: (fields, { errorCode, producerId, producerEpoch }) => {
-    fields.int32(noThrottle).int16(errorCode).int64(producerId).int16(producerEpoch).end()
+    fields.int32(noThrottle).int16(errorCode).int64(producerId).int16(producerEpoch)
   },
 }

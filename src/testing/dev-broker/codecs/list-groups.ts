@@ -8,16 +8,12 @@ export const listGroups: ServerCodec<undefined, ServedResponse<'ListGroups'>> = 
   minVersion: 0,
   maxVersion: 3,
   flexibleFrom: 3,
-  decodeRequest: (fields) => {
-    fields.end()
-    return undefined
-  },
+  decodeRequest: () => undefined,
   serve: async (_, { ask }) => await ask({ api: 'ListGroups' }),
   encodeResponse: (fields, { errorCode, groups }, version) => {
     if (version >= 1) fields.int32(noThrottle)
     fields.int16(errorCode).array(groups, (group, { groupId, protocolType }) => {
       group.string(groupId).string(protocolType).end()
     })
-    fields.end()
   },
 }

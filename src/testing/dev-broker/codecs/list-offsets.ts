@@ -26,7 +26,6 @@ export const listOffsets: RelayedCodec<'ListOffsets'> = {
       partitionFields.end()
       return { partition, currentLeaderEpoch, at }
     })
-    fields.end()
     return { api: 'ListOffsets', isolation, topics }
   },
   encodeResponse: (fields, { topics }, version) => {
@@ -36,7 +35,6 @@ export const listOffsets: RelayedCodec<'ListOffsets'> = {
       if (version >= 4) partitionFields.int32(answer.leaderEpoch)
       partitionFields.end()
     })
-    fields.end()
   },
 }
 

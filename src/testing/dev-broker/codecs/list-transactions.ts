@@ -21,7 +21,6 @@ export const listTransactions: ServerCodec<ListTransactionsQuestion, ServedRespo
     const states = fields.array((state) => state.string())
     const producerIds = fields.array((id) => id.int64())
     const longerThanMs = Number(version >= 1 ? fields.int64() : ofAnyAge)
-    fields.end()
     return { states, producerIds, longerThanMs }
   },
   async serve({ states, producerIds, longerThanMs }, { ask }) {
@@ -36,6 +35,5 @@ export const listTransactions: ServerCodec<ListTransactionsQuestion, ServedRespo
     fields.array(transactions, (writer, { transactionalId, producerId, state }) => {
       writer.string(transactionalId).int64(producerId).string(state).end()
     })
-    fields.end()
   },
 }

@@ -24,7 +24,6 @@ export const metadata: ServerCodec<ServedRequest<'Metadata'>, ServedResponse<'Me
     if (version >= 4) fields.boolean() // Whether topics may be created.
     if (version >= 8 && version <= 10) fields.boolean() // Whether the operations on the cluster are asked for.
     const withAuthorizedOperations = version >= 8 && fields.boolean()
-    fields.end()
     const request = { api: 'Metadata', withAuthorizedOperations } as const
     // Version 0 asks for all topics by an empty list, the later ones by none.
     if (topics === null || (version === 0 && topics.length === 0)) return { ...request, topics: null }
@@ -58,7 +57,6 @@ export const metadata: ServerCodec<ServedRequest<'Metadata'>, ServedResponse<'Me
       writer.end()
     })
     if (version >= 8 && version <= 10) fields.int32(noOperations)
-    fields.end()
   },
 }
 

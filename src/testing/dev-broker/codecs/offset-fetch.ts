@@ -34,7 +34,6 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
       return { topic, partitions }
     })
     const requireStable = version >= 7 && fields.boolean()
-    fields.end()
     return { groupId, requireStable, topics: version >= 2 ? topics : (topics ?? []) }
   },
   async serve({ groupId, topics, requireStable }, { ask }) {
@@ -54,7 +53,6 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
         .end()
     })
     if (version >= 2) fields.int16(errorCode)
-    fields.end()
   },
 }
 

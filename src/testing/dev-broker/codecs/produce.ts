@@ -43,7 +43,6 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
       partitionFields.end()
       return { partition, records }
     })
-    fields.end()
     return { transactionalId, acks, timeoutMs, topics }
   },
   async serve(question, { ask }) {
@@ -92,7 +91,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
       }
       partitionFields.end()
     })
-    fields.int32(noThrottle).end()
+    fields.int32(noThrottle)
   },
 }
 

@@ -16,12 +16,10 @@ export const txnOffsetCommit: RelayedCodec<'TxnOffsetCommit'> = {
     const member = version >= 3 ? { generationId: fields.int32(), memberId: fields.string() } : {}
     if (version >= 3) fields.nullableString() // Instance of a static member: there are none here.
     const topics = readOffsetsToCommit(fields, version >= 2)
-    fields.end()
     return { api: 'TxnOffsetCommit', transactionalId, groupId, producerId, producerEpoch, ...member, topics }
   },
   encodeResponse: (fields, { topics }) => {
     fields.int32(noThrottle)
     writeTopicErrors(fields, topics)
-    fields.end()
   },
 }
