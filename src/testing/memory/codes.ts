@@ -31,7 +31,6 @@ export const code = {
   invalidRequest: 42,
   unsupportedForMessageFormat: 43,
   outOfOrderSequenceNumber: 45,
-  duplicateSequenceNumber: 46,
   invalidProducerEpoch: 47,
   invalidTransactionState: 48,
   invalidProducerIdMapping: 49,

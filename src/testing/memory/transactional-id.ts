@@ -189,34 +189,23 @@ export function decideEnlist(
   }
 }
 
+interface EndRequest {
+  readonly committed: boolean
+  readonly version: number
+  readonly transactionVersion: number
+  readonly nowMs: number
+  readonly allocate: () => bigint
+}
+
 /** EndTxn of a client, by the version of its request. */
-export function decideEnd(
-  current: TransactionalState,
-  pair: Pair,
-  end: {
-    readonly committed: boolean
-    readonly version: number
-    readonly transactionVersion: number
-    readonly nowMs: number
-    readonly allocate: () => bigint
-  },
-): CoordinatorDecision {
+export function decideEnd(current: TransactionalState, pair: Pair, end: EndRequest): CoordinatorDecision {
   const decision = decideEndOnVersion2(current, pair, end)
   // EndTxn 5 needs a state that records of transaction version 0 cannot hold.
   const isWritable = end.version < bumpingEndTxn || end.transactionVersion > 0 || decision.kind !== 'write'
   return isWritable ? decision : refused(code.unsupportedVersion)
 }
 
-function decideEndOnVersion2(
-  current: TransactionalState,
-  pair: Pair,
-  end: {
-    readonly committed: boolean
-    readonly version: number
-    readonly nowMs: number
-    readonly allocate: () => bigint
-  },
-): CoordinatorDecision {
+function decideEndOnVersion2(current: TransactionalState, pair: Pair, end: EndRequest): CoordinatorDecision {
   const bumps = end.version >= bumpingEndTxn
   const own = { producerId: current.producerId, producerEpoch: current.producerEpoch }
   const isRetryOfRotation =
