@@ -64,7 +64,7 @@ export class Router {
   readonly #policy: Placement
   readonly #calls: CallHealth
   readonly #placements = new RecentPlacements()
-  /** The members that a warning has named since `#warnedAt`. */
+  /** By member. */
   readonly #warnings = new WarningLimit()
   /** Limits how often `#warnings` is reset. The reset also forgets the members that have left. */
   readonly #resets: WarningLimit
