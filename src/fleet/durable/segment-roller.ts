@@ -50,7 +50,6 @@ export class SegmentRoller {
         )
         if (hasGone !== false) this.#searchLater()
       },
-      ended: () => undefined,
     })
   }
 

@@ -61,7 +61,6 @@ export class Peers {
         if (keys === undefined) updateAll()
         else for (const key of keys) if (key.kind === 'member') this.#update(key.member)
       },
-      ended: () => undefined,
     })
     updateAll()
   }

@@ -41,6 +41,5 @@ export function watchLapsedMoves({ log, member }: Pick<Membership, 'log' | 'memb
       if (keys?.some(({ kind }) => kind === 'move') !== false) takeRequests()
       for (const [entity, request] of open) judge(entity, request)
     },
-    ended: () => undefined,
   })
 }

@@ -68,7 +68,6 @@ export class Reconciler {
         changed: (keys) => {
           if (keys?.some(({ kind }) => kind in member.log.view.requests) ?? true) this.#round()
         },
-        ended: () => undefined,
       }),
     ]
   }

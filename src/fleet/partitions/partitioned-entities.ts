@@ -73,7 +73,7 @@ export class PartitionedEntities<State> extends EntityHost<State> {
     })
     const notify = (): void => partitions.changes.notify()
     this.#unlisten = [
-      membership.log.listen({ changed: notify, ended: () => undefined }),
+      membership.log.listen({ changed: notify }),
       membership.listen({ running: () => undefined, lost: notify }),
     ]
     this.sweepIds({

@@ -133,7 +133,6 @@ export class Router {
       changed: (keys = []) => {
         for (const key of keys) if (key.kind === 'entity') moved(key.entity)
       },
-      ended: () => undefined,
     })
   }
 

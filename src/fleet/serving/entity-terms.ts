@@ -140,7 +140,6 @@ export class EntityTerms<State> {
       membership.listen({ running: () => void this.#takeUpAll(), lost: (error) => void this.#lose(error) }),
       membership.log.listen({
         changed: (keys) => (keys === undefined ? void this.#takeUpAll() : this.#takeUpChanged(keys)),
-        ended: () => undefined,
       }),
     ]
     void this.#takeUpAll()

@@ -37,7 +37,6 @@ export class Forgetter {
         changed: (keys) => {
           if (keys?.some(({ kind }) => kind === 'forget') !== false) this.#roundAfter(0)
         },
-        ended: () => undefined,
       }),
     ]
   }

@@ -57,7 +57,6 @@ export class Shards {
           if (keys?.some((key) => ('entity' in key ? isShard(key.entity) : key.kind === 'member')) !== false)
             this.#replan()
         },
-        ended: () => undefined,
       }),
     ]
     this.#terms = new EntityTerms<void>({

@@ -34,7 +34,7 @@ export interface TableListener<Key> extends Pick<PartitionReader, 'aborted' | 'r
   /** Called with keys written outside a transaction. Compaction will keep those records and drop the true rows. */
   hidden?(keys: readonly Key[]): void
   /** Called with a `TOPIC` error when the topic was deleted or recreated. Reading has stopped. */
-  ended(error: CoordinationError): void
+  ended?(error: CoordinationError): void
 }
 
 export interface TablePlace {
@@ -87,7 +87,7 @@ export class TableView<View, Key> {
       },
       topicChanged: (error) => {
         this.#ended = error
-        for (const listener of [...this.#listeners]) listener.ended(error)
+        for (const listener of [...this.#listeners]) listener.ended?.(error)
       },
       undecodable: (offset, reason) => this.#report('unreadable', offset, reason),
     })
