@@ -11,11 +11,19 @@ const [closed, refused] = [
 
 /** The first letter of a digest names its entity. */
 function call(digest: string, more: Partial<InnerCall> = {}): InnerCall {
-  return { origin: digest, digest, target: digest.charAt(0), effect: 'committed', isOpen: false, findings: [], ...more }
+  return {
+    origin: digest,
+    digest,
+    target: digest.charAt(0),
+    effect: 'committed',
+    phase: 'ended',
+    findings: [],
+    ...more,
+  }
 }
 const failed = (error: Error, more: Partial<InnerCall> = {}): InnerCall =>
   call('y+', { effect: 'none', failure: { error, begun: 2 }, ...more })
-const timedOut = (...findings: Obstacle[]): InnerCall => failed(late, { hasTimedOut: true, findings })
+const timedOut = (...findings: Obstacle[]): InnerCall => failed(late, { phase: 'timedOut', findings })
 const outage = timedOut('outage', 'outage')
 
 test.each<[string, InnerCall, InnerCall[], string]>([

@@ -374,7 +374,7 @@ export class Caller {
     let timer = runtime.setTimer(marginMs, probe)
     const unlink = whenAborted(run.turn.signal, () => this.#fail(call, run.givenUpError()))
     return () => {
-      inner.isOpen = false
+      inner.phase = 'ended'
       unlink()
       timer.cancel()
       flight?.cancel?.()
@@ -428,8 +428,8 @@ export class Caller {
   }
 
   #timeOut(call: WaitingCall, why: string): void {
-    if (call.outer !== undefined) call.outer.inner.hasTimedOut = true
     this.#giveUp(call, `${why}: ${call.state.why}`)
+    if (call.outer !== undefined) call.outer.inner.phase = 'timedOut'
   }
 
   #giveUp(call: WaitingCall, why: string): void {

@@ -14,11 +14,12 @@ export interface InnerCall {
   readonly target: string
   /** `none` for a read, or after a failure without an effect. */
   effect: 'none' | 'possible' | 'committed'
-  isOpen: boolean
+  /** `timedOut`: it has ended at its own deadline, or at that of its method. */
+  phase: 'open' | 'ended' | 'timedOut'
   /** The last two findings of the probes of its owner. */
   findings: readonly Obstacle[]
+  /** The newest probe has had no reply yet. */
   isProbing?: boolean
-  hasTimedOut?: boolean
   /** `begun` is the number of inner calls that the run had begun by then. */
   failure?: { readonly error: unknown; readonly begun: number }
 }
@@ -38,15 +39,16 @@ export function sequelOf(calls: readonly InnerCall[], error: unknown): Sequel | 
 }
 
 /** An outage in either of the last two probes counts, because an owner that has just taken over has had no time to be slow. */
-function obstacleOf({ findings, isProbing, hasTimedOut, failure }: InnerCall): Obstacle {
+function obstacleOf({ findings, isProbing, phase, failure }: InnerCall): Obstacle {
   if ([failure?.error, Object(failure?.error).cause].some((one) => isCoordinationError(one, 'CLOSED'))) return 'outage'
-  if (failure !== undefined && !hasTimedOut) return 'other'
+  if (failure !== undefined && phase !== 'timedOut') return 'other'
   return isProbing || findings.includes('outage') ? 'outage' : (findings.at(-1) ?? 'other')
 }
 
 /** Whether a run has undone a call. If the library's error has ended it, a quick failure that it has got over does not count. */
 export function hasCompensated(calls: readonly InnerCall[], error: unknown): boolean {
-  const isLast: Filter = (one) => one.failure?.error === error || one.hasTimedOut || obstacleOf(one) === 'outage'
+  const isLast: Filter = (one) =>
+    one.failure?.error === error || one.phase === 'timedOut' || obstacleOf(one) === 'outage'
   return undoes(calls, isCoordinationError(error) ? isLast : () => true, ({ effect }) => effect === 'committed')
 }
 
@@ -59,16 +61,33 @@ function mayHaveUndone(calls: readonly InnerCall[]): boolean {
 
 /** Whether the run changes one entity both before and after a failure that `counts`, and that no retry has mended. */
 function undoes(calls: readonly InnerCall[], counts: Filter, changes: Filter): boolean {
-  const commits = new Map(calls.map(({ effect, digest }, at) => [effect === 'committed' && digest, at]))
-  const standing = calls.filter((one) => (commits.get(one.digest) ?? -1) < (one.failure?.begun ?? -1) && counts(one))
-  const starts = new Set(standing.map(({ failure }) => failure?.begun))
-  const [firstChanges, failed] = [new Map<string, number>(), new Set<string>()]
-  let start = 0
-  return calls.some((one, at) => {
-    if (starts.has(at)) start = at
-    if ((firstChanges.get(one.target) ?? at) < start && !failed.has(one.digest)) return changes(one)
-    if (one.failure !== undefined) failed.add(one.digest)
-    if (changes(one) && !firstChanges.has(one.target)) firstChanges.set(one.target, at)
-    return false
-  })
+  const firstAfterFailure = new Set(
+    unmendedIn(calls)
+      .filter(counts)
+      .map(({ failure }) => failure?.begun),
+  )
+  const firstChangeOf = new Map<string, number>()
+  const failedDigests = new Set<string>()
+  let lastFailureAt = 0
+  for (const [at, call] of calls.entries()) {
+    if (firstAfterFailure.has(at)) lastFailureAt = at
+    const wasChangedBefore = (firstChangeOf.get(call.target) ?? at) < lastFailureAt
+    // The retry of a failed call undoes nothing. A failed undo is not noted, so that its retry counts.
+    if (wasChangedBefore && !failedDigests.has(call.digest)) {
+      if (changes(call)) return true
+      continue
+    }
+    if (call.failure !== undefined) failedDigests.add(call.digest)
+    if (changes(call) && !firstChangeOf.has(call.target)) firstChangeOf.set(call.target, at)
+  }
+  return false
+}
+
+/** The failed calls, except those for which an equal call has begun after the failure and has committed. */
+function unmendedIn(calls: readonly InnerCall[]): readonly InnerCall[] {
+  const lastCommitOf = new Map<string, number>()
+  for (const [at, { effect, digest }] of calls.entries()) if (effect === 'committed') lastCommitOf.set(digest, at)
+  return calls.filter(
+    ({ digest, failure }) => failure !== undefined && (lastCommitOf.get(digest) ?? -1) < failure.begun,
+  )
 }

@@ -113,10 +113,21 @@ export class MethodRun implements MethodHooks {
     if (unused === undefined) this.#counts.set(digest, count + 1)
     this.#host.calling.set(this.turn.name, this)
     const [origin, target] = [unused ?? `${digest}.${count}`, `${fleet}/${entity}`]
-    const call: InnerCall = { origin, digest, target, effect: isRead ? 'none' : 'possible', isOpen: true, findings: [] }
+    const call: InnerCall = {
+      origin,
+      digest,
+      target,
+      effect: isRead ? 'none' : 'possible',
+      phase: 'open',
+      findings: [],
+    }
     this.calls ??= []
     this.calls.push(call)
     return call
+  }
+
+  get openCalls(): readonly InnerCall[] {
+    return this.calls?.filter(({ phase }) => phase === 'open') ?? []
   }
 
   /** Notes the failure of an inner call before the method hears of it. */
@@ -130,7 +141,7 @@ export class MethodRun implements MethodHooks {
   /** Call it when an inner call has ended without an effect. */
   release(call: InnerCall): void {
     call.effect = 'none'
-    call.isOpen = false
+    call.phase = 'ended'
     this.#unused ??= []
     this.#unused.push(call.origin)
   }

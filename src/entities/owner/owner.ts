@@ -168,7 +168,7 @@ export class Owner {
   /** A method may itself wait for an outage, so what its own probes have found is passed on. */
   #probed(entity: string): CallOutcome {
     if (!this.#participation.isInTurn(entity) || this.#services.failures.isSilent) return { ...late, isDown: true }
-    const open = this.#host.calling.get(entity)?.calls?.filter((call) => call.isOpen) ?? []
+    const open = this.#host.calling.get(entity)?.openCalls ?? []
     return open.every(({ findings }) => (findings.at(-1) ?? 'slow') === 'slow') ? { ...late, isBusy: true } : late
   }
 
@@ -196,8 +196,7 @@ export class Owner {
 
   #refuseIfStuck(work: Work, request: CallRequest, afterMs: number): void {
     work.cycleTimer = this.#services.runtime.setTimer(afterMs, () => {
-      const open = runBehind(this.#host, request)?.calls?.filter((call) => call.isOpen)
-      const isStuck = open?.some(({ origin }) => request.within?.includes(origin))
+      const isStuck = runBehind(this.#host, request)?.openCalls.some(({ origin }) => request.within?.includes(origin))
       if (isStuck && dequeue(work)) this.#settle(work, callCycle(this.#namesOf(request)))
     })
   }
