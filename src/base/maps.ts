@@ -26,3 +26,10 @@ export function groupBy<Key, Item>(items: Iterable<Item>, keyOf: (item: Item) =>
   for (const item of items) entryOf(groups, keyOf(item), () => []).push(item)
   return groups
 }
+
+/** Adds to the count of `key`. A count of 0 has no entry. */
+export function addCount<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const count = (counts.get(key) ?? 0) + change
+  if (count === 0) counts.delete(key)
+  else counts.set(key, count)
+}

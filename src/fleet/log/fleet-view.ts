@@ -5,6 +5,7 @@
  * same row, so it does not change the state. A view is mutated, because copying 100,000 entities would be slow.
  */
 
+import { addCount } from '../../base/maps.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'
 import type { ForgetRequest } from '../../format/fleet/erasure.js'
@@ -197,8 +198,8 @@ function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord):
   const after = newest.get(entity)?.row?.owner?.session
   if (before === after) return taken
   for (const counts of isShard(entity) ? [fold.owned, fold.ownedShards] : [fold.owned]) {
-    if (before !== undefined) count(counts, before, -1)
-    if (after !== undefined) count(counts, after, 1)
+    if (before !== undefined) addCount(counts, before, -1)
+    if (after !== undefined) addCount(counts, after, 1)
   }
   return taken
 }
@@ -209,12 +210,6 @@ function sharedEntityRow(fold: FleetFold, bytes: Uint8Array): EntityRow {
     fold.lastEntityRow = { bytes: new Uint8Array(bytes), row: decodeEntityRow(bytes) }
   }
   return fold.lastEntityRow.row
-}
-
-function count(counts: Map<bigint, number>, session: bigint, difference: number): void {
-  const sum = (counts.get(session) ?? 0) + difference
-  if (sum === 0) counts.delete(session)
-  else counts.set(session, sum)
 }
 
 /**

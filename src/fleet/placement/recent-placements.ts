@@ -2,6 +2,7 @@
  * Remembers the members chosen for new entities until their claims appear in the log. The `count` policy reads entity
  * counts from the log, so without this it would send a whole burst of new entities to the same member.
  */
+import { addCount } from '../../base/maps.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
@@ -27,20 +28,14 @@ export class RecentPlacements {
     const target = placed(view, entity, { ...context, ...asEarlier, inFlight: this.#inFlight })
     if (target === undefined) return undefined
     this.#choices.set(entity, { member: target.member, at: context.wallNow })
-    this.#count(target.member, 1)
+    addCount(this.#inFlight, target.member, 1)
     return target
   }
 
   #forget(entity: EntityName): MemberId | undefined {
     const member = this.#choices.get(entity)?.member
     this.#choices.delete(entity)
-    if (member !== undefined) this.#count(member, -1)
+    if (member !== undefined) addCount(this.#inFlight, member, -1)
     return member
-  }
-
-  #count(member: MemberId, difference: number): void {
-    const sum = (this.#inFlight.get(member) ?? 0) + difference
-    if (sum === 0) this.#inFlight.delete(member)
-    else this.#inFlight.set(member, sum)
   }
 }
