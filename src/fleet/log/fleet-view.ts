@@ -75,6 +75,20 @@ export function sessionOf({ members }: FleetView, member: MemberId): bigint | un
   return newest?.row === undefined ? undefined : sessionIn(newest.row, newest.offset)
 }
 
+export interface RunningMember {
+  readonly member: MemberId
+  readonly session: bigint
+  readonly row: MemberRow
+}
+
+/** The members that have a session. */
+export function runningIn(view: FleetView): readonly RunningMember[] {
+  return [...view.members.newest].flatMap(([member, { row }]) => {
+    const session = sessionOf(view, member)
+    return row === undefined || session === undefined ? [] : [{ member, session, row }]
+  })
+}
+
 /** The load that a member has published in its current session, or undefined if the member is idle. */
 export function loadOf(view: FleetView, member: MemberId): LoadRow | undefined {
   const row = view.loads.newest.get(member)?.row

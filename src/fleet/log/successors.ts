@@ -2,7 +2,7 @@
 import type { MemberRow } from '../../format/fleet/member.js'
 import { partitionSet } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { type FleetView, sessionOf } from './fleet-view.js'
+import { type FleetView, runningIn } from './fleet-view.js'
 import { isToDrain, mayKeepServing } from './requests.js'
 
 /**
@@ -16,14 +16,8 @@ export function workWithoutSuccessor(
 ): string | undefined {
   const own = view.members.newest.get(member)?.row
   if (own === undefined) return undefined
-  const others = runningIn(view).filter(
-    ([other, row]) => other !== member && !row.isDraining && !isToDrain(view, other) && !isOut(other),
-  )
-  return uncovered(
-    [own],
-    others.map(([, row]) => row),
-    (row, set, shards) => row.shardSets.get(set) === shards,
-  )
+  const taking = takingRows(view, (other) => other !== member && !isToDrain(view, other) && !isOut(other))
+  return uncovered([own], taking, (row, set, shards) => row.shardSets.get(set) === shards)
 }
 
 /**
@@ -35,36 +29,31 @@ export function unservedWork(
   member: MemberId,
   isOut: (other: MemberId) => boolean,
 ): string | undefined {
-  const running = runningIn(view)
-  const own = running.flatMap(([id, row]) => (id === member ? [row] : []))
+  const own = runningIn(view).flatMap((one) => (one.member === member ? [one.row] : []))
   const stays = (other: MemberId): boolean => !isToDrain(view, other) || mayKeepServing(view, other)
-  const taking = running.flatMap(([id, row]) =>
-    id !== member && !row.isDraining && stays(id) && !isOut(id) ? [row] : [],
-  )
-  return uncovered(own, taking, (row, set) => row.shardSets.has(set))
+  const taking = takingRows(view, (other) => other !== member && stays(other) && !isOut(other))
+  return uncovered(own, taking)
 }
 
 /** Names the work whose members are all draining, so that nobody takes it. */
 export function drainedWork(view: FleetView): string | undefined {
-  const rows = runningIn(view).map(([, row]) => row)
+  const rows = runningIn(view).map(({ row }) => row)
   const taking = rows.filter(({ isDraining }) => !isDraining)
-  return uncovered(rows, taking, (row, set) => row.shardSets.has(set))
+  return uncovered(rows, taking)
+}
+
+function takingRows(view: FleetView, mayTake: (member: MemberId) => boolean): readonly MemberRow[] {
+  return runningIn(view).flatMap(({ member, row }) => (!row.isDraining && mayTake(member) ? [row] : []))
 }
 
 function uncovered(
   giving: readonly MemberRow[],
   taking: readonly MemberRow[],
-  takes: (row: MemberRow, set: string, shards: number) => boolean,
+  takes: (row: MemberRow, set: string, shards: number) => boolean = (row, set) => row.shardSets.has(set),
 ): string | undefined {
   const sets = new Map(giving.flatMap(({ shardSets }) => [...shardSets]))
   const left = [...sets].flatMap(([set, shards]) => (taking.some((row) => takes(row, set, shards)) ? [] : set))
   if (left.includes(partitionSet)) return 'the partitions'
   if (giving.some(({ isJoined }) => isJoined) && !taking.some(({ isJoined }) => isJoined)) return 'the entities'
   return left[0] === undefined ? undefined : `the shards of '${left[0]}'`
-}
-
-function runningIn(view: FleetView): readonly (readonly [MemberId, MemberRow])[] {
-  return [...view.members.newest].flatMap(([member, { row }]) =>
-    row === undefined || sessionOf(view, member) === undefined ? [] : [[member, row] as const],
-  )
 }

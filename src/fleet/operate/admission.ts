@@ -1,4 +1,5 @@
 /** Checks an operator's call against the fleet's state. Builds the requests to write, or throws if it is invalid. */
+
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
@@ -8,7 +9,8 @@ import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { partitionOfRow, partitionsOwnedBy, takesPartitions } from '../log/partitions.js'
 import { isBarLiftable, isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
-import { shapeOf } from '../placement/newest-shape.js'
+import { newestShapeOf, shapeOf } from '../placement/newest-shape.js'
+import { joinedIn } from '../placement/placement.js'
 
 /** A request to append. Without `row` it is a tombstone, which cancels the earlier request. */
 export type Request = RequestKey & { readonly row?: RequestRow }
@@ -56,9 +58,9 @@ export function admitMove(
     const next = isPartition ? 'members take vacant partitions by themselves' : 'it gets one when it is next used'
     throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; ${next}`)
   }
-  const targets = targetsIn(view).filter((member) => !isPartition || takesPartitions(view, member))
-  const storedShapes = targets.filter(isLive).map((member) => view.members.newest.get(member)?.row?.shape ?? 0)
-  const newestShape = Math.max(0, ...storedShapes)
+  const joined = joinedIn(view, { isOut: (id) => isToDrain(view, id) || (isPartition && !takesPartitions(view, id)) })
+  const targets = joined.map(({ member }) => member)
+  const newestShape = newestShapeOf(joined.filter(({ member }) => isLive(member)))
   const isOlder = (member: MemberId): boolean => shapeOf(view, member) < newestShape
   let target = to
   if (to === undefined) {
@@ -100,12 +102,6 @@ function runningSession(view: FleetView, member: MemberId): bigint {
   if (session !== undefined) return session
   const remedy = 'members() and `mandate fleet show` list them'
   throw refusal('member', `The fleet '${view.fleet}' has no member '${member}'; ${remedy}`)
-}
-
-function targetsIn(view: FleetView): readonly MemberId[] {
-  return [...view.members.newest]
-    .filter(([member, { row }]) => row?.isJoined === true && !row.isDraining && !isToDrain(view, member))
-    .map(([member]) => member)
 }
 
 /** The member that would have the fewest partitions for its weight if it got one more. Saturated members come last. */

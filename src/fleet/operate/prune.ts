@@ -11,7 +11,7 @@ import { confirmNewTokens, deadFrom, removeIfDead, unjoinedIds } from '../cleanu
 import { type Leftover, type LeftoverRows, leftoverRows, rewriteRows } from '../cleanup/leftover-rows.js'
 import type { FleetLogs } from '../cleanup/take-down.js'
 import type { FleetLog } from '../log/fleet-log.js'
-import { sessionOf } from '../log/fleet-view.js'
+import { runningIn, sessionOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { commitRows } from '../log/row-commit.js'
 
@@ -69,7 +69,7 @@ async function logsOf(client: ClientInternals, source: LogSource, deadline: Dead
 async function silentIn(logs: FleetLogs, deadline: Deadline): Promise<readonly Silent[]> {
   const { services, log, coordination } = logs
   const unjoined = await unjoinedIds(logs, deadline)
-  const members = [...log.view.members.newest.keys()].filter((id) => sessionOf(log.view, id) !== undefined)
+  const members = runningIn(log.view).map(({ member }) => member)
   await confirmNewTokens(logs, members, deadline)
   const isSilent = (id: MemberId): boolean => {
     const role = memberRole(log.view.fleet, id)

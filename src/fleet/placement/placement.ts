@@ -8,7 +8,7 @@ import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { type FleetView, loadOf, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, loadOf, type RunningMember, sessionOf } from '../log/fleet-view.js'
 import { ofNewestShape } from './newest-shape.js'
 import { hashOf, rendezvousScore } from './rendezvous.js'
 import { isAtCeiling } from './saturation.js'
@@ -29,10 +29,7 @@ export type Placement = 'load' | 'count' | 'here' | 'partition'
 /** The placements in which each entity is claimed by itself. */
 export type ClaimPolicy = Exclude<Placement, 'partition'>
 
-export interface PlacementCandidate {
-  readonly member: MemberId
-  readonly session: bigint
-  readonly row: MemberRow
+export interface PlacementCandidate extends RunningMember {
   readonly entities: number
 }
 

@@ -1,17 +1,13 @@
 /** Computes which member should own each shard of a set, and which shard count applies when members disagree. */
 import { type Recipient, share } from '../../base/share.js'
-import type { MemberRow } from '../../format/fleet/member.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, ownerOf, type RunningMember, runningIn } from '../log/fleet-view.js'
 import { requestedMove } from '../log/requests.js'
 import { ofNewestShape } from '../placement/newest-shape.js'
 
 /** A member that serves the set of shards, according to its row. */
-export interface Participant {
-  readonly member: MemberId
-  readonly session: bigint
-  readonly row: MemberRow
+export interface Participant extends RunningMember {
   readonly shards: number
 }
 
@@ -34,10 +30,9 @@ export interface PlanContext {
 
 /** The members that serve the set, in the order in which they joined. */
 export function participantsIn(view: FleetView, set: string): readonly Participant[] {
-  const participants = [...view.members.newest].flatMap(([member, { row }]) => {
-    const session = sessionOf(view, member)
-    const shards = row?.shardSets.get(set)
-    return row === undefined || session === undefined || shards === undefined ? [] : [{ member, session, row, shards }]
+  const participants = runningIn(view).flatMap(({ member, session, row }) => {
+    const shards = row.shardSets.get(set)
+    return shards === undefined ? [] : [{ member, session, row, shards }]
   })
   return participants.sort((a, b) => Number(a.session - b.session))
 }
@@ -130,9 +125,9 @@ export function weightOf({ row }: Participant): number {
 function shareAfterMoves(
   view: FleetView,
   names: readonly EntityName[],
-  owners: readonly (MemberId | undefined)[],
+  owners: ShardPlan['targets'],
   recipients: readonly Recipient<MemberId>[],
-): readonly (MemberId | undefined)[] {
+): ShardPlan['targets'] {
   const shards = names.map((name, number) => {
     const to = requestedMove(view, name)?.to
     const asked = recipients.some(({ id }) => id === to) ? to : undefined
