@@ -2,15 +2,17 @@
 
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
-import type { FleetKey } from '../../format/fleet/key.js'
+import { encodeFleetKey, type FleetKey } from '../../format/fleet/key.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
+import type { MemberId } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { EndReached } from '../../topics/read/followed.js'
 import type { Follower } from '../../topics/read/follower.js'
 import { longPollMs } from '../../topics/read/long-poll.js'
+import { keyText } from '../../topics/table/judge.js'
 import { TableView } from '../../topics/table/table-view.js'
 import {
   type EntityOwner,
@@ -89,6 +91,16 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
     const reached = await super.readToEnd(deadline)
     this.#askedAt = undefined
     return reached
+  }
+
+  /** Reads to the end, and waits until each open transaction with the row of one of the members has ended. */
+  async readRowsOf(members: readonly MemberId[], deadline: Deadline): Promise<void> {
+    await this.readToEnd(deadline)
+    const keys = new Set(
+      members.map((member) => keyText(encodeFleetKey({ kind: 'member', fleet: this.view.fleet, member }))),
+    )
+    const open = [...this.openRows()].filter(({ key }) => key !== null && keys.has(keyText(key)))
+    await Promise.all(open.map(({ producerId, offset }) => this.readMarker(producerId, offset, deadline)))
   }
 
   get position(): LogPosition {

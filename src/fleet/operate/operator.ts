@@ -1,8 +1,6 @@
 /** Writes operators' requests (drain, weight, move, forget) to the fleet's log, for the member concerned to carry out. */
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
-import { isSameBytes } from '../../format/bytes.js'
-import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
@@ -75,10 +73,7 @@ export class Operator {
   async cancelDrain(member: MemberId, options: AskOptions): Promise<void> {
     await this.#client.ask(options, `cancelDrain('${member}')`, async (deadline) => {
       const log = await this.#submit((view) => admitCancel(view, member), deadline)
-      await log.readToEnd(deadline)
-      const memberKey = encodeFleetKey({ kind: 'member', fleet: this.#source.fleet, member })
-      const open = [...log.openRows()].filter(({ key }) => key !== null && isSameBytes(key, memberKey))
-      await Promise.all(open.map(({ producerId, offset }) => log.readMarker(producerId, offset, deadline)))
+      await log.readRowsOf([member], deadline)
       throwIfGone(log.view, member)
     })
   }

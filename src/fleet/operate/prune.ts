@@ -2,15 +2,12 @@
 import { maxOf } from '../../base/extremes.js'
 import { sleep } from '../../base/runtime.js'
 import { type ClientInternals, statusOf, termOf } from '../../client/internals.js'
-import { encodeFleetKey } from '../../format/fleet/key.js'
 import { memberRole } from '../../format/fleet/names.js'
 import { type MemberId, parseRole } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import { keyText } from '../../topics/table/judge.js'
 import { confirmNewTokens, deadFrom, removeIfDead, unjoinedIds } from '../cleanup/dead-roles.js'
 import { type Leftover, type LeftoverRows, leftoverRows, rewriteRows } from '../cleanup/leftover-rows.js'
 import type { FleetLogs } from '../cleanup/take-down.js'
-import type { FleetLog } from '../log/fleet-log.js'
 import { runningIn, sessionOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { commitRows } from '../log/row-commit.js'
@@ -54,7 +51,9 @@ export async function prune(
   const isWanted = ({ kind, name }: Leftover): boolean =>
     name.includes(contains) && (kind !== 'note' || notes) && (kind !== 'bar' || bars)
   const members = await removeDead(logs, (await silentIn(logs, deadline)).filter(isWanted), deadline)
-  await readRemovals(logs.log, members, deadline)
+  const removed = members.map(({ name }) => name)
+  // The entities of removed members are vacant only once the markers of those removals have been read.
+  await logs.log.readRowsOf(removed, deadline)
   const rows = await leftoverRows(logs.log, client.services.runtime, (one) => (isWanted(one) ? one : undefined))
   return Array.from<Leftover>(members).concat(await removeRows(client, logs, rows, deadline))
 }
@@ -96,15 +95,6 @@ async function removeDead(logs: FleetLogs, silent: readonly Silent[], deadline: 
     if ((await remove()) || (await remove())) removed.push(one)
   }
   return removed
-}
-
-/** The entities of removed members are vacant only once the markers of those removals have been read. */
-async function readRemovals(log: FleetLog, removed: readonly Silent[], deadline: Deadline): Promise<void> {
-  await log.readToEnd(deadline)
-  const { fleet } = log.view
-  const keys = new Set(removed.map(({ name }) => keyText(encodeFleetKey({ kind: 'member', fleet, member: name }))))
-  const open = [...log.openRows()].filter(({ key }) => key !== null && keys.has(keyText(key)))
-  await Promise.all(open.map(({ producerId, offset }) => log.readMarker(producerId, offset, deadline)))
 }
 
 /** Rows count only in a transaction. The role `FLEET//` gives one, and the ACL of a member covers it. */
