@@ -183,14 +183,13 @@ export function ownerLeaseState({ state, lease, observedAt }: LeadershipStatus):
   return state === 'unproven' && lease !== undefined && lease.deadline > observedAt ? 'held' : state
 }
 
-function memberState(
-  row: MemberRow | undefined,
-  { state, lease, observedAt }: LeadershipStatus,
-): MemberStatus['state'] {
-  if (state === 'expired') return 'expired'
-  // The state is `held` only once this process has seen the member renew, which a process that has just started has
-  // not. So the member also counts as live if its lease's deadline is still ahead by this process's wall clock.
-  const isLive = state === 'held' || (lease !== undefined && lease.deadline > observedAt)
-  if (!isLive) return 'unproven'
+function memberState(row: MemberRow | undefined, role: LeadershipStatus): MemberStatus['state'] {
+  if (!isLeaseRunning(role)) return role.state === 'expired' ? 'expired' : 'unproven'
   return row?.isDraining === true ? 'draining' : 'live'
+}
+
+// The state is `held` only once this process has seen the member renew, which a process that has just started has not.
+// So a lease also counts as running if its deadline is still ahead by this process's wall clock.
+export function isLeaseRunning({ state, lease, observedAt }: LeadershipStatus): boolean {
+  return state === 'held' || (state !== 'expired' && lease !== undefined && lease.deadline > observedAt)
 }

@@ -15,16 +15,11 @@ import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { logSourceOf } from '../log/log-source.js'
 import { partitionOf, rowNameOf } from '../log/partitions.js'
 import { findStateTopic } from '../observe/stored-state.js'
-import { firstOutcome } from './discard.js'
+import { firstOutcome, type SentRequest } from './discard.js'
 
 export interface CommandTarget extends TopicPartition {
   readonly entity: EntityName
   readonly owner: MemberRow
-}
-
-export interface SentCommand extends TopicPartition {
-  readonly key: Uint8Array
-  readonly offset: bigint
 }
 
 /** Undefined if nobody owns the entity. @throws `UNSUPPORTED` unless its owner takes the command; as `findStateTopic` */
@@ -60,7 +55,7 @@ export async function sendCommand(
   { topic, partition, entity }: Omit<CommandTarget, 'owner'>,
   command: Command | null,
   options: AskOptions,
-): Promise<SentCommand> {
+): Promise<SentRequest> {
   const key = utf8(encodeCommandKey({ entity, id: messageIdOf(runtime.randomBytes(messageIdBytes)) }))
   const records = [{ key, value: command && utf8(encodeCommand(command)), headers: [], timestamp: wallNow(runtime) }]
   const [offset = 0n] = await ask(options, `The request for '${entity}'`, (deadline) =>
@@ -72,13 +67,9 @@ export async function sendCommand(
 /** Waits until the owner has deleted the command. @throws the signal's reason; as `CoordinationClient.read` */
 export function commandOutcome(
   client: CoordinationClient,
-  sent: SentCommand,
+  sent: SentRequest,
   signal: AbortSignal,
 ): Promise<CommandOutcome | undefined> {
-  return firstOutcome(
-    client,
-    sent,
-    { from: [{ partition: sent.partition, offset: sent.offset }], signal },
-    commandOutcomes,
-  )
+  const from = [{ partition: sent.partition, offset: sent.offset }]
+  return firstOutcome(client, sent, { from, signal }, commandOutcomes)
 }

@@ -11,9 +11,10 @@ import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { partitionOf } from '../log/partitions.js'
 import { dueAtOfEntry, isStopped, messageEntries } from '../observe/stored-messages.js'
 import { openPasses } from '../observe/stored-state.js'
-import { type SentCommand, sendCommand } from './command.js'
+import { sendCommand } from './command.js'
+import type { SentRequest } from './discard.js'
 
-export interface DueDiscards extends SentCommand {
+export interface DueDiscards extends SentRequest {
   readonly keys: readonly string[]
   /** The due timers, kept or not, by the keys of their requests. A message with `afterMs` is a timer without a name. */
   readonly timers: ReadonlyMap<string, string | undefined>

@@ -1,4 +1,5 @@
 /** Writes an operator's request to discard a message, and finds out how the owner of its partition has carried it out. */
+
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
@@ -13,17 +14,19 @@ import {
 } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import type { AskOptions, CoordinationClient, ReadOptions } from '../../index.js'
+import type { TopicPartition } from '../../kafka/requests/at-leader.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { type MessageEntry, messageEntries } from '../observe/stored-messages.js'
 
 type Named = Pick<MessageKey, 'entity' | 'id'>
 
-/** Where a request and its message lie in the state topic. */
-export interface DiscardRequest {
-  readonly topic: string
-  readonly partition: number
+/** Where a request lies in the state topic. */
+export interface SentRequest extends TopicPartition {
   readonly key: Uint8Array
   readonly offset: bigint
+}
+
+export interface DiscardRequest extends SentRequest {
   readonly messageOffset: bigint
   readonly timerName: string | undefined
 }
@@ -72,7 +75,7 @@ export async function discardOutcome(
 /** Waits for a tombstone of the key, and returns the outcome in its header if that is one of `outcomes`. */
 export async function firstOutcome<Outcome extends string>(
   client: CoordinationClient,
-  { topic, partition, key }: Pick<DiscardRequest, 'topic' | 'partition' | 'key'>,
+  { topic, partition, key }: Omit<SentRequest, 'offset'>,
   options: Pick<ReadOptions, 'from' | 'signal'>,
   outcomes: readonly Outcome[],
 ): Promise<Outcome | undefined> {

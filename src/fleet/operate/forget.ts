@@ -8,14 +8,11 @@ import type { AskOptions, CoordinationClient } from '../../index.js'
 import { logSourceOf } from '../log/log-source.js'
 import { partitionOf } from '../log/partitions.js'
 import { findStateTopic } from '../observe/stored-state.js'
-import { firstOutcome } from './discard.js'
+import { firstOutcome, type SentRequest } from './discard.js'
 import { Operator } from './operator.js'
 
 /** Where the receipt of a request will lie. */
-export interface AskedErasure {
-  readonly topic: string
-  readonly partition: number
-  readonly key: Uint8Array
+export interface AskedErasure extends Omit<SentRequest, 'offset'> {
   /** When the broker appended the request, in ms since 1970. */
   readonly askedAt: number
   readonly hasMembers: boolean

@@ -1,4 +1,5 @@
 /** Implements `Fleet.leftovers` and `Fleet.prune`, for a process that need not be a member. */
+
 import { maxOf } from '../../base/extremes.js'
 import { sleep } from '../../base/runtime.js'
 import { type ClientInternals, statusOf, termOf } from '../../client/internals.js'
@@ -11,6 +12,7 @@ import type { FleetLogs } from '../cleanup/take-down.js'
 import { runningIn, sessionOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { commitRows } from '../log/row-commit.js'
+import { isLeaseRunning } from '../observe/status.js'
 
 /** Options of `prune`. */
 export interface PruneOptions {
@@ -73,8 +75,7 @@ async function silentIn(logs: FleetLogs, deadline: Deadline): Promise<readonly S
   const isSilent = (id: MemberId): boolean => {
     const role = memberRole(log.view.fleet, id)
     const known = { state: coordination.stateOf(role), authority: 'unknown' } as const
-    const { state, lease, observedAt } = statusOf(services, coordination, role, known)
-    return state === 'expired' || (state !== 'held' && (lease === undefined || lease.deadline <= observedAt))
+    return !isLeaseRunning(statusOf(services, coordination, role, known))
   }
   return [...new Set([...members, ...unjoined])]
     .filter(isSilent)
