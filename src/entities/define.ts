@@ -52,11 +52,8 @@ export function defineEntity(options: object): object {
     serve: (given) => serve(behaviour, given),
     connect(given) {
       checkOptionsOf.connect(given)
-      return entitiesOf(
-        new Fleet({ client: given.client, name: fleet, durable: durableOf(runHostOf(behaviour, given)) }),
-        given,
-        behaviour,
-      )
+      const durable = durableOf(runHostOf(behaviour, given))
+      return entitiesOf(new Fleet({ client: given.client, name: fleet, durable }), given, behaviour)
     },
     message(entity, given = noOptions) {
       checkFleetOptionsOf.message(given)

@@ -4,6 +4,7 @@
  * Every queue has a bound for the process, and one entity gets only a share of it. Each share is a multiple of the permits
  * that are still free, so stuck entities, and the partitions of a dead member, always leave some for the others.
  */
+import { addCount } from '../base/maps.js'
 import type { CallRequest } from '../format/fleet/call.js'
 
 const maxPermits = 30_000
@@ -50,11 +51,7 @@ export class Permits {
 
   #count(permit: Permit, change: number): void {
     this.taken += change
-    for (const name of permit) {
-      const count = (this.#counts.get(name) ?? 0) + change
-      if (count > 0) this.#counts.set(name, count)
-      else this.#counts.delete(name)
-    }
+    for (const name of permit) addCount(this.#counts, name, change)
   }
 }
 

@@ -31,13 +31,10 @@ export async function serve(
   const { fleet: name, settings } = behaviour
   const [client, secrets] = [internalsOf(options.client), secretsOf(options)]
   const { services } = client
-  const leastIdMs = 4 * client.services.settings.policy.leaseMs
+  const leastIdMs = 4 * services.settings.policy.leaseMs
   if (settings.idMs < leastIdMs) {
-    throw badValueError(
-      'idMs',
-      settings.idMs,
-      `at least ${leastIdMs}, which is four leases, so that calls outlast a failover`,
-    )
+    const wanted = `at least ${leastIdMs}, which is four leases, so that calls outlast a failover`
+    throw badValueError('idMs', settings.idMs, wanted)
   }
   const endpoint = endpointOf(client)
   const address = listen ? await endpoint.listen(options.address) : options.address
@@ -56,13 +53,8 @@ export async function serve(
   endpoint.entities.set(name, entities)
   await fleet.join({ signal })
   if (options.address !== undefined && address !== undefined) {
-    void checkAddressUntil(
-      reached.signal,
-      client,
-      internals,
-      address,
-      new RemoteMembers(services, name, endpoint.network, secrets, owner.callMs),
-    )
+    const members = new RemoteMembers(services, name, endpoint.network, secrets, owner.callMs)
+    void checkAddressUntil(reached.signal, client, internals, address, members)
   }
   return { ...entities, handler: callHandler(services, endpoint.respond) }
 }

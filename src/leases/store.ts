@@ -1,5 +1,4 @@
 /** The public `LeaseStore`. Each call computes a new row, which `table/` writes to the log by compare-and-swap. */
-
 import { coordinationError, retriableError } from '../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
 import { checkValue, optionChecker } from '../base/option-checks.js'
@@ -281,20 +280,15 @@ export class LeaseStore implements AsyncDisposable {
     this.#held.endAll(this.#closing.signal.reason)
     try {
       // Clamp the timeout: the client's `close` accepts 0 and Infinity, but `ask` accepts neither.
-      await this.#client.ask(
-        { timeoutMs: Math.min(Math.max(timeoutMs, 1), longestTimeoutMs) },
-        'close',
-        async (deadline) => {
-          // Await running calls first, because their commits may still add rows that must be removed.
-          await Promise.allSettled(this.#calls)
-          await this.#tables.removeRowsOf(this.#user, deadline)
-        },
-      )
+      const options = { timeoutMs: Math.min(Math.max(timeoutMs, 1), longestTimeoutMs) }
+      await this.#client.ask(options, 'close', async (deadline) => {
+        // Await running calls first, because their commits may still add rows that must be removed.
+        await Promise.allSettled(this.#calls)
+        await this.#tables.removeRowsOf(this.#user, deadline)
+      })
     } catch (err) {
-      this.#client.services.diagnostics.warn(
-        { err },
-        'The lease store closed without releasing all its leases; the rest expire by themselves',
-      )
+      const message = 'The lease store closed without releasing all its leases; the rest expire by themselves'
+      this.#client.services.diagnostics.warn({ err }, message)
     }
     this.#tables.detach(this.#user)
     this.#unregister()

@@ -1,5 +1,4 @@
 /** Lets a member call its own address, until a signed request has arrived there. Callers would otherwise hang in silence. */
-
 import { thrownMessage } from '../../base/errors.js'
 import { sleep, waitAtMost } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
@@ -46,11 +45,8 @@ export async function checkAddressUntil(
     await sleep(runtime, stepMs, reached).catch(() => undefined)
     if (reached.aborted || !participation.isActive) break
     const flight: Flight = { isSent: false, cancel: undefined }
-    await waitAtMost(
-      runtime,
-      stepMs,
-      new Promise((reply) => members.send({ hop, request: question, flight, reply, silent() {} })),
-    )
+    const replied = new Promise((reply) => members.send({ hop, request: question, flight, reply, silent() {} }))
+    await waitAtMost(runtime, stepMs, replied)
     flight.cancel?.()
     if (reached.aborted || participation.addressNotice !== undefined) continue
     participation.addressNotice = `This member of '${fleet}' cannot reach itself at ${hop.url.origin}: ${why}. If other processes cannot either, their calls hang; check the option address, and that a server listens there`

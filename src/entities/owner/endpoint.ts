@@ -69,11 +69,8 @@ export class Endpoint {
     this.#listener ??= { given, address: this.network.listen(given ?? loopback, this.respond) }
     const listener = this.#listener
     if (listener.given !== given) {
-      throw badValueError(
-        'address',
-        given,
-        `${listener.given ?? 'none'}, because the definitions of a client share one listener`,
-      )
+      const wanted = `${listener.given ?? 'none'}, because the definitions of a client share one listener`
+      throw badValueError('address', given, wanted)
     }
     try {
       return await listener.address

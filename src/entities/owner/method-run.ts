@@ -4,7 +4,6 @@
  * A call inside a method belongs to that method. Its id is derived from the run's origin, so a repeat of the run gives the
  * same call the same id. It ends with the method's time, and it names the runs that led to it, so owners find call cycles.
  */
-
 import { badValueError } from '../../base/config-errors.js'
 import type { EntityTurn } from '../../fleet/durable/options.js'
 import { runningMethod } from '../../fleet/durable/turns/cell.js'

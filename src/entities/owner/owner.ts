@@ -4,7 +4,6 @@
  * Work that nobody waits for does not begin: a call leaves its queue at its deadline, or when its last attempt is
  * withdrawn. A call in doubt fails only once that failure is stored, so that "no effect" is certain.
  */
-
 import { BlockWatch } from '../../base/block-watch.js'
 import { Deadlines } from '../../base/deadlines.js'
 import {
@@ -176,12 +175,8 @@ export class Owner {
     if (!dequeue(work)) return
     const ended = this.#host.calling.has(work.request.entity) ? { ...overdue, why: behindMethod } : overdue
     if (!this.#mustStoreFailure(work)) return void this.#end(work, ended)
-    const error = raisedByLibrary(
-      retriableError(
-        `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`,
-      ),
-    )
-    this.#storeFailure(work, error, { ...ended, isSettled: true })
+    const message = `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`
+    this.#storeFailure(work, raisedByLibrary(retriableError(message)), { ...ended, isSettled: true })
   }
 
   /** Undefined if the attempt may open its entity. */
@@ -318,10 +313,8 @@ export class Owner {
 
   #unknown({ method }: CallRequest): CallOutcome {
     const { fleet, methods, reads } = this.#host.behaviour
-    return {
-      ...failed(unknownMethodError(fleet, String(method), [...methods.keys(), ...reads.keys()])),
-      isSettled: true,
-    }
+    const error = unknownMethodError(fleet, String(method), [...methods.keys(), ...reads.keys()])
+    return { ...failed(error), isSettled: true }
   }
 
   #namesOf({ entity }: CallRequest): EntityNames {

@@ -63,18 +63,13 @@ export function entityLoads(
   const { seconds, tallies, scarcest, coreShare } = measured
   const load = utilisationOf(measured)
   const partOf = dividerFor(measured, totals)
+  const hostShare = scarcest === 'processor' ? coreShare : 1
   return entities
     .map((served) => {
       const { entity, row } = served
       const tally = tallies.get(entity) ?? nothing
-      const hostShare = scarcest === 'processor' ? coreShare : 1
-      return {
-        entity,
-        row,
-        load: load * partOf(served, tally),
-        bytes: (tally.bytes + tally.httpBytes) / seconds,
-        hostShare,
-      }
+      const bytes = (tally.bytes + tally.httpBytes) / seconds
+      return { entity, row, load: load * partOf(served, tally), bytes, hostShare }
     })
     .sort((a, b) => b.load - a.load)
 }

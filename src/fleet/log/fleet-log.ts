@@ -1,5 +1,4 @@
 /** Reads a fleet's log from Kafka, and applies each committed record to an in-memory `FleetView`. */
-
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import { encodeFleetKey, type FleetKey } from '../../format/fleet/key.js'

@@ -4,7 +4,6 @@
  * For each key, the row with the highest offset wins, even if its transaction committed earlier. Compaction keeps that
  * same row, so it does not change the state. A view is mutated, because copying 100,000 entities would be slow.
  */
-
 import { addCount } from '../../base/maps.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'

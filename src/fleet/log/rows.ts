@@ -1,7 +1,7 @@
 /** Encodes the rows of a fleet as Kafka records. */
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { type EntityRow, encodeEntityRow } from '../../format/fleet/entity.js'
-import { encodeFleetKey, type RequestKey } from '../../format/fleet/key.js'
+import { encodeFleetKey, type FleetKey, type RequestKey } from '../../format/fleet/key.js'
 import { encodeLoadRow, type LoadRow } from '../../format/fleet/load.js'
 import { encodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
@@ -20,20 +20,17 @@ export interface RowWriter {
 }
 
 export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
-  const record = (key: Uint8Array, value: Uint8Array | null): ProducedRecord => ({
-    key,
-    value,
+  const record = <Row>(key: FleetKey, row: Row | undefined, encode: (row: Row) => Uint8Array): ProducedRecord => ({
+    key: encodeFleetKey(key),
+    value: row === undefined ? null : encode(row),
     headers: [],
     timestamp: wallNow(runtime),
   })
   return {
-    member: (member, row) =>
-      record(encodeFleetKey({ kind: 'member', fleet, member }), row === undefined ? null : encodeMemberRow(row)),
-    load: (member, row) =>
-      record(encodeFleetKey({ kind: 'load', fleet, member }), row === undefined ? null : encodeLoadRow(row)),
-    entity: (entity, row) =>
-      record(encodeFleetKey({ kind: 'entity', fleet, entity }), row === undefined ? null : encodeEntityRow(row)),
-    request: (key, row) => record(encodeFleetKey({ ...key, fleet }), row === undefined ? null : encodeRequestRow(row)),
+    member: (member, row) => record({ kind: 'member', fleet, member }, row, encodeMemberRow),
+    load: (member, row) => record({ kind: 'load', fleet, member }, row, encodeLoadRow),
+    entity: (entity, row) => record({ kind: 'entity', fleet, entity }, row, encodeEntityRow),
+    request: (key, row) => record({ ...key, fleet }, row, encodeRequestRow),
   }
 }
 

@@ -4,7 +4,6 @@
  * A lease counts as expired only after its partition was read to the end without finding a renewal. A process that is
  * cut off from Kafka cannot do that read, so it sees no lease expire and keeps routing to the owners it last knew.
  */
-
 import { entryOf } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { sleep } from '../../base/runtime.js'

@@ -1,5 +1,4 @@
 /** Checks an operator's call against the fleet's state. Builds the requests to write, or throws if it is invalid. */
-
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
@@ -75,19 +74,15 @@ export function admitMove(
     if (isPartition) target = withMostRoom(view, others)
   } else if (!targets.includes(to)) {
     const remedy = 'name a member that has joined and is not draining'
-    throw refusal(
-      'to',
-      `'${to}' takes no ${isPartition ? 'partitions' : 'entities'} of the fleet '${view.fleet}'; ${remedy}`,
-    )
+    const work = isPartition ? 'partitions' : 'entities'
+    throw refusal('to', `'${to}' takes no ${work} of the fleet '${view.fleet}'; ${remedy}`)
   } else if (to === owner.member) {
     if (requestedMove(view, entity) === undefined) return []
     throw refusal('to', `'${entity}' is already moving away from '${to}'; move it back when it has arrived`)
   } else if (isOlder(to)) {
     const remedy = `name a member with state version ${newestShape}, or drain those first`
-    throw refusal(
-      'to',
-      `'${to}' has state version ${shapeOf(view, to)}, and could not load '${entity}' once a member with version ${newestShape} has changed it; ${remedy}`,
-    )
+    const why = `'${to}' has state version ${shapeOf(view, to)}, and could not load '${entity}' once a member with version ${newestShape} has changed it`
+    throw refusal('to', `${why}; ${remedy}`)
   }
   return [{ kind: 'move', entity, row: { subject: owner.term, to: target, isForced } }]
 }

@@ -1,5 +1,4 @@
 /** Writes an operator's command to the partition of an entity, and finds out how its owner has carried it out. */
-
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'

@@ -1,5 +1,4 @@
 /** Asks to discard all due messages of an entity. Each gets a request of its own, which every release carries out. */
-
 import { badValueError } from '../../base/config-errors.js'
 import { wallNow } from '../../base/runtime.js'
 import { type ClientInternals, passOver } from '../../client/internals.js'

@@ -1,5 +1,4 @@
 /** Implements `Fleet.leftovers` and `Fleet.prune`, for a process that need not be a member. */
-
 import { maxOf } from '../../base/extremes.js'
 import { sleep } from '../../base/runtime.js'
 import { type ClientInternals, statusOf, termOf } from '../../client/internals.js'

@@ -124,13 +124,8 @@ function fieldsOf(raw: readonly string[]): HeaderFields {
 }
 
 function listedIn(fields: HeaderFields): string[] {
-  return (
-    fields
-      .get('connection')
-      ?.values.join()
-      .toLowerCase()
-      .split(/\s*,\s*/) ?? []
-  )
+  const listed = fields.get('connection')?.values.join()
+  return listed?.toLowerCase().split(/\s*,\s*/) ?? []
 }
 
 function without(fields: HeaderFields, always: ReadonlySet<string>, listed: readonly string[]): HeaderFields {

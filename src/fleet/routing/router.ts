@@ -95,14 +95,9 @@ export class Router {
   /** The way to the entity's owner, if that is another member with a live lease. It costs far less than `deliver`. */
   hopTo(entity: EntityName): Omit<Hop, 'route' | 'unreachable'> | undefined {
     const log = this.#source.current
-    const member = log?.ownerOf(rowNameOf(log.view, entity))?.member
-    if (
-      log === undefined ||
-      log.ended !== undefined ||
-      member === undefined ||
-      member === this.#client.services.settings.memberId
-    )
-      return undefined
+    if (log === undefined || log.ended !== undefined) return undefined
+    const member = log.ownerOf(rowNameOf(log.view, entity))?.member
+    if (member === undefined || member === this.#client.services.settings.memberId) return undefined
     const [url, silence] = [urlOf(log.view, member), peersOf(this.#client, log).silenceOf(member)]
     if (url === undefined || silence?.aborted === true) return undefined
     const warnUnreachable = (error: Error): void => this.#warnUnreachable({ member, origin: url.origin, error }, true)
@@ -219,10 +214,8 @@ export class Router {
     const { runtime, cluster } = this.#client.services
     const deadline = cluster.deadline(1)
     try {
-      return (
-        (await withinTime(runtime, this.#source.findForRouting(signal), deadline)) ??
-        unserved('the fleet has no member')
-      )
+      const log = await withinTime(runtime, this.#source.findForRouting(signal), deadline)
+      return log ?? unserved('the fleet has no member')
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
       return unserved("the fleet's log has not been read yet")

@@ -4,7 +4,6 @@
  * A `ServedEntity` stands for one term of an entity. The object for the next term is created only when the previous one
  * is over. That keeps `start` from running while the entity's previous `finish` still runs.
  */
-
 import { Deadlines } from '../../base/deadlines.js'
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'

@@ -102,15 +102,10 @@ export class Shards {
   async lead(definition: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
     const { name, shards } = definition
     if (this.leads(name)) {
-      throw coordinationError(
-        'CONFIG',
-        definition.followsTopic
-          ? `This process has a feed or a set named '${name}' already; call feed() once for each topic`
-          : `This process leads the set '${name}' already; call lead() once for each set`,
-        {
-          option: 'set',
-        },
-      )
+      const message = definition.followsTopic
+        ? `This process has a feed or a set named '${name}' already; call feed() once for each topic`
+        : `This process leads the set '${name}' already; call lead() once for each set`
+      throw coordinationError('CONFIG', message, { option: 'set' })
     }
     const failure = deferred<never>()
     const set = new ShardSet(definition, this.#member, this.#services, failure.reject)

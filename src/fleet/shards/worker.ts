@@ -97,12 +97,8 @@ export class Worker {
     } catch (err) {
       return { err }
     } finally {
-      const ended = coordinationError(
-        'CLOSED',
-        `The function that was given the ${this.#noun} '${opened.shard.name}' has ended; await all work inside it`,
-        {},
-      )
-      if (await opened.close(ended)) this.#failuresWithoutCommit += 1
+      const message = `The function that was given the ${this.#noun} '${opened.shard.name}' has ended; await all work inside it`
+      if (await opened.close(coordinationError('CLOSED', message, {}))) this.#failuresWithoutCommit += 1
     }
   }
 }

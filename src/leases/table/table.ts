@@ -85,7 +85,17 @@ export class StoreTable {
       throw retriableError(`${maxChanges} lease changes are already queued; try again later`)
     }
     const name = rowName(key)
-    const run = () => this.#repeat(deadline, () => this.#decideAndSwap(key, author, deadline, decide))
+    const decideAndSwap = async (): Promise<bigint | undefined> => {
+      for (;;) {
+        const value = decide(this.live(key))
+        if (value === undefined) return undefined
+        const offset = await this.#swaps.swap(key, value, author, deadline)
+        if (offset === undefined) continue
+        if (this.#services.runtime.monotonicNow() >= this.#sweepAt) this.#sweep = this.#sweepOut()
+        return offset
+      }
+    }
+    const run = () => this.#repeat(deadline, decideAndSwap)
     const turn = this.#turns.get(name)?.then(run, run) ?? run()
     this.#turns.set(name, turn)
     this.#changes += 1
@@ -105,22 +115,6 @@ export class StoreTable {
     const own = entriesOf(this.#log.view).filter((entry) => entry.author === author)
     await this.#remove(own, deadline)
     await this.#sweep
-  }
-
-  async #decideAndSwap(
-    key: StoreKey,
-    author: object | undefined,
-    deadline: Deadline,
-    decide: RowDecision,
-  ): Promise<bigint | undefined> {
-    for (;;) {
-      const value = decide(this.live(key))
-      if (value === undefined) return undefined
-      const offset = await this.#swaps.swap(key, value, author, deadline)
-      if (offset === undefined) continue
-      if (this.#services.runtime.monotonicNow() >= this.#sweepAt) this.#sweep = this.#sweepOut()
-      return offset
-    }
   }
 
   async #readToEnd(): Promise<void> {

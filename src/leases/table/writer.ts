@@ -128,13 +128,12 @@ export class StoreWriter {
     return this.#afterLookup(id, deadline, async (turn) => {
       const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, deadline, () => deadline)
       if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
-      if (minted.kind === 'failed')
-        throw new OperatingFailure(`InitProducerId failed for '${id}': ${String(minted.cause)}`, {
-          cause: minted.cause,
-        })
-      throw new OperatingFailure(
-        `The transactional id '${id}' is busy; try again, and give each process its own memberId`,
-      )
+      if (minted.kind === 'failed') {
+        const { cause } = minted
+        throw new OperatingFailure(`InitProducerId failed for '${id}': ${String(cause)}`, { cause })
+      }
+      const message = `The transactional id '${id}' is busy; try again, and give each process its own memberId`
+      throw new OperatingFailure(message)
     })
   }
 

@@ -5,7 +5,6 @@
  * When the follower reads the partition again from its start, the records go into a new view. Readers keep the old one
  * until the new one has reached the end, so they never see a part of the log as the whole.
  */
-
 import type { CoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
