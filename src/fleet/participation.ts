@@ -12,8 +12,6 @@ import { type EntityName, partitionSet } from '../format/fleet/names.js'
 import { withinTime } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import { untilAborted } from '../kafka/requests/retry.js'
-import type { ReadProgress } from '../topics/read/first-reads.js'
-import { longPollMs } from '../topics/read/long-poll.js'
 import { Balancer } from './balance/balancer.js'
 import { checkPermissions } from './cleanup/evictions.js'
 import { fenceFormerMembers } from './cleanup/former-members.js'
@@ -22,23 +20,18 @@ import { openStateStore } from './durable/store/state-store.js'
 import { Backpressure, maxDueMessages } from './feeds/backpressure.js'
 import { Feeds } from './feeds/feeds.js'
 import type { FeedPlan } from './feeds/options.js'
-import { type FleetLog, staleView } from './log/fleet-log.js'
-import { loadOf } from './log/fleet-view.js'
+import { type FleetHealth, healthOf, type WorkloadHealth } from './health.js'
+import type { FleetLog } from './log/fleet-log.js'
 import type { LogSource } from './log/log-source.js'
 import { partitionsOwnedBy } from './log/partitions.js'
-import { drainedWork } from './log/successors.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import type { Connection } from './member/traffic.js'
 import type { InboxStatus } from './messages/mailbox.js'
-import { isSeenExpired, orphansIn } from './observe/peers.js'
 import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
 import { PartitionedEntities } from './partitions/partitioned-entities.js'
-import { problemOfPartitions, refusalOfJoin } from './partitions/problems.js'
-import { ofNewestShape } from './placement/newest-shape.js'
-import { joinedIn } from './placement/placement.js'
-import { isAtCeiling } from './placement/saturation.js'
+import { refusalOfJoin } from './partitions/problems.js'
 import { CallHealth } from './routing/call-health.js'
 import { ClaimedEntities } from './serving/claimed-entities.js'
 import type { EntityHost, EntityHostOptions } from './serving/entity-host.js'
@@ -47,50 +40,8 @@ import type { TermControl } from './serving/served-entity.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
 
-/** The result of `Fleet.health`: the state of this process in its fleet. */
-export interface FleetHealth {
-  /**
-   * Whether this process is a member of the fleet. Use this field for a readiness probe. It is true from `join` or
-   * `lead` until `leave`, unless the member id is superseded or decommissioned. It stays true during a drain, and
-   * during faults that hit all members at once, such as an outage of Kafka. The type marks the field as optional, but
-   * `health()` always sets it.
-   */
-  readonly hasJoined?: boolean
-  /**
-   * Whether this process can own entities now: it holds its lease, and is neither drained nor leaving. Do not use this
-   * field for a readiness probe, because an outage of Kafka makes it false on all members at once. Use `hasJoined`.
-   */
-  readonly isReady: boolean
-  /**
-   * Whether the fleet works, as far as this process can tell. Use this field for an alert and not for a probe, because
-   * a restart fixes few of the causes. It is false if this process has no lease or cannot read the fleet's log, if no
-   * member takes entities or shards, if `unservedMs` exceeds both `leaseMs` and 10 s, if a shard cannot read, if
-   * another live member has the same `address`, or if calls have failed for a whole lease. `problem` then gives the
-   * reason.
-   */
-  readonly isHealthy: boolean
-  /**
-   * The longest current wait of an entity, in ms, or 0. An entity waits while this process claims, starts or finishes
-   * it, while a shard's `work` keeps failing, and while its owner's lease has expired but nobody has evicted the owner.
-   */
-  readonly unservedMs: number
-  /** Why the fleet is not healthy. It may hold addresses and the messages of your own errors. */
-  readonly problem?: string
-  /** States that an operator should know, and that are no fault of this process. Absent if there is none. */
-  readonly notices?: readonly string[]
-  /**
-   * The topics that this process is still reading from their start, such as the fleet's state topic. Such a read is not
-   * a fault.
-   */
-  readonly reading?: readonly ReadProgress[]
-}
-
-/** What `leave` and `health` need from the manager of a member's entities, and from the manager of its shards. */
-export interface Workload {
-  readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
-  /** A reason to report the member as unhealthy, other than a long wait. */
-  readonly problem?: string | undefined
-  readonly notice?: string | readonly string[] | undefined
+/** The manager of a member's entities, of its shards, or of its feeds. */
+export interface Workload extends WorkloadHealth {
   terms?(): Iterable<TermControl>
   /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
   endAll(signal: AbortSignal, graceMs: number, last: LeaveDeadline): Promise<void>
@@ -343,44 +294,15 @@ export class Participation<State> {
   }
 
   health(): FleetHealth {
-    const hasSession = this.#parts?.member.session !== undefined
-    const isReady = hasSession && this.#leaving === undefined && this.#parts?.member.facts.isDraining === false
-    const workloads = [...(this.#parts?.workloads ?? [])]
-    const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
-    const member = this.#leaving === undefined ? this.#parts?.member : undefined
-    const { leaseMs } = this.#client.services.settings.policy
-    const waitedMs = longest?.ms ?? 0
-    const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
-    const lapse =
-      member !== undefined && !hasSession ? 'The lease of this member has expired; it is trying to rejoin' : undefined
-    const log = this.#source.current
-    const problem =
-      (waitedMs > workTimeoutMs(leaseMs)
-        ? (workloads.find((workload) => workload instanceof Feeds)?.problem ??
-          `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served; look for work of it that hangs, or a slow Kafka`)
-        : undefined) ??
-      member?.ended?.message ??
-      lapse ??
-      member?.sharedAddress.problem ??
-      (log && problemOfReading(log, leaseMs)) ??
-      workloads.find((workload) => workload.problem !== undefined)?.problem ??
-      orphansIn(log) ??
-      (unservedMs > workTimeoutMs(leaseMs)
-        ? 'A dead member owns entities, and no member has taken over; start a member, or see in the logs of the live ones why its eviction fails'
-        : undefined) ??
-      (this.#leaving === undefined ? log && (problemOfCapacity(log) ?? problemOfPartitions(log.view)) : undefined) ??
-      member?.failingSends ??
-      (this.callAccess && this.timeError?.message) ??
-      this.calls.problem
-    const reading = this.#client.services.firstReads.slow
-    const notices = workloads.flatMap(({ notice }) => notice ?? []).concat(this.addressNotice ?? [])
-    const details = {
-      ...(problem !== undefined && { problem }),
-      ...(notices.length > 0 && { notices }),
-      ...(reading.length > 0 && { reading }),
-    }
-    const hasJoined = member !== undefined && !isOusted(member.ended)
-    return { hasJoined, isReady, isHealthy: problem === undefined, unservedMs, ...details }
+    const isLeaving = this.#leaving !== undefined
+    return healthOf(this.#client.services, {
+      member: isLeaving ? undefined : this.#parts?.member,
+      isLeaving,
+      workloads: [...(this.#parts?.workloads ?? [])],
+      log: this.#source.current,
+      problemOfCalls: (this.callAccess && this.timeError?.message) ?? this.calls.problem,
+      addressNotice: this.addressNotice,
+    })
   }
 
   #checkJoin(log: FleetLog | undefined): void {
@@ -534,34 +456,6 @@ async function vacate<State>(
   balancer.stop()
   await member.leave(signal)
   await Promise.all([...workloads].map((workload) => workload.close()))
-}
-
-/** Whether the membership has ended for a cause that concerns this process alone. */
-function isOusted(ended: unknown): boolean {
-  return isCoordinationError(ended, 'SUPERSEDED') || isCoordinationError(ended, 'DECOMMISSIONED')
-}
-
-/** The view cannot be trusted. An idle partition answers only once in a long poll, however short the lease is. */
-function problemOfReading(log: FleetLog, leaseMs: number): string | undefined {
-  const { ended, staleMs } = log
-  return ended?.message ?? (staleMs > Math.max(leaseMs, 2 * longPollMs) ? staleView(staleMs) : undefined)
-}
-
-/** No member takes work that has no owner. */
-function problemOfCapacity(log: FleetLog): string | undefined {
-  const { view } = log
-  const work = drainedWork(view)
-  if (work !== undefined) {
-    return `Nobody serves ${work}: every eligible member is draining or leaving; start a member, or cancel a drain`
-  }
-  const joined = joinedIn(view, { isOut: () => false })
-  if (joined.length === 0) return undefined
-  const alive = joined.filter(({ member }) => !isSeenExpired(log, member))
-  if (alive.length === 0) return 'Nobody serves the entities: every eligible member has lost its lease; start one'
-  const newest = ofNewestShape(alive)
-  if (!newest.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))) return undefined
-  const who = newest.length < alive.length ? 'every member with the newest state version' : 'every member'
-  return `Nobody takes new entities: ${who} is full; add members`
 }
 
 function messageReportOf<State>(entities: EntityHost<State>): PartitionedEntities<State>['messageReport'] | undefined {
