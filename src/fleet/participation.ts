@@ -131,34 +131,34 @@ export class Participation<State> {
     return noBrokerTimeError(fleetTopicSpec(this.#client.services.settings, false).topic)
   }
 
+  get #partitioned(): PartitionedEntities<State> | undefined {
+    const entities = this.#parts?.entities
+    return entities instanceof PartitionedEntities ? entities : undefined
+  }
+
   /** Whether this member serves the entity's partition now. */
   serves(entity: EntityName): boolean {
-    const entities = this.#parts?.entities
-    return entities instanceof PartitionedEntities && entities.serves(entity)
+    return this.#partitioned?.serves(entity) === true
   }
 
   isInTurn(name: string): boolean {
-    return this.#parts?.entities instanceof PartitionedEntities && this.#parts.entities.isInTurn(name as EntityName)
+    return this.#partitioned?.isInTurn(name as EntityName) === true
   }
 
   /** Whether this member serves every partition now. */
   get servesAll(): boolean {
-    const entities = this.#parts?.entities
-    return entities instanceof PartitionedEntities && entities.servesAll
+    return this.#partitioned?.servesAll === true
   }
 
   /** The mailboxes of each partition that this member serves now. */
   get mailboxes(): PartitionedEntities<State>['mailboxes'] {
-    const entities = this.#parts?.entities
-    return entities instanceof PartitionedEntities ? entities.mailboxes : []
+    return this.#partitioned?.mailboxes ?? []
   }
 
   /** Undefined if no message of the entity is due here. */
   inboxOf(name: string): InboxStatus | undefined {
-    const [entities, entity] = [this.#parts?.entities, name as EntityName]
-    return entities instanceof PartitionedEntities
-      ? entities.servedPartitionOf(entity)?.mailboxes?.statusOf(entity)
-      : undefined
+    const entity = name as EntityName
+    return this.#partitioned?.servedPartitionOf(entity)?.mailboxes?.statusOf(entity)
   }
 
   /**
