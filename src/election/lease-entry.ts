@@ -132,10 +132,14 @@ export function expiryOf(
   return undefined
 }
 
-/** Wall time at which the lease expires by its holder's clock or by the broker's, whichever is earlier: either may be ahead. */
-export function wallExpiryOf(entry: CountedLease | UnreadableLease, ownLeaseMs: number): number {
-  if (entry.kind === 'unreadable') return Number(entry.appendTime ?? 0) + ownLeaseMs
-  return Math.min(Number(entry.deadline), Number(entry.appendTime ?? entry.deadline) + entry.lengthMs)
+/** Whether the lease lasts beyond `wallNow` both by its holder's clock and by the broker's: either may be ahead. */
+export function isLiveByWallClocks(
+  entry: CountedLease | UnreadableLease,
+  ownLeaseMs: number,
+  wallNow: bigint,
+): boolean {
+  if (entry.kind === 'unreadable') return Number(entry.appendTime ?? 0) + ownLeaseMs > wallNow
+  return Math.min(Number(entry.deadline), Number(entry.appendTime ?? entry.deadline) + entry.lengthMs) > wallNow
 }
 
 function believedTerm(

@@ -9,7 +9,7 @@ import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
-import { expiryOf, wallExpiryOf } from '../../election/lease-entry.js'
+import { expiryOf, isLiveByWallClocks } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { ageIsProven, type Receipt } from '../../election/receipt.js'
 import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
@@ -311,7 +311,7 @@ export class Campaign {
     const expiry = expiryOf(lease, undefined, this.#policy.leaseMs)
     if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
     // A lease that expired by the wall clocks may be long dead. Register, because only that can date it.
-    return wallExpiryOf(lease, this.#policy.leaseMs) > wallNow(runtime)
+    return isLiveByWallClocks(lease, this.#policy.leaseMs, wallNow(runtime))
   }
 
   /**
@@ -321,7 +321,7 @@ export class Campaign {
   #isTaken(state: RoleState): boolean {
     const [{ lease }, own] = [state, this.#me().ownRegistration]
     if (lease === undefined || lease.kind === 'tombstone' || !this.#isLeaseLive()) return hasStandbyAhead(state, own)
-    if (wallExpiryOf(lease, this.#policy.leaseMs) > wallNow(this.#services.runtime)) return true
+    if (isLiveByWallClocks(lease, this.#policy.leaseMs, wallNow(this.#services.runtime))) return true
     return (lease.kind === 'lease' && ageIsProven(lease, own)) || (own !== undefined && lease.offset > own.offset)
   }
 
