@@ -7,15 +7,17 @@ import type { Services } from '../../client/internals.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import type { RowCommit } from '../log/row-commit.js'
-import type { Membership } from '../member/membership.js'
 import { removeIfDead, unjoinedIds } from './dead-roles.js'
 import { leftoverRows, rewriteRows } from './leftover-rows.js'
 
 export interface AgeingOptions {
   readonly services: Services
-  readonly membership: Pick<Membership, 'fleet' | 'log' | 'member' | 'session' | 'isExpired'>
+  readonly log: FleetLog
+  readonly hasSession: () => boolean
+  readonly isExpired: (member: MemberId) => boolean
   readonly forgetAfterMs: number
   readonly commit: (rows: RowCommit) => Promise<unknown>
 }
@@ -48,7 +50,7 @@ export class Ageing {
   }
 
   async #round(): Promise<void> {
-    const { services, membership } = this.#options
+    const { services, log } = this.#options
     try {
       if (this.#isFirst()) {
         await this.#ageRows()
@@ -56,24 +58,23 @@ export class Ageing {
       }
     } catch (error) {
       const message = 'Orphaned records of the fleet could not be removed; trying again later'
-      if (!this.#stopping.signal.aborted) services.diagnostics.warn({ fleet: membership.fleet, err: error }, message)
+      if (!this.#stopping.signal.aborted) services.diagnostics.warn({ fleet: log.view.fleet, err: error }, message)
     }
     this.#roundLater()
   }
 
   #isFirst(): boolean {
-    const { membership } = this.#options
-    const { log, member, session } = membership
+    const { services, log, hasSession, isExpired } = this.#options
     const isBefore = (other: MemberId): boolean =>
-      other < member && sessionOf(log.view, other) !== undefined && !membership.isExpired(other)
-    return session !== undefined && ![...log.view.members.newest.keys()].some(isBefore)
+      other < services.settings.memberId && sessionOf(log.view, other) !== undefined && !isExpired(other)
+    return hasSession() && ![...log.view.members.newest.keys()].some(isBefore)
   }
 
   /** The time by this process's clock and by the broker's. One wrong clock may delay a removal, but not hasten it. */
   async #now(): Promise<{ readonly earliest: bigint; readonly latest: bigint }> {
-    const { services, membership } = this.#options
+    const { services, log } = this.#options
     const coordination = await services.log(this.#deadline())
-    const lease = coordination.stateOf(memberRole(membership.fleet, membership.member))?.lease
+    const lease = coordination.stateOf(memberRole(log.view.fleet, services.settings.memberId))?.lease
     const own = wallNow(services.runtime)
     if (lease?.appendTime === undefined) return { earliest: own, latest: own }
     const brokers = lease.appendTime + BigInt(Math.round(services.runtime.monotonicNow() - lease.receivedAt))
@@ -85,10 +86,10 @@ export class Ageing {
   }
 
   async #ageRows(): Promise<void> {
-    const { services, membership, forgetAfterMs, commit } = this.#options
+    const { services, log, forgetAfterMs, commit } = this.#options
     const { runtime } = services
     const { earliest, latest } = await this.#now()
-    const due = await leftoverRows(membership.log, runtime, (leftover) => {
+    const due = await leftoverRows(log, runtime, (leftover) => {
       const { kind, row } = leftover
       // The row of a dead owner says when that member got the entity, not when it died. So it is first replaced by a
       // vacant row with the present time, which gives `start` the same `last`.
@@ -98,19 +99,19 @@ export class Ageing {
       const isOld = kind === 'entity' && Number(earliest - (row?.since ?? earliest)) >= forgetAfterMs
       return isOld || kind === 'request' ? leftover : undefined
     })
-    await rewriteRows(membership.log, runtime, due, commit)
+    await rewriteRows(log, runtime, due, commit)
   }
 
   async #ageRegistrations(): Promise<void> {
-    const { services, membership } = this.#options
+    const { services, log } = this.#options
     const { runtime } = services
-    const logs = { services, log: membership.log, coordination: await services.log(this.#deadline()) }
+    const logs = { services, log, coordination: await services.log(this.#deadline()) }
     const earlier = this.#unjoined
     const ids = await unjoinedIds(logs, this.#deadline())
     this.#unjoined = new Map(ids.map((id) => [id, earlier.get(id) ?? runtime.monotonicNow()]))
     for (const id of ids) {
       const seenAt = earlier.get(id)
-      if (seenAt === undefined || sessionOf(logs.log.view, id) !== undefined) continue
+      if (seenAt === undefined || sessionOf(log.view, id) !== undefined) continue
       await removeIfDead(logs, id, seenAt, this.#deadline())
     }
   }

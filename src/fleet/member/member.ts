@@ -150,7 +150,9 @@ export class Member implements Membership {
     })
     this.#ageing = new Ageing({
       services: client.services,
-      membership: this,
+      log,
+      hasSession: () => this.session !== undefined,
+      isExpired: (member) => this.isExpired(member),
       forgetAfterMs,
       commit: (rows) => this.commitRows(rows),
     })
