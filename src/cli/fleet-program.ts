@@ -1,16 +1,15 @@
 /** What can be typed after `mandate fleet`. Import only types from `subcommands/` here, as `program.ts` does. */
 import type { Command } from 'commander'
 import { given, oneOf, text, wholeNumber } from './flags.js'
-import type { OutputFlags, ResultFlags } from './session.js'
+import type { OutputFlags, ResultFlags, WaitFlags } from './session.js'
 import { clusterFlags, deleteRetentionMs, output, replicationFactor, resultFlags, timeoutMs } from './shared-flags.js'
 import type { AddSubcommand } from './subcommand.js'
 import type { ExportFlags, ImportFlags } from './subcommands/fleet-backup.js'
 import type { CallFlags } from './subcommands/fleet-call.js'
-import type { RetryFlags } from './subcommands/fleet-commands.js'
 import type { ForgetFlags } from './subcommands/fleet-forget.js'
 import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DiscardFlags } from './subcommands/fleet-messages.js'
-import type { DrainFlags, MoveFlags, RequestFlags } from './subcommands/fleet-requests.js'
+import type { DrainFlags, MoveFlags } from './subcommands/fleet-requests.js'
 import type { StateFlags } from './subcommands/fleet-state.js'
 
 const waitForOutcome = wholeNumber('<ms>', "how long to wait for the owner's result (default: 5000)")
@@ -98,7 +97,7 @@ export function addFleetSubcommands(program: Command, add: AddSubcommand): void 
     act: async ([name = '', entity], flags) =>
       (await import('./subcommands/fleet-messages.js')).listMessages(name, entity, flags),
   })
-  add<RetryFlags>(fleet, 'retry', {
+  add<WaitFlags>(fleet, 'retry', {
     summary: "run an entity's failed or postponed message now",
     description:
       "Asks an entity's owner to run its first message now, whether that has failed or was postponed. A poison message (one that crashed a process) stays blocked.",
@@ -204,7 +203,7 @@ export function addFleetSubcommands(program: Command, add: AddSubcommand): void 
     act: async ([name = '', entity = '', to], flags) =>
       (await import('./subcommands/fleet-requests.js')).moveEntity(name, entity, to, flags),
   })
-  add<RequestFlags>(fleet, 'weight', {
+  add<WaitFlags>(fleet, 'weight', {
     summary: "change a member's share of the work",
     description: 'Asks a member to use another weight until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },

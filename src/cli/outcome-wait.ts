@@ -3,10 +3,6 @@ import { thrownMessage } from '../base/errors.js'
 import { systemRuntime } from '../base/runtime.js'
 import { printMessage } from './output/print-message.js'
 
-export interface OutcomeFlags {
-  readonly waitMs?: number
-}
-
 const defaultWaitMs = 5_000
 
 /** Never rejects, because the request stays in force. */

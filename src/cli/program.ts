@@ -12,12 +12,11 @@ import { printableLines } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'
 import { jobFlags } from './run/job-flags.js'
-import type { ClusterFlags, OutputFlags, ResultFlags } from './session.js'
+import type { ClusterFlags, OutputFlags, ResultFlags, WaitFlags } from './session.js'
 import { clusterFlags, deleteRetentionMs, output, replicationFactor, resultFlags, timeoutMs } from './shared-flags.js'
 import { adderOf } from './subcommand.js'
 import type { ConsoleFlags } from './subcommands/console.js'
 import type { DeposeFlags } from './subcommands/depose.js'
-import type { DescribeFlags } from './subcommands/describe.js'
 import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { InitFlags } from './subcommands/init.js'
@@ -25,7 +24,7 @@ import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
 import type { CheckVectorsFlags, VectorsFlags, VerifyVectorsFlags } from './subcommands/vectors.js'
 
-const describeFlags: FlagTable<DescribeFlags> = {
+const describeFlags: FlagTable<WaitFlags> = {
   waitMs: wholeNumber(
     '<ms>',
     'wait this long for a renewal that proves a leader alive; one lease is enough (default: 0)',
@@ -88,7 +87,7 @@ export function programOf(
     .usage('[options] ROLE -- COMMAND [ARGUMENT...]')
     .showHelpAfterError('(the command goes after --, as in: mandate run nightly-report -- node report.js --all)')
 
-  add<DescribeFlags>(program, 'describe', {
+  add<WaitFlags>(program, 'describe', {
     summary: 'show who holds roles, and who waits',
     description: 'Shows who holds the named roles, or all of them. Exits with 3 if a named role is not held.',
     operands: { '[role...]': 'roles (default: all)' },
@@ -97,7 +96,7 @@ export function programOf(
     act: async (roles, flags) => (await import('./subcommands/describe.js')).describe(roles, flags),
   })
 
-  add<DescribeFlags>(program, 'roles', {
+  add<WaitFlags>(program, 'roles', {
     summary: 'list all roles',
     description: 'Lists every role that has a lease, live or expired, or a waiting member.',
     flags: describeFlags,

@@ -30,6 +30,11 @@ export interface ResultFlags extends OutputFlags {
   readonly timeoutMs: number
 }
 
+/** The flags of a subcommand that can also wait for something to happen, such as an owner's response. */
+export interface WaitFlags extends ResultFlags {
+  readonly waitMs?: number
+}
+
 export interface Session {
   readonly client: CoordinationClient
   readonly logger: Logger

@@ -11,16 +11,12 @@ import { openOutput } from '../output/results.js'
 import { runsBlock } from '../output/runs-text.js'
 import { rolesTable, statusBlock, unprovenNote } from '../output/status-text.js'
 import { readableRuns } from '../readable-runs.js'
-import { type ResultFlags, withSession } from '../session.js'
-
-export interface DescribeFlags extends ResultFlags {
-  readonly waitMs?: number
-}
+import { type WaitFlags, withSession } from '../session.js'
 
 type StatusWithRuns = LeadershipStatus & { readonly runs?: readonly PastRun[] }
 
 /** Ends with 3 if a named role is not held. */
-export async function describe(roles: readonly string[], flags: DescribeFlags): Promise<number> {
+export async function describe(roles: readonly string[], flags: WaitFlags): Promise<number> {
   const { waitMs = 0, timeoutMs } = flags
   const output = openOutput(flags.output, 'json')
   return await withSession(flags, { client: { createTopic: false }, roles }, async ({ client }) => {

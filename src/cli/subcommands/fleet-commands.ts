@@ -10,17 +10,15 @@ import type { Command, CommandOutcome } from '../../format/fleet/command.js'
 import { stateDigest } from '../../format/fleet/state.js'
 import type { CoordinationClient, ReadMessage } from '../../index.js'
 import { CommandError, exitCodes, usageError } from '../exit-codes.js'
-import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
+import { outcomeWithin } from '../outcome-wait.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { type Output, openOutput } from '../output/results.js'
-import { fleetSession, type ResultFlags, withSession } from '../session.js'
+import { fleetSession, type WaitFlags, withSession } from '../session.js'
 import { readStateFile } from '../state-file.js'
 import { type Names, namesOf, printWaiting } from './fleet-messages.js'
 
-export interface RetryFlags extends ResultFlags, OutcomeFlags {}
-
-export interface SetFlags extends RetryFlags {
+export interface SetFlags extends WaitFlags {
   readonly set?: string
   readonly digest?: string
   readonly dryRun?: boolean
@@ -60,7 +58,7 @@ const endings: Readonly<Record<Ending, readonly [exitCode: number, text: string]
   ],
 }
 
-export async function retryEntity(name: string, typed: string, flags: RetryFlags): Promise<number> {
+export async function retryEntity(name: string, typed: string, flags: WaitFlags): Promise<number> {
   const [output, names] = [openOutput(flags.output, 'json'), namesOf(name, typed)]
   return await withSession(flags, fleetSession, async ({ client }) => {
     const outcome = await send(client, await targetOf(client, names, 'retry', flags), { kind: 'retry' }, flags)
@@ -99,7 +97,7 @@ async function targetOf(
   client: CoordinationClient,
   names: Names,
   kind: 'retry' | 'set',
-  { timeoutMs }: RetryFlags,
+  { timeoutMs }: WaitFlags,
 ): Promise<CommandTarget> {
   const target = await findTarget(internalsOf(client), names, kind, { timeoutMs })
   if (target !== undefined) return target
@@ -138,7 +136,7 @@ async function send(
   client: CoordinationClient,
   target: CommandTarget,
   command: Command,
-  { timeoutMs, waitMs }: RetryFlags,
+  { timeoutMs, waitMs }: WaitFlags,
 ): Promise<Ending> {
   const sent = await sendCommand(internalsOf(client), target, command, { timeoutMs })
   return await outcomeWithin(waitMs, (signal) => commandOutcome(client, sent, signal))

@@ -3,15 +3,15 @@ import { internalsOf } from '../../client/internals.js'
 import { forgetOutcome, requestForget } from '../../fleet/operate/forget.js'
 import { forgetWindowMs } from '../../format/fleet/erasure.js'
 import { exitCodes } from '../exit-codes.js'
-import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
+import { outcomeWithin } from '../outcome-wait.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
-import { fleetSession, type ResultFlags, withSession } from '../session.js'
+import { fleetSession, type WaitFlags, withSession } from '../session.js'
 import { namesOf, printWaiting } from './fleet-messages.js'
 
-export interface ForgetFlags extends ResultFlags, OutcomeFlags {
+export interface ForgetFlags extends WaitFlags {
   readonly messages?: boolean
 }
 

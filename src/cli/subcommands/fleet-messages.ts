@@ -12,16 +12,16 @@ import { stoppedText, stuckText } from '../../format/fleet/message-report.js'
 import { type EntityName, type FleetName, parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import type { AskOptions, CoordinationClient } from '../../index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
-import { type OutcomeFlags, outcomeWithin } from '../outcome-wait.js'
+import { outcomeWithin } from '../outcome-wait.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { bytesJson } from '../output/record-text.js'
 import { openOutput, type Result, tableText } from '../output/results.js'
 import { localTime } from '../output/status-text.js'
-import { fleetSession, type ResultFlags, withSession } from '../session.js'
+import { fleetSession, type ResultFlags, type WaitFlags, withSession } from '../session.js'
 
-export interface DiscardFlags extends ResultFlags, OutcomeFlags {
+export interface DiscardFlags extends WaitFlags {
   readonly all?: boolean
   readonly keepTimers?: boolean
 }

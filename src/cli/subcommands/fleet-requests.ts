@@ -7,20 +7,16 @@ import { ownedText } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
-import type { ResultFlags } from '../session.js'
+import type { WaitFlags } from '../session.js'
 import { withFleet } from './fleet.js'
 
-export interface RequestFlags extends ResultFlags {
-  readonly waitMs?: number
-}
-
-export interface DrainFlags extends RequestFlags {
+export interface DrainFlags extends WaitFlags {
   readonly cancel?: boolean
   readonly forGood?: boolean
   readonly keepServing?: boolean
 }
 
-export interface MoveFlags extends RequestFlags {
+export interface MoveFlags extends WaitFlags {
   readonly force?: boolean
 }
 
@@ -98,7 +94,7 @@ export async function moveEntity(
   })
 }
 
-export async function setWeight(name: string, member: string, typed: string, flags: RequestFlags): Promise<number> {
+export async function setWeight(name: string, member: string, typed: string, flags: WaitFlags): Promise<number> {
   if (!/^\d*\.?\d+$/.test(typed))
     throw usageError(`the weight is ${JSON.stringify(typed)}, but must be a number such as 2 or 0.5`)
   const weight = Number(typed)
@@ -168,7 +164,7 @@ function pendingWeight(status: MemberStatus | undefined, weight: number): Pendin
 
 async function submit(
   name: string,
-  flags: RequestFlags,
+  flags: WaitFlags,
   write: (fleet: Fleet) => Promise<WrittenRequest>,
 ): Promise<number> {
   const output = openOutput(flags.output, 'json')
