@@ -8,24 +8,29 @@ import { errorIsTerminal, writeError } from './standard-error.js'
 const everyMs = 1_000
 const eraseLine = '\r\u001b[K'
 
-/** Shows `text` and the seconds that have passed, after the first second. The returned function removes the line. */
-export function showProgress(text: () => string): () => void {
-  if (!errorIsTerminal) return () => undefined
+/** Shows `first` and the seconds that have passed, from the first second until `work` ends. `show` replaces the text. */
+export async function withProgress<T>(first: string, work: (show: (text: string) => void) => Promise<T>): Promise<T> {
+  if (!errorIsTerminal) return await work(() => undefined)
+  let shown = first
   const startedAt = systemRuntime.monotonicNow()
-  let isShown = false
+  let isOnScreen = false
   let timer: Timer
   const arm = (): Timer =>
     systemRuntime.setTimer(everyMs, () => {
-      isShown = true
+      isOnScreen = true
       const seconds = Math.floor((systemRuntime.monotonicNow() - startedAt) / 1_000)
       // A line that wraps could not be erased.
       const room = (process.stderr.columns || 80) - 1
-      writeError(`${eraseLine}${`${seconds} s: ${printable(text())}`.slice(0, room)}`)
+      writeError(`${eraseLine}${`${seconds} s: ${printable(shown)}`.slice(0, room)}`)
       timer = arm()
     })
   timer = arm()
-  return () => {
+  try {
+    return await work((text) => {
+      shown = text
+    })
+  } finally {
     timer.cancel()
-    if (isShown) writeError(eraseLine)
+    if (isOnScreen) writeError(eraseLine)
   }
 }

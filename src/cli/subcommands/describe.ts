@@ -6,7 +6,7 @@ import { newWithJson } from '../../format/json.js'
 import type { CoordinationClient, PastRun } from '../../index.js'
 import { exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
-import { showProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
 import { runsBlock } from '../output/runs-text.js'
 import { rolesTable, statusBlock, unprovenNote } from '../output/status-text.js'
@@ -24,19 +24,14 @@ export async function describe(roles: readonly string[], flags: WaitFlags): Prom
       roles.length === 0
         ? await client.roles({ timeoutMs })
         : await Promise.all(roles.map((role) => client.describe(role, { timeoutMs })))
-    let doing = 'reading the coordination topic'
-    const stop = showProgress(() => doing)
-    let statuses: readonly StatusWithRuns[]
-    try {
-      statuses = await untilProven(systemRuntime, waitMs, async () => {
+    const statuses: readonly StatusWithRuns[] = await withProgress('reading the coordination topic', async (show) => {
+      const proven = await untilProven(systemRuntime, waitMs, async () => {
         const response = await ask()
-        doing = 'waiting until leases are renewed or expire'
+        show('waiting until leases are renewed or expire')
         return response
       })
-      if (roles.length > 0) statuses = await Promise.all(statuses.map((status) => withRuns(client, status, timeoutMs)))
-    } finally {
-      stop()
-    }
+      return roles.length === 0 ? proven : Promise.all(proven.map((status) => withRuns(client, status, timeoutMs)))
+    })
     const text =
       roles.length === 0
         ? rolesTable(statuses)

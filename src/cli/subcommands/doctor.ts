@@ -3,7 +3,7 @@ import { bytesText } from '../../client/internals.js'
 import type { VerifyFinding, VerifySeverity } from '../../index.js'
 import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
-import { showProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import { openOutput, tableText } from '../output/results.js'
 import { type ResultFlags, withSession } from '../session.js'
 import { runProofs } from './prove.js'
@@ -29,8 +29,7 @@ export async function doctor(flags: DoctorFlags): Promise<ExitStatus> {
     throw usageError('--scratch-prefix and --scratch-topic need --prove')
   }
   return await withSession(flags, options, async ({ client }) => {
-    const stop = showProgress(() => 'checking the cluster')
-    const findings = await client.verify({ timeoutMs: flags.timeoutMs }).finally(stop)
+    const findings = await withProgress('checking the cluster', () => client.verify({ timeoutMs: flags.timeoutMs }))
     output.print({ document: { findings }, lines: findings, text: reportText(findings) })
     const [worst] = findings
     return worst === undefined ? exitCodes.ok : exitCodeOfSeverity[worst.severity]

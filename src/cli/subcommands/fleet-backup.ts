@@ -6,7 +6,7 @@ import { CommandError, exitCodes, usageError } from '../exit-codes.js'
 import { importNotices } from '../output/import-notices.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
-import { showProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
 import { outputWritten, whenOutputLost, writeOutput } from '../output/standard-output.js'
 import { type ClusterFlags, fleetSession, type ResultFlags, withSession } from '../session.js'
@@ -42,21 +42,16 @@ export async function exportBackup(fleet: string, flags: ExportFlags): Promise<n
     if (isLost) throw new CommandError(exitCodes.failed, message)
   }
   return await withSession(flags, fleetSession, async ({ client }) => {
-    let progress = 'reading the topic'
-    const stop = showProgress(() => progress)
-    const {
-      isSnapshot,
-      skipped,
-      termsProblem,
-      feedProblems = [],
-    } = await exportFleet(internalsOf(client), fleet, {
-      isLive,
-      timeoutMs,
-      write,
-      onProgress: ({ lines, partition, partitions }) => {
-        progress = `${lines} lines, partition ${partition + 1} of ${partitions}`
-      },
-    }).finally(stop)
+    const exported = await withProgress('reading the topic', (show) =>
+      exportFleet(internalsOf(client), fleet, {
+        isLive,
+        timeoutMs,
+        write,
+        onProgress: ({ lines, partition, partitions }) =>
+          show(`${lines} lines, partition ${partition + 1} of ${partitions}`),
+      }),
+    )
+    const { isSnapshot, skipped, termsProblem, feedProblems = [] } = exported
     const changed = `The fleet ${JSON.stringify(fleet)} was written to during the export`
     if (!isSnapshot && !isLive) {
       const message = `${changed}, so the backup is incomplete and cannot be imported. Stop the members and all senders of messages, or pass --live to accept a backup that is not a point-in-time snapshot`
@@ -88,14 +83,10 @@ export async function importBackup(fleet: string, flags: ImportFlags): Promise<n
   }
   const session = { client: { createTopic: true, replicationFactor, deleteRetentionMs }, takesAnyTopic: true }
   return await withSession(flags, session, async ({ client }) => {
-    let progress = 'reading standard input'
-    const onProgress = (text: string): void => {
-      progress = text
-    }
-    const stop = showProgress(() => progress)
-    const imported = await keepInput((bytes) => onProgress(`reading standard input: ${bytes} bytes`))
-      .then((text) => importFleet(client, fleet, text, { placement, partitions, timeoutMs, onProgress }))
-      .finally(stop)
+    const imported = await withProgress('reading standard input', async (onProgress) => {
+      const text = await keepInput((bytes) => onProgress(`reading standard input: ${bytes} bytes`))
+      return await importFleet(client, fleet, text, { placement, partitions, timeoutMs, onProgress })
+    })
     if (imported === undefined) {
       const message = `Nothing was imported, because the import's lock (the role '${importRole(fleet)}') was not acquired within ${timeoutMs} ms. Another import into this fleet is probably running; wait for it, or stop it`
       throw new CommandError(exitCodes.timedOut, message)

@@ -1,6 +1,6 @@
 /** `mandate init`: makes the coordination topic and that of fleets, and lengthens new ones until their terms are above those of old ones. */
 import { exitCodes, usageError } from '../exit-codes.js'
-import { showProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
 import { type ResultFlags, withSession } from '../session.js'
 
@@ -25,10 +25,8 @@ export async function init(flags: InitFlags): Promise<number> {
   if (placement !== undefined && durable === undefined) throw usageError('--placement needs --durable FLEET')
   const topicOptions = { partitions, replicationFactor, deleteRetentionMs }
   return await withSession(flags, { client: { createTopic: true, ...topicOptions } }, async ({ client }) => {
-    let written = 'creating the topic'
-    const stop = showProgress(() => written)
-    const prepared = await client
-      .prepareTopic({
+    const prepared = await withProgress('creating the topic', (show) =>
+      client.prepareTopic({
         timeoutMs: flags.timeoutMs,
         fleet: flags.fleet,
         notes: flags.notes,
@@ -36,11 +34,10 @@ export async function init(flags: InitFlags): Promise<number> {
         statePartitions,
         placement,
         ...(aboveTerm === undefined ? {} : { aboveTerm }),
-        onProgress: ({ writtenRecords, wantedRecords }) => {
-          written = `padding the partitions: ${writtenRecords} of ${wantedRecords} records`
-        },
-      })
-      .finally(stop)
+        onProgress: ({ writtenRecords, wantedRecords }) =>
+          show(`padding the partitions: ${writtenRecords} of ${wantedRecords} records`),
+      }),
+    )
     const { topic, partitions: count, fleetTopic, notesTopic, stateTopics = [], paddingRecords } = prepared
     const withFleet = fleetTopic === undefined ? '' : ` So is '${fleetTopic}', the fleet topic.`
     const withNotes = notesTopic === undefined ? '' : ` So is '${notesTopic}', the notes topic.`

@@ -4,7 +4,7 @@ import { internalsOf, type ProofReport, type ProveOptions, prove, scratchNames }
 import { type ExitStatus, exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
-import { showProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import type { Output } from '../output/results.js'
 import { EndedBySignal, Signals } from '../run/signals.js'
 import type { Session } from '../session.js'
@@ -15,8 +15,8 @@ export async function runProofs({ client }: Session, options: ProveOptions, outp
   const signal = Signals.take().endRequested
   // A second signal ends the process at once, so the names are told before the clean-up.
   whenAborted(signal, () => printMessage(`Cleaning up role '${scratch.role}' and topic '${scratch.topic}'`))
-  const stop = showProgress(() => `testing fencing on topic ${scratch.topic}`)
-  const report = await prove(services, scratch, options, signal).finally(stop)
+  const doing = `testing fencing on topic ${scratch.topic}`
+  const report = await withProgress(doing, () => prove(services, scratch, options, signal))
   const { proofs, leftovers } = report
   output.print({ document: report, lines: [...proofs, ...leftovers], text: reportText(report) })
   if (signal.reason instanceof EndedBySignal) return signal.reason.signal

@@ -11,7 +11,7 @@ import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Leadership, LeaseOptions } from '../../index.js'
 import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
-import { showProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import { Command, checkCommand } from '../run/command.js'
 import { type Grace, graceOf } from '../run/grace.js'
 import type { JobFlags } from '../run/job-flags.js'
@@ -86,9 +86,9 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         if (waitMs)
           waitMs = Math.max(Math.min(waitMs, shortestWaitMs), waitMs - (systemRuntime.monotonicNow() - beganAt))
         for (;;) {
-          const stop = showProgress(() => `waiting for the role ${JSON.stringify(role)} as ${client.memberId}`)
+          const doing = `waiting for the role ${JSON.stringify(role)} as ${client.memberId}`
           const wait = { role, waitMs, leaseMs: policy.leaseMs, signal: endRequested, printMessage }
-          const leadership = await waitForRole(systemRuntime, client, wait).finally(stop)
+          const leadership = await withProgress(doing, () => waitForRole(systemRuntime, client, wait))
           waitMs = flags.waitMs
           let end: CommandEnd
           try {
