@@ -31,17 +31,6 @@ export interface RoleFinding {
   readonly severity: 'error' | 'warning' | 'info'
 }
 
-const severities: Readonly<Record<RoleFindingCode, RoleFinding['severity']>> = {
-  expired: 'error',
-  'nobody-leads': 'error',
-  superseded: 'error',
-  unreadable: 'error',
-  'no-standby': 'warning',
-  'authority-unknown': 'warning',
-  'holder-waits': 'warning',
-  'epoch-near-exhaustion': 'info',
-}
-
 /** A vacant role with waiting members is reported after this time. It is the default lease; a normal hand-over takes milliseconds. */
 const longestHandOverMs = 30_000
 /** The last epoch is 32767. */
@@ -61,15 +50,15 @@ export function findingsOf(
 ): readonly RoleFinding[] {
   const { state, holder, token, roster, authority } = status
   const leads = state === 'held' || state === 'unproven'
-  const codes: [RoleFindingCode, boolean][] = [
-    ['expired', state === 'expired'],
-    ['nobody-leads', state === 'vacant' && roster.length > 0 && unchangedMs >= longestHandOverMs],
-    ['superseded', authority === 'superseded'],
-    ['unreadable', state === 'unreadable'],
-    ['no-standby', leads && roster.length === 0],
-    ['authority-unknown', leads && wasAsked && authority === 'unknown'],
-    ['holder-waits', roster.some(({ memberId }) => memberId === holder)],
-    ['epoch-near-exhaustion', token !== undefined && token.producerEpoch > lastEpochs],
+  const rules: [code: RoleFindingCode, severity: RoleFinding['severity'], applies: boolean][] = [
+    ['expired', 'error', state === 'expired'],
+    ['nobody-leads', 'error', state === 'vacant' && roster.length > 0 && unchangedMs >= longestHandOverMs],
+    ['superseded', 'error', authority === 'superseded'],
+    ['unreadable', 'error', state === 'unreadable'],
+    ['no-standby', 'warning', leads && roster.length === 0],
+    ['authority-unknown', 'warning', leads && wasAsked && authority === 'unknown'],
+    ['holder-waits', 'warning', roster.some(({ memberId }) => memberId === holder)],
+    ['epoch-near-exhaustion', 'info', token !== undefined && token.producerEpoch > lastEpochs],
   ]
-  return codes.flatMap(([code, applies]) => (applies ? [{ code, severity: severities[code] }] : []))
+  return rules.flatMap(([code, severity, applies]) => (applies ? [{ code, severity }] : []))
 }
