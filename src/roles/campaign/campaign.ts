@@ -23,7 +23,7 @@ import { transportError } from '../../kafka/requests/failures.js'
 import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
-import { backoffMs, concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
+import { backoffMs, concurrentTransactionsDelayMs, untilAborted } from '../../kafka/requests/retry.js'
 import type { CampaignHealth } from '../../services/health.js'
 import { nextIncarnation } from '../../services/role-memory.js'
 import type { ClientServices } from '../../services/services.js'
@@ -153,8 +153,7 @@ export class Campaign {
         this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }
         return
       } catch (error) {
-        if (this.#isOnePass) throw transportError(error)
-        await this.#backOff(error)
+        await this.#backOffOrThrow(error)
       }
     }
   }
@@ -178,7 +177,7 @@ export class Campaign {
         if (state === undefined) this.#throwIfOverdue('the coordination topic is being reloaded')
         else this.#health.waits()
         if (this.#isLeaseLive()) this.#outage.clear()
-        if (evaluation.reregister) await this.#untilRegistered(this.#register())
+        if (evaluation.reregister) await this.#register().catch((error) => this.#backOffOrThrow(error))
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
         return 'again'
       }
@@ -235,7 +234,7 @@ export class Campaign {
       await settled
     }
     if (outcome?.kind === 'led') return await this.#after(outcome)
-    await this.#untilRegistered(registering)
+    await registering.catch((error) => this.#backOffOrThrow(error))
     return outcome === undefined || outcome.kind === 'over' ? 'again' : await this.#after(outcome)
   }
 
@@ -351,15 +350,6 @@ export class Campaign {
     return { begunAt, end: { end: offset + 1n, askedAt: begunAt.monotonic }, transactionVersion: undefined }
   }
 
-  async #untilRegistered(registering: Promise<ChallengeReading>): Promise<void> {
-    try {
-      await registering
-    } catch (error) {
-      if (this.#isOnePass) throw transportError(error)
-      await this.#backOff(error)
-    }
-  }
-
   /** Registrations are written outside transactions: they grant nothing. */
   #append(what: string, record: ProducedRecord, deadline: Deadline): Promise<readonly bigint[]> {
     const { cluster, settings } = this.#services
@@ -376,8 +366,7 @@ export class Campaign {
       )
       this.#failures = 0
     } catch (error) {
-      if (this.#isOnePass) throw transportError(error)
-      await this.#backOff(error)
+      await this.#backOffOrThrow(error)
     }
   }
 
@@ -401,7 +390,12 @@ export class Campaign {
     }
     if (error !== undefined) this.#health.failed(error)
     const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(this.#busyLookups++)
-    await pause(runtime, delayMs, { expiresAt: Number.POSITIVE_INFINITY, signal: this.#signal })
+    await pause(runtime, delayMs, untilAborted(this.#signal))
+  }
+
+  async #backOffOrThrow(error: unknown): Promise<void> {
+    if (this.#isOnePass) throw transportError(error)
+    await this.#backOff(error)
   }
 
   async #backOff(error: unknown): Promise<void> {
@@ -413,10 +407,7 @@ export class Campaign {
     const lease = this.#log.stateOf(this.#role)?.lease
     const wasLeader = lease?.kind === 'lease' && lease.member === this.#services.settings.memberId
     const attempt = Math.min(this.#failures++, wasLeader ? maxAttemptOfFormerLeader : Number.POSITIVE_INFINITY)
-    await pause(runtime, backoffMs(runtime, attempt), {
-      expiresAt: Number.POSITIVE_INFINITY,
-      signal: this.#signal,
-    })
+    await pause(runtime, backoffMs(runtime, attempt), untilAborted(this.#signal))
   }
 
   /** Waits for a record of the role, the instant or the signal, at most one lease; after each whole lease it logs what it waits for. */
