@@ -320,9 +320,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    */
   async backlog(options: AskOptions = {}): Promise<Backlog> {
     checkOptionsOf.backlog(options, this.#client.services.diagnostics)
-    const members = await this.#client.ask(options, 'backlog()', (deadline) =>
-      describeMembers(this.#client, this.#source, deadline),
-    )
+    const members = await this.#members(options, 'backlog()')
     return backlogOf(members, this.#source.current?.view.partitions)
   }
 
@@ -497,9 +495,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    */
   async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
     checkOptionsOf.members(options, this.#client.services.diagnostics)
-    return await this.#client.ask(options, 'members()', (deadline) =>
-      describeMembers(this.#client, this.#source, deadline),
-    )
+    return await this.#members(options, 'members()')
   }
 
   /**
@@ -510,9 +506,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
    */
   async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
     checkOptionsOf.plan(options, this.#client.services.diagnostics)
-    const members = await this.#client.ask(options, 'plan()', (deadline) =>
-      describeMembers(this.#client, this.#source, deadline),
-    )
+    const members = await this.#members(options, 'plan()')
     const view = this.#source.current?.view
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
@@ -650,5 +644,9 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   /** Calls `leave`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave()
+  }
+
+  #members(options: AskOptions, call: string): Promise<readonly MemberStatus[]> {
+    return this.#client.ask(options, call, (deadline) => describeMembers(this.#client, this.#source, deadline))
   }
 }

@@ -2,7 +2,7 @@
  * Removes leftovers that have neither a note nor a bar, once they are old. Only the live member with the lowest id does
  * it, because finding registrations takes a read of every partition of the coordination topic.
  */
-import { type Timer, wallNow } from '../../base/runtime.js'
+import { sleep, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -29,38 +29,33 @@ const longestIntervalMs = 600_000
 export class Ageing {
   readonly #options: AgeingOptions
   readonly #stopping = new AbortController()
-  #timer: Timer | undefined
   /** The ids without a member's row that the last round found, and when, in monotonic ms. */
   #unjoined = new Map<MemberId, number>()
 
   constructor(options: AgeingOptions) {
     this.#options = options
-    if (options.forgetAfterMs !== Number.POSITIVE_INFINITY) this.#roundLater()
+    if (options.forgetAfterMs !== Number.POSITIVE_INFINITY) void this.#watch()
   }
 
   stop(): void {
     this.#stopping.abort()
-    this.#timer?.cancel()
   }
 
-  #roundLater(): void {
-    const { services, forgetAfterMs } = this.#options
+  async #watch(): Promise<void> {
+    const { services, log, forgetAfterMs } = this.#options
+    const { signal } = this.#stopping
     const intervalMs = Math.max(services.settings.policy.leaseMs, Math.min(forgetAfterMs / 4, longestIntervalMs))
-    if (!this.#stopping.signal.aborted) this.#timer = services.runtime.setTimer(intervalMs, () => void this.#round())
-  }
-
-  async #round(): Promise<void> {
-    const { services, log } = this.#options
-    try {
-      if (this.#isFirst()) {
+    while (!signal.aborted) {
+      try {
+        await sleep(services.runtime, intervalMs, signal)
+        if (!this.#isFirst()) continue
         await this.#ageRows()
         await this.#ageRegistrations()
+      } catch (error) {
+        const message = 'Orphaned records of the fleet could not be removed; trying again later'
+        if (!signal.aborted) services.diagnostics.warn({ fleet: log.view.fleet, err: error }, message)
       }
-    } catch (error) {
-      const message = 'Orphaned records of the fleet could not be removed; trying again later'
-      if (!this.#stopping.signal.aborted) services.diagnostics.warn({ fleet: log.view.fleet, err: error }, message)
     }
-    this.#roundLater()
   }
 
   #isFirst(): boolean {

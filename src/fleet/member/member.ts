@@ -41,8 +41,6 @@ import { type SendProgress, Sends } from './sends.js'
 import { SharedAddress } from './shared-address.js'
 import { Traffic } from './traffic.js'
 
-export type { MemberFacts }
-
 /** How long a leaving member waits for uncommitted handoffs to it. After that, their sender is presumed dead. */
 const longestHandoffMs = 2_000
 
