@@ -1,5 +1,5 @@
 /** The flags that several subcommands take. */
-import { type FlagTable, type FlagWithDefault, text, wholeNumber } from './flags.js'
+import { type Flag, type FlagTable, type FlagWithDefault, text, wholeNumber } from './flags.js'
 import type { ClusterFlags, ResultFlags } from './session.js'
 
 export const clusterFlags: FlagTable<ClusterFlags> = {
@@ -13,7 +13,10 @@ export const clusterFlags: FlagTable<ClusterFlags> = {
   logLevel: { ...text('<level>', 'debug, info, warn, error or silent'), byDefault: 'warn' },
 }
 
-export const output = { ...text('<format>', 'table, json or ndjson (default: table on a terminal)'), letter: 'o' }
+export const output: Flag<string> = {
+  ...text('<format>', 'table, json or ndjson (default: table on a terminal)'),
+  letter: 'o',
+}
 
 export function timeoutMs(byDefault: number, help = 'how long to wait for the result'): FlagWithDefault<number> {
   return { ...wholeNumber('<ms>', help), byDefault }
@@ -21,12 +24,12 @@ export function timeoutMs(byDefault: number, help = 'how long to wait for the re
 
 export const resultFlags: FlagTable<ResultFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
 
-export const deleteRetentionMs = wholeNumber(
+export const deleteRetentionMs: Flag<number> = wholeNumber(
   '<ms>',
   'delete.retention.ms of new topics: how long a broker may be offline (default and minimum: 3600000)',
 )
 
-export const replicationFactor = wholeNumber(
+export const replicationFactor: Flag<number> = wholeNumber(
   '<count>',
   'replication factor of new topics (default: 3, or the number of brokers)',
 )

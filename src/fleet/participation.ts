@@ -233,23 +233,19 @@ export class Participation<State> {
 
   async join(signal: AbortSignal | undefined): Promise<void> {
     try {
-      await this.#join(signal)
+      this.#checkJoin(undefined)
+      const parts = await this.enter(signal, true)
+      const { member } = parts
+      if (!member.facts.isJoined) this.#checkJoin(member.log)
+      // This only queues the change of the member's row, so one row says that it has joined and takes partitions.
+      this.#takePartitions(parts)
+      if (member.log.view.members.newest.get(member.member)?.row?.isJoined !== true) {
+        await member.updateRow({ isJoined: true }, signal)
+        signal?.throwIfAborted()
+      }
     } catch (error) {
       // Programs await `join` at their top level, where a rejection would end the process in the middle of its shutdown.
       if (!this.#client.isShuttingDown() || !isCoordinationError(error, 'CLOSED')) throw error
-    }
-  }
-
-  async #join(signal: AbortSignal | undefined): Promise<void> {
-    this.#checkJoin(undefined)
-    const parts = await this.enter(signal, true)
-    const { member } = parts
-    if (!member.facts.isJoined) this.#checkJoin(member.log)
-    // This only queues the change of the member's row, so one row says that it has joined and takes partitions.
-    this.#takePartitions(parts)
-    if (member.log.view.members.newest.get(member.member)?.row?.isJoined !== true) {
-      await member.updateRow({ isJoined: true }, signal)
-      signal?.throwIfAborted()
     }
   }
 

@@ -5,7 +5,7 @@
  * versioning.
  */
 import { maxOf } from '../../base/extremes.js'
-import { usageError } from '../exit-codes.js'
+import { exitCodes, usageError } from '../exit-codes.js'
 import { printable, printableJson } from './printable.js'
 import { whenOutputLost, writeOutput } from './standard-output.js'
 
@@ -52,11 +52,11 @@ export function openOutput(asked: string | undefined, forPrograms: 'json' | 'ndj
   }
 }
 
-/** Prints each entry of a watch. Resolves when nobody reads the output any more, as under `head`. */
+/** Prints each entry of a watch. Resolves with the exit code 0 also when nobody reads any more, as under `head`. */
 export async function streamUntilUnread<T>(
   watch: (signal: AbortSignal) => AsyncIterable<T>,
   print: (entry: T) => void,
-): Promise<void> {
+): Promise<number> {
   const unread = new AbortController()
   whenOutputLost(() => unread.abort())
   try {
@@ -64,6 +64,7 @@ export async function streamUntilUnread<T>(
   } catch (error) {
     if (!unread.signal.aborted) throw error
   }
+  return exitCodes.ok
 }
 
 /** Columns as wide as their widest cell, two blanks apart. */

@@ -56,14 +56,13 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
 /** Ends with 0 also if there is no entity, or when nobody reads its output any more. */
 export async function listStates(fleet: string, flags: StateFlags): Promise<number> {
   const output = openOutput(flags.output, 'ndjson')
-  return await withSession(flags, fleetSession, async ({ client }) => {
-    await streamUntilUnread(
+  return await withSession(flags, fleetSession, ({ client }) =>
+    streamUntilUnread(
       (signal) => recordsOf(client, fleet, flags, signal),
       (record) =>
         output.stream(stateJson(fleet, record), `${printable(record.entity)}\t${bytesText(record.message.value)}`),
-    )
-    return exitCodes.ok
-  })
+    ),
+  )
 }
 
 async function* recordsOf(

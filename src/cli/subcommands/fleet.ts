@@ -39,13 +39,12 @@ export async function showFleet(name: string, entity: string | undefined, flags:
 
 export async function watchFleet(name: string, entities: readonly string[], flags: OutputFlags): Promise<number> {
   const output = openOutput(flags.output, 'ndjson')
-  return await withFleet(name, flags, async (fleet) => {
-    await streamUntilUnread(
+  return await withFleet(name, flags, (fleet) =>
+    streamUntilUnread(
       (signal) => fleet.watch(entities.length === 0 ? undefined : entities, { signal }),
       (status) => output.stream({ fleet: name, ...status }, entityChangeLine(status)),
-    )
-    return exitCodes.ok
-  })
+    ),
+  )
 }
 
 export async function planFleet(name: string, flags: ResultFlags): Promise<number> {

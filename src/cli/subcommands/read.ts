@@ -1,6 +1,6 @@
 /** `mandate read`: prints the committed records of a topic, with the role and term that wrote them. */
 import type { CoordinationClient } from '../../index.js'
-import { exitCodes, usageError } from '../exit-codes.js'
+import { usageError } from '../exit-codes.js'
 import type { StartOfReading } from '../flags.js'
 import { recordJson, recordLine, type TopicRecord } from '../output/record-text.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
@@ -20,13 +20,12 @@ export async function read(topic: string, flags: ReadFlags): Promise<number> {
   if (flags.limit === 0) throw usageError('--limit is 0, but must be 1 or more')
   if (flags.from === 'latest' && !flags.follow) throw usageError('--from latest prints nothing without --follow')
   const output = openOutput(flags.output, 'ndjson')
-  return await withSession(flags, { client: { createTopic: false }, takesAnyTopic: true }, async ({ client }) => {
-    await streamUntilUnread(
+  return await withSession(flags, { client: { createTopic: false }, takesAnyTopic: true }, ({ client }) =>
+    streamUntilUnread(
       (signal) => recordsOf(client, topic, flags, signal),
       (record) => output.stream(recordJson(record), recordLine(record)),
-    )
-    return exitCodes.ok
-  })
+    ),
+  )
 }
 
 async function* recordsOf(

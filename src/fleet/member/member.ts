@@ -307,7 +307,7 @@ export class Member implements Membership {
 
   /** Writes the member's load row, or deletes it if `row` is undefined. Resolves when the log shows the commit. */
   async publish(row: LoadRow | undefined): Promise<void> {
-    await this.#inSession((roleTerm) => this.#commit(roleTerm, { records: () => [this.#rows.load(this.member, row)] }))
+    await this.commitRows({ records: () => [this.#rows.load(this.member, row)] })
   }
 
   async renew(): Promise<void> {
@@ -361,7 +361,7 @@ export class Member implements Membership {
     // Wait for pending updates of the member's row. One that was written after the `gone` row would overwrite it.
     await this.#row.enqueue(async () => {
       try {
-        await this.#inSession((roleTerm) => this.#commit(roleTerm, { records, check }))
+        await this.commitRows({ records, check })
         void this.#terms.stop(decommissionedError(this.fleet, this.member))
       } catch (error) {
         if (error instanceof Withdrawn || this.session === undefined) return
@@ -373,8 +373,7 @@ export class Member implements Membership {
 
   async #removeRow(): Promise<void> {
     await this.#sends.settled()
-    const records = (): readonly ProducedRecord[] => this.#lastRows()
-    await this.#terms.run((roleTerm) => transactRows(this.#place, roleTerm, { records }))
+    await this.#terms.run((roleTerm) => transactRows(this.#place, roleTerm, { records: () => this.#lastRows() }))
   }
 
   /** Runs whenever this member wins its role. Continues the membership if the log still shows it, or joins anew. */

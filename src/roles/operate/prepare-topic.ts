@@ -125,12 +125,10 @@ export async function prepareCoordinationTopic(
   const { topic } = settings
   const fleetSpec = withFleet ? fleetTopicSpec(settings, true) : undefined
   const notesSpec = withNotes ? notesTopicSpec(settings, true) : undefined
-  const states = [...new Set(durable)].map((fleet) => {
-    return {
-      fleet,
-      spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted.partitions, wanted.isByPartition),
-    }
-  })
+  const states = [...new Set(durable)].map((fleet) => ({
+    fleet,
+    spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted.partitions, wanted.isByPartition),
+  }))
   const ensure = async (spec: TopicSpec): Promise<number> => {
     const facts = await ensureTopic(cluster, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic: spec.topic }, warning)
