@@ -152,7 +152,8 @@ function bytesOf(value: unknown): Uint8Array | null {
   if (value instanceof Uint8Array) return value
   if (typeof value === 'string') return utf8(value)
   try {
-    if (Array.isArray(value)) return value.every(isNumber) ? Uint8Array.from(value) : bytesOf(value.at(-1))
+    if (Array.isArray(value) && value.every((byte) => typeof byte === 'number')) return Uint8Array.from(value)
+    if (Array.isArray(value)) return bytesOf(value.at(-1))
     // A Buffer that went through JSON.
     if (typeof value === 'object' && 'data' in value && Array.isArray(value.data)) return bytesOf(value.data)
     // NestJS parses what looks like JSON.
@@ -161,8 +162,4 @@ function bytesOf(value: unknown): Uint8Array | null {
     // A stranger's JSON may be nested too deeply.
     return null
   }
-}
-
-function isNumber(value: unknown): value is number {
-  return typeof value === 'number'
 }
