@@ -17,7 +17,9 @@ const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inEntities = `${sendsNoRequest} fleet/ fleet/{durable,durable/turns,routing}/ fleet/serving/handle.ts fleet/messages/{attempt-rules,message-record}.ts entities/{behaviour,call-rules,options,permits,types}.ts node:async_hooks`
+const inDurable = 'base/ client/internals.ts format/ format/fleet/ fleet/durable/options.ts'
+const inEntities = 'base/ client/internals.ts format/fleet/ entities/{call-rules,types}.ts'
+const inCalls = `${inEntities} telemetry/ entities/{behaviour,permits}.ts entities/wire/ fleet/internals.ts fleet/durable/options.ts`
 const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names,command,state}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{backlog,durable-fleets,stored-messages,stored-state}.ts fleet/operate/{command,discard,discard-due,forget}.ts fleet/durable/turns/{differences,encoding}.ts fleet/placement/newest-shape.ts testing/index.ts version.ts`
 const nodeOfCli =
   'node:{buffer,child_process,events,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,zlib}'
@@ -67,8 +69,8 @@ const layers = {
   'fleet/observe/stored-state.ts': `${sendsRequests} fleet/durable/store/key-offsets.ts`,
   'fleet/cleanup/': `${sendsRequests} fleet/log/ fleet/placement/rendezvous.ts`,
   'fleet/member/': `${sendsRequests} fleet/{log,cleanup}/`,
-  'fleet/durable/store/': `${sendsRequests} fleet/durable/options.ts`,
-  'fleet/durable/turns/': `${sendsRequests} fleet/durable/{migrations,options}.ts fleet/member/{membership,traced-steps}.ts`,
+  'fleet/durable/store/': `${inDurable} kafka/requests/ topics/{read,table}/`,
+  'fleet/durable/turns/': `${inDurable} index.ts fleet/durable/migrations.ts kafka/requests/record-types.ts`,
   'fleet/durable/': `${sendsRequests} fleet/durable/** fleet/member/{membership,traced-steps,vacant-writes}.ts`,
   'fleet/durable/turns/returned-state.ts': 'node:util',
   'fleet/serving/': `${sendsNoRequest} fleet/{log,placement}/ fleet/durable/** fleet/member/{membership,traced-steps}.ts`,
@@ -82,16 +84,16 @@ const layers = {
   'fleet/backup/': `${sendsRequests} fleet/durable/id-dates.ts fleet/durable/store/{key-offsets,newest-offsets}.ts fleet/feeds/{options,start-rules}.ts fleet/log/log-source.ts fleet/observe/{describe,stored-state}.ts node:{buffer,crypto,zlib}`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net,stream}`,
   'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
-  'entities/wire/': `${inEntities} node:{events,http,net,os}`,
-  'entities/owner/': `${inEntities} entities/wire/`,
-  'entities/caller/': `${inEntities} entities/{owner,wire}/`,
-  'entities/': `${inEntities} entities/** node:{events,http,net,os}`,
+  'entities/wire/': `${inEntities} fleet/routing/{connections,router}.ts node:{async_hooks,events,http,net,os}`,
+  'entities/owner/': `${inCalls} fleet/participation.ts fleet/durable/turns/ fleet/messages/attempt-rules.ts fleet/serving/handle.ts`,
+  'entities/caller/': `${inCalls} ${waits} entities/options.ts entities/owner/ fleet/routing/ fleet/durable/turns/encoding.ts node:async_hooks`,
+  'entities/': `${inEntities} index.ts entities/** fleet/{index,internals,option-tables,options}.ts fleet/durable/options.ts fleet/messages/message-record.ts node:http`,
   'leases/table/': sendsRequests,
   'leases/': `${sendsNoRequest} leases/table/`,
   'metrics/': `${sendsNoRequest} npm:prom-client`,
   'opentelemetry/': `${sendsNoRequest} version.ts npm:@opentelemetry/api node:diagnostics_channel`,
-  'schema-registry/{avro,json,protobuf}/': `${sendsNoRequest} schema-registry/{engines,options,schemas,zigzag}.ts`,
-  'schema-registry/': `${sendsNoRequest} schema-registry/** npm:@kafkajs/confluent-schema-registry node:{http,https,querystring}`,
+  'schema-registry/{avro,json,protobuf}/': 'base/ format/bytes.ts schema-registry/{engines,options,schemas,zigzag}.ts',
+  'schema-registry/': `base/ telemetry/ ${waits} ${clientDoors} schema-registry/** npm:@kafkajs/confluent-schema-registry node:{http,https,querystring}`,
   'testing/memory/': `${seam} base/ format/ format/fleet/{key-kind,message,names}.ts`,
   'testing/dev-broker/codecs/': `${seam} base/maps.ts kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
