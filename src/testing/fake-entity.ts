@@ -9,7 +9,7 @@ import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
-import { Cell, cellContext } from '../fleet/durable/turns/cell.js'
+import { Cell, cellContext } from '../fleet/durable/turns/turn-queue.js'
 import {
   Handle,
   type HandleTools,

@@ -8,7 +8,6 @@ import { withSignal } from '../base/linked-signal.js'
 import { entryOf } from '../base/maps.js'
 import type { Runtime } from '../base/runtime.js'
 import { readRecord } from '../election/record.js'
-import { applyRuns } from '../election/renewal-runs.js'
 import {
   applyLookup,
   applyRecord,
@@ -21,6 +20,7 @@ import {
   type RoleState,
   withKnownReceipts,
 } from '../election/role-state.js'
+import { applyRuns } from '../election/skipped-renewals.js'
 import { foreignAdvice, isSameBytes } from '../format/bytes.js'
 import { encodeKey } from '../format/key.js'
 import type { Role } from '../format/names.js'

@@ -8,7 +8,7 @@ import { writeOutput } from '../output/standard-output.js'
 import { decodeText } from '../text-file.js'
 import { alterVectors } from '../vectors/altered.js'
 import { compareVectors, folderOf, groupLines, summaryOf, type VectorsReport } from '../vectors/compare.js'
-import { runPort } from '../vectors/port.js'
+import { runPort } from '../vectors/run-port.js'
 
 export interface VectorsFlags {
   readonly fleet?: boolean

@@ -4,7 +4,7 @@ import { coordinationError, isCoordinationError, thrownMessage } from '../../bas
 import { whenAborted } from '../../base/linked-signal.js'
 import type { CommittedPartition } from '../../kafka/requests/api-table.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
-import { landmarkOf } from '../../kafka/requests/landmark.js'
+import { landmarkOf } from '../../kafka/requests/log-landmark.js'
 import type { DecodedBatch, Decoders, EncodedBatch, FetchedRecord } from '../../kafka/requests/record-types.js'
 import { nameOf, type ReadPosition, type Source } from '../../kafka/requests/source.js'
 import { committedBatches } from './committed.js'

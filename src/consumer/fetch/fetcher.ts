@@ -7,7 +7,7 @@ import { localStartAt, nextBatchAt, readingOf } from '../../kafka/requests/at-le
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer, checkRetriable } from '../../kafka/requests/failures.js'
-import { isDisplaced } from '../../kafka/requests/landmark.js'
+import { isDisplaced } from '../../kafka/requests/log-landmark.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import {
   leaderOf,

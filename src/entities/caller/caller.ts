@@ -28,8 +28,8 @@ import type { CallOptions } from '../types.js'
 import type { CallHop, RemoteAttempt } from '../wire/exchange.js'
 import type { Flight } from '../wire/network.js'
 import { RemoteMembers } from '../wire/remote-members.js'
-import { afterResponse, firstState, maxLostOwners, stepAfter, withoutOwner } from './call-state.js'
 import { RetryPauses } from './retry-pauses.js'
+import { afterResponse, firstState, maxLostOwners, stepAfter, withoutOwner } from './retry-rules.js'
 import {
   type Attempt,
   cancelAttempts,

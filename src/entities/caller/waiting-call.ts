@@ -9,7 +9,7 @@ import type { InnerCall } from '../owner/escape-rules.js'
 import type { MethodRun } from '../owner/method-run.js'
 import type { Permit } from '../permits.js'
 import type { Flight } from '../wire/network.js'
-import { type CallState, firstState } from './call-state.js'
+import { type CallState, firstState } from './retry-rules.js'
 import type { Waiting } from './waiting-calls.js'
 
 /** In its first state, a call is also its own request, which saves an object. `requestOf` gives that of any state. */

@@ -6,11 +6,11 @@
  */
 import { badValueError } from '../../base/config-errors.js'
 import type { EntityTurn } from '../../fleet/durable/options.js'
-import { runningMethod } from '../../fleet/durable/turns/cell.js'
 import { isThenable, named } from '../../fleet/durable/turns/encoding.js'
 import type { MethodHooks, Sequel } from '../../fleet/durable/turns/methods.js'
 import { controlOf } from '../../fleet/durable/turns/turn.js'
 import type { TurnControl } from '../../fleet/durable/turns/turn-control.js'
+import { runningMethod } from '../../fleet/durable/turns/turn-queue.js'
 import { abortedError } from '../../fleet/durable/turns/update.js'
 import type { CallRequest } from '../../format/fleet/call.js'
 import { checkIsData, instructionIn } from '../../format/fleet/method-body.js'

@@ -13,8 +13,8 @@ import { hasChanged } from './changes.js'
 import { backupVersion, entryText } from './entries.js'
 import { LineWriter } from './lines.js'
 import { partitionEntries } from './partition-export.js'
+import { FleetTerms } from './rising-terms.js'
 import { saveFeeds } from './saved-feeds.js'
-import { FleetTerms } from './terms.js'
 
 export interface ExportOptions {
   /** Whether to go on if something is committed meanwhile. */

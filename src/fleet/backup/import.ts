@@ -23,7 +23,7 @@ import { contentOf, type Head, type RecordEntry } from './entries.js'
 import { EntryRecords, type ImportedRecord } from './entry-records.js'
 import { type HeldTarget, ImportTarget } from './import-target.js'
 import { ProvenRate } from './proven-rate.js'
-import { FleetTerms, type RaisedTerms } from './terms.js'
+import { FleetTerms, type RaisedTerms } from './rising-terms.js'
 
 export interface ImportOptions {
   /** Default: that of the exported fleet. */

@@ -19,7 +19,7 @@ import { topicIdOf } from '../../kafka/requests/source.js'
 import { defaultGroupOf } from '../feeds/options.js'
 import { feedRecordIn, isAdded } from '../feeds/start-rules.js'
 import type { PartitionSource } from './partition-export.js'
-import { reasonOf } from './terms.js'
+import { reasonOf } from './rising-terms.js'
 
 type Abortable = Deadline & { readonly signal: AbortSignal }
 type Source = Pick<PartitionSource, 'pass' | 'fleet'> & { readonly startedAt: number; readonly timeoutMs: number }

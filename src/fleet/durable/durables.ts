@@ -13,8 +13,8 @@ import type { DurableSettings } from './options.js'
 import { isInForce } from './requested-erasure.js'
 import { SegmentRoller } from './segment-roller.js'
 import type { StateStore } from './store/state-store.js'
-import { Cell, type CellContext, cellContext } from './turns/cell.js'
 import { statePlace } from './turns/state-records.js'
+import { Cell, type CellContext, cellContext } from './turns/turn-queue.js'
 
 export class Durables {
   readonly store: StateStore

@@ -10,8 +10,8 @@ import type { Shard } from '../shards/shard.js'
 import type { Backpressure } from './backpressure.js'
 import type { BadRecord, DeadLetters, LetterForm } from './dead-letters.js'
 import { isOfBadValue } from './faults.js'
-import { Hold } from './hold.js'
 import type { FedMessages, FedRecord, FeedPlan } from './options.js'
+import { Hold } from './stall-report.js'
 
 export interface WriterContext extends Pick<FeedPlan, 'topic' | 'read'> {
   readonly services: Services

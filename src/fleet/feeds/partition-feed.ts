@@ -7,9 +7,9 @@ import type { Batch, Shard } from '../shards/shard.js'
 import type { BadRecord } from './dead-letters.js'
 import { type FeedFault, faultOf, markingAdvice } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
-import { Hold } from './hold.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
 import type { Probe, ProbeRecords, Success } from './probe-records.js'
+import { Hold } from './stall-report.js'
 
 export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'> {
   readonly budget: LoopBudget

@@ -9,7 +9,7 @@ import { takeFirst } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/turns/loop-budget.js'
-import { IdleList } from '../serving/idle-list.js'
+import { IdleList } from '../serving/expiry-list.js'
 import type { Search, Workload } from './search.js'
 
 export interface SlotHolder {

@@ -30,7 +30,7 @@ import { untilAborted } from '../../kafka/requests/retry.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import { countPartitions } from '../../kafka/requests/topic.js'
 import { decoded } from '../../topics/table/rows.js'
-import { KeyOffsets } from '../durable/store/key-offsets.js'
+import { KeyOffsets } from '../durable/store/key-hash-table.js'
 
 export interface StoredState {
   readonly entity: string

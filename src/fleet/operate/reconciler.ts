@@ -16,7 +16,7 @@ import type { Membership } from '../member/membership.js'
 import { ofNewestShape } from '../placement/newest-shape.js'
 import { joinedIn } from '../placement/placement.js'
 import type { HandoffOptions, Move } from '../serving/entity-terms.js'
-import { IdleList } from '../serving/idle-list.js'
+import { IdleList } from '../serving/expiry-list.js'
 import type { TermControl, TermStall } from '../serving/served-entity.js'
 import { type WarnOfLapse, watchLapsedMoves } from './lapsed-moves.js'
 

@@ -13,7 +13,7 @@ import {
 } from '../placement/placement.js'
 import { EntityHost, type EntityHostOptions } from './entity-host.js'
 import type { HandoffOptions, LastDeadlines, Move } from './entity-terms.js'
-import { IdleList } from './idle-list.js'
+import { IdleList } from './expiry-list.js'
 import type { HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 // If `start` throws for an entity that was handed to this member, it would probably throw here again. For this long the

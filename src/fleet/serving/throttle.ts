@@ -2,8 +2,8 @@
 
 import { Notifier } from '../../base/notifier.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import { IdleList } from './expiry-list.js'
 import type { Gate } from './gates.js'
-import { IdleList } from './idle-list.js'
 
 const sideBySide = 16
 /** A call that has run this long no longer counts towards the limit, so hung calls cannot block the queue. */

@@ -4,7 +4,7 @@ import { withSignal } from '../../base/linked-signal.js'
 import { listOffset, readingOf, type TopicPartition } from './at-leader.js'
 import type { Cluster } from './cluster.js'
 import { checkRetriable, OperatingFailure } from './failures.js'
-import type { Landmark } from './landmark.js'
+import type { Landmark } from './log-landmark.js'
 import type { PartitionLeader } from './metadata.js'
 import { retry, untilAborted } from './retry.js'
 

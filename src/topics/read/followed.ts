@@ -3,7 +3,7 @@ import { type CoordinationError, retriableError, withBrokerAdvice } from '../../
 import { staleReplicaRunbook } from '../../base/retention.js'
 import type { Instant } from '../../base/runtime.js'
 import type { Waiting } from '../../kafka/requests/deadline.js'
-import type { Landmark } from '../../kafka/requests/landmark.js'
+import type { Landmark } from '../../kafka/requests/log-landmark.js'
 import type { PartitionLeader } from '../../kafka/requests/metadata.js'
 import type { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import type { ClearedBits } from './cleared-bits.js'

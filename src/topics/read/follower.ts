@@ -17,7 +17,7 @@ import { type Deadline, isPast, pause, waitWithin } from '../../kafka/requests/d
 import { dispositionOf, refusalError } from '../../kafka/requests/error-table.js'
 import { checkRetriable, OperatingFailure } from '../../kafka/requests/failures.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
-import { isDisplaced, landmarkOf, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
+import { isDisplaced, landmarkOf, needsLandmark, unseenAfterMs } from '../../kafka/requests/log-landmark.js'
 import type { PartitionLeader } from '../../kafka/requests/metadata.js'
 import type { FetchedBatch } from '../../kafka/requests/record-types.js'
 import { backoffMs } from '../../kafka/requests/retry.js'

@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { MemberStorage } from '../../../src/fleet/durable/member-storage.js'
 import type { Ownership, Updatable } from '../../../src/fleet/index.js'
-import { IdleStates } from '../../../src/fleet/serving/idle-states.js'
+import { IdleStates } from '../../../src/fleet/serving/idle-state-cache.js'
 import { clock, useCluster } from '../../support/memory.js'
 import { joined, type Pod, type Wallet } from '../durable/wallets.js'
 import { add } from '../partitions/pods.js'

@@ -1,7 +1,7 @@
 /** Checks this library against the vectors of messages and of named timers. */
 
 import { Inbox } from '../../../fleet/durable/store/inbox.js'
-import { KeyOffsets } from '../../../fleet/durable/store/key-offsets.js'
+import { KeyOffsets } from '../../../fleet/durable/store/key-hash-table.js'
 import {
   type Attempts,
   attemptsIn,

@@ -29,7 +29,7 @@ import { keyPartition } from '../../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../../topics/read/markers.js'
 import { AttemptedMessages } from './attempted-messages.js'
 import { DueMessages, type PendingMessage } from './due-messages.js'
-import type { KeyOffsets } from './key-offsets.js'
+import type { KeyOffsets } from './key-hash-table.js'
 import { MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
 import { OpenCommands } from './open-commands.js'
 

@@ -5,7 +5,7 @@
  */
 import { keyText } from '../../../topics/table/judge.js'
 import { forgetBelow } from '../../../topics/table/rows.js'
-import { KeyOffsets } from './key-offsets.js'
+import { KeyOffsets } from './key-hash-table.js'
 
 export class NewestOffsets extends KeyOffsets {
   highest = -1

@@ -4,7 +4,7 @@
  * The term goes on, so neither `finish` nor a row is needed, and the next update loads the state again.
  */
 import type { Runtime } from '../../base/runtime.js'
-import { IdleList } from './idle-list.js'
+import { IdleList } from './expiry-list.js'
 
 export interface StateHolder {
   readonly heldBytes: number

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KeyOffsets } from '../../../src/fleet/durable/store/key-offsets.js'
+import { KeyOffsets } from '../../../src/fleet/durable/store/key-hash-table.js'
 
 test('the table of an index answers as a Map does', () => {
   const keys = Array.from({ length: 120 }, (_, number) => Buffer.from('k'.repeat(number % 40) + (number || '')))

@@ -7,7 +7,7 @@ import {
   firstState,
   stepAfter,
   withoutOwner,
-} from '../../src/entities/caller/call-state.js'
+} from '../../src/entities/caller/retry-rules.js'
 import type { CallHop } from '../../src/entities/wire/exchange.js'
 import { parseMemberId } from '../../src/format/names.js'
 
