@@ -9,7 +9,7 @@ import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
-import { Cell, cellContext } from '../fleet/durable/turns/turn-queue.js'
+import { queueContext, TurnQueue } from '../fleet/durable/turns/turn-queue.js'
 import {
   Handle,
   type HandleTools,
@@ -88,17 +88,17 @@ export function fakeEntity<State = undefined, Stored = never>(
   const leadership = fakeLeadership({ role: entityRole(fleet, name), term: options.term })
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const { alert: warn } = diagnosticsTo(undefined)
-  const context = settings && cellContext({ runtime: systemRuntime, settings, warn }, leadership.remainingMs())
-  const updates = context && new Cell(context, fakeStorage(fleet, name, leadership))
+  const context = settings && queueContext({ runtime: systemRuntime, settings, warn }, leadership.remainingMs())
+  const updates = context && new TurnQueue(context, fakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }
 
 class FakeEntityHandle<State> extends Handle<State> {
   readonly #leadership: FakeLeadership
-  readonly #updates: Cell | undefined
+  readonly #updates: TurnQueue | undefined
 
-  constructor(name: string, state: State, leadership: FakeLeadership, updates: Cell | undefined) {
+  constructor(name: string, state: State, leadership: FakeLeadership, updates: TurnQueue | undefined) {
     const { term } = leadership
     const tools: HandleTools = {
       name,

@@ -18,7 +18,7 @@ import { readingOf } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { retryRequest } from '../../kafka/requests/retry.js'
 import { ensureTopic } from '../../kafka/requests/topic.js'
-import { KeyOffsets } from '../durable/store/key-hash-table.js'
+import { KeyHashTable } from '../durable/store/key-hash-table.js'
 import { logSourceOf } from '../log/log-source.js'
 import { describeMembers } from '../observe/describe.js'
 import { limitOfWaits } from '../observe/stored-state.js'
@@ -121,7 +121,7 @@ export class ImportTarget {
     const { services, closing: signal } = this.#client
     const { fleet, timeoutMs } = this.#options
     const { topic } = this
-    const dueTimes = new KeyOffsets(Math.floor(services.runtime.random() * 2 ** 31))
+    const dueTimes = new KeyHashTable(Math.floor(services.runtime.random() * 2 ** 31))
     const keyOf = (entity: string, id: string): Uint8Array => Buffer.from(`${id}/${entity}`)
     const pass = { topic, subject: { fleet }, signal, limit: limitOfWaits(this.#client, topic, timeoutMs) }
     for (let partition = 0; partition < partitions; partition++) {

@@ -14,15 +14,15 @@ import { isInForce } from './requested-erasure.js'
 import { SegmentRoller } from './segment-roller.js'
 import type { StateStore } from './store/state-store.js'
 import { statePlace } from './turns/state-records.js'
-import { Cell, type CellContext, cellContext } from './turns/turn-queue.js'
+import { type QueueContext, queueContext, TurnQueue } from './turns/turn-queue.js'
 
 export class Durables {
   readonly store: StateStore
   readonly settings: DurableSettings
-  readonly budget: CellContext['budget']
+  readonly budget: QueueContext['budget']
   /** The runtime that the client was given, which it shares with the other clients of its process. */
   readonly processRuntime: Runtime
-  readonly #context: StorageContext & CellContext
+  readonly #context: StorageContext & QueueContext
   readonly #services: Services
   readonly #roller: SegmentRoller
 
@@ -32,7 +32,7 @@ export class Durables {
     const countIrreversible = (fleet: string): void => {
       for (const observer of diagnostics.observers) observer.storedIrreversible?.(fleet)
     }
-    const shared = cellContext(
+    const shared = queueContext(
       { runtime, settings, userWork, warn: diagnostics.alert, countIrreversible },
       membership.leaseMs,
     )
@@ -51,8 +51,8 @@ export class Durables {
   }
 
   /** The result is valid for that term only, because another owner may change the state before the next. */
-  cellOf({ name, term, shard }: EntityTerm): Cell {
-    return new Cell(
+  queueOf({ name, term, shard }: EntityTerm): TurnQueue {
+    return new TurnQueue(
       this.#context,
       new MemberStorage(this.#context, { name, term, shard, isBrief: shard !== undefined }),
     )

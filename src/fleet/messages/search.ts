@@ -12,7 +12,7 @@ import type { Attempts } from '../../format/fleet/attempts.js'
 import { groupSizeOf, longestTrialMs, mustRunAlone } from './attempt-rules.js'
 
 /** The messages that one member is receiving. */
-export interface Workload {
+export interface SearchedFleet {
   /** Whether all its running calls are slow ones, for which a suspect does not wait. */
   readonly isQuiet: boolean
   readonly hasSlow: boolean
@@ -64,7 +64,7 @@ export function searchOf(runtime: Runtime): Search {
 }
 
 export class Search {
-  readonly workloads: Set<Workload> = new Set()
+  readonly workloads: Set<SearchedFleet> = new Set()
   readonly #runtime: Runtime
   readonly #classes = new Map<number, SuspectClass>()
   readonly #waitingAlone = new Set<Entry>()

@@ -9,8 +9,8 @@ import { takeFirst } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/turns/loop-budget.js'
-import { IdleList } from '../serving/expiry-list.js'
-import type { Search, Workload } from './search.js'
+import { ExpiryList } from '../serving/expiry-list.js'
+import type { Search, SearchedFleet } from './search.js'
 
 export interface SlotHolder {
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
@@ -53,9 +53,9 @@ const maxSlowBytes = 64 * 1024 * 1024
 /** A retry that succeeds does not count, so that a member recovers at full speed once the cause is gone. */
 const retriesPerSecond = 100
 
-export class Slots implements Workload {
+export class Slots implements SearchedFleet {
   readonly #options: SlotsOptions
-  readonly #holders: IdleList<SlotHolder>
+  readonly #holders: ExpiryList<SlotHolder>
   /** The holders whose calls of `receive` have not all returned. */
   readonly #calling = new Set<SlotHolder>()
   /** Those that count towards `concurrency`: slow ones too, but none that only carries out a command. */
@@ -80,7 +80,7 @@ export class Slots implements Workload {
 
   constructor(options: SlotsOptions) {
     this.#options = options
-    this.#holders = new IdleList(options.runtime, slowAfterMs, (holder) => this.#expire(holder))
+    this.#holders = new ExpiryList(options.runtime, slowAfterMs, (holder) => this.#expire(holder))
   }
 
   get hasRoom(): boolean {

@@ -30,7 +30,7 @@ import { untilAborted } from '../../kafka/requests/retry.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import { countPartitions } from '../../kafka/requests/topic.js'
 import { decoded } from '../../topics/table/rows.js'
-import { KeyOffsets } from '../durable/store/key-hash-table.js'
+import { KeyHashTable } from '../durable/store/key-hash-table.js'
 
 export interface StoredState {
   readonly entity: string
@@ -80,8 +80,8 @@ export interface Passes extends StateTopic, PassOptions {
 
 /** The newest offsets of a partition's wanted keys, and its mark. */
 interface Newest {
-  readonly offsets: KeyOffsets
-  readonly states: KeyOffsets | undefined
+  readonly offsets: KeyHashTable
+  readonly states: KeyHashTable | undefined
   readonly mark: Mark | undefined
 }
 
@@ -188,8 +188,8 @@ async function newestOffsets(
 ): Promise<Newest> {
   let mark: Mark | undefined
   const seed = Math.floor(services.runtime.random() * 2 ** 31)
-  const offsets = new KeyOffsets(seed)
-  const states = tracksStates ? new KeyOffsets(seed) : undefined
+  const offsets = new KeyHashTable(seed)
+  const states = tracksStates ? new KeyHashTable(seed) : undefined
   const only = entity && Buffer.from(entity)
   const isTracked = (key: Uint8Array): boolean => (only ? isSameBytes(key, only) : keyKind(key) === 'state')
   for await (const records of passOver(services, partition, pass)) {

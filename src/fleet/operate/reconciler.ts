@@ -16,7 +16,7 @@ import type { Membership } from '../member/membership.js'
 import { ofNewestShape } from '../placement/newest-shape.js'
 import { joinedIn } from '../placement/placement.js'
 import type { HandoffOptions, Move } from '../serving/entity-terms.js'
-import { IdleList } from '../serving/expiry-list.js'
+import { ExpiryList } from '../serving/expiry-list.js'
 import type { TermControl, TermStall } from '../serving/served-entity.js'
 import { type WarnOfLapse, watchLapsedMoves } from './lapsed-moves.js'
 
@@ -50,7 +50,7 @@ export class Reconciler {
   /** How many entities wait in the queue of `handOff` for a drain. No round adds to it, so none is queued twice. */
   #queued = 0
   readonly #begunMoves = new WeakMap<TermControl, RequestRow>()
-  readonly #forced: IdleList<TermControl>
+  readonly #forced: ExpiryList<TermControl>
   #nextRound: Timer | undefined
   /** In monotonic ms. */
   #drainingSince: number | undefined
@@ -60,7 +60,7 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     const { member, runtime } = options
     this.#options = options
-    this.#forced = new IdleList(runtime, forceAfterMs, (term) => term.force())
+    this.#forced = new ExpiryList(runtime, forceAfterMs, (term) => term.force())
     this.#unlisten = [
       watchLapsedMoves(member, options.warn),
       member.listen({ running: () => this.#round(), lost: () => undefined }),

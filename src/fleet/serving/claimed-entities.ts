@@ -13,7 +13,7 @@ import {
 } from '../placement/placement.js'
 import { EntityHost, type EntityHostOptions } from './entity-host.js'
 import type { HandoffOptions, LastDeadlines, Move } from './entity-terms.js'
-import { IdleList } from './expiry-list.js'
+import { ExpiryList } from './expiry-list.js'
 import type { HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 // If `start` throws for an entity that was handed to this member, it would probably throw here again. For this long the
@@ -22,10 +22,10 @@ const leftOutMs = 30_000
 
 export class ClaimedEntities<State> extends EntityHost<State> {
   readonly #placement: ClaimPolicy
-  readonly #turnedDown: IdleList<EntityName>
+  readonly #turnedDown: ExpiryList<EntityName>
 
   constructor(options: EntityHostOptions<State>, placement: ClaimPolicy) {
-    const turnedDown = new IdleList<EntityName>(options.runtime, leftOutMs, () => undefined)
+    const turnedDown = new ExpiryList<EntityName>(options.runtime, leftOutMs, () => undefined)
     super(options, {
       includes: (name) => !isShard(name),
       mustKeep: () => isVacancyUnsafe(options.membership),

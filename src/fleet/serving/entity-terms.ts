@@ -18,9 +18,9 @@ import { withinTime } from '../../kafka/requests/deadline.js'
 import { type FleetView, sessionOf } from '../log/fleet-view.js'
 import { lastTermIn } from '../log/last-term.js'
 import { unused } from './ending.js'
-import { IdleList } from './expiry-list.js'
+import { ExpiryList } from './expiry-list.js'
 import { costs, EndingGate, Slices } from './gates.js'
-import { IdleStates } from './idle-state-cache.js'
+import { IdleStateCache } from './idle-state-cache.js'
 import type { Phase } from './phases.js'
 import { type EntityContext, type EntityPartition, ServedEntity, type TermKeeper } from './served-entity.js'
 import { Barrier, Throttle } from './throttle.js'
@@ -58,7 +58,7 @@ export interface LastDeadlines {
 
 interface Handoff<State> {
   readonly rows: Barrier
-  readonly grace: IdleList<ServedEntity<State>>
+  readonly grace: ExpiryList<ServedEntity<State>>
 }
 
 // A leaving member keeps serving its entities until the log shows that it is leaving. This fraction of the grace period
@@ -84,10 +84,10 @@ export class EntityTerms<State> {
   #unseen: IterableIterator<EntityName> | undefined
   readonly #slices: Slices
   readonly #endings: EndingGate
-  readonly #idle: IdleList<ServedEntity<State>>
-  readonly #kept: IdleList<ServedEntity<State>>
-  readonly #idleStates: IdleStates
-  readonly #idleLists: readonly Pick<IdleList<ServedEntity<State>>, 'delete' | 'clear'>[]
+  readonly #idle: ExpiryList<ServedEntity<State>>
+  readonly #kept: ExpiryList<ServedEntity<State>>
+  readonly #idleStates: IdleStateCache
+  readonly #idleLists: readonly Pick<ExpiryList<ServedEntity<State>>, 'delete' | 'clear'>[]
   readonly #starts: Throttle
   readonly #finishes: Throttle
   readonly #handoffs = new Set<Handoff<State>>()
@@ -107,10 +107,10 @@ export class EntityTerms<State> {
         this.#kept.add(served)
       } else served.end(unused)
     }
-    this.#idle = new IdleList(runtime, idleMs, release, this.#endings)
-    const cheapIdle = new IdleList(runtime, idleMs, release, this.#endings)
-    this.#kept = new IdleList(runtime, keptMs, release, this.#endings)
-    this.#idleStates = new IdleStates(runtime, options.durables?.settings.cacheBytes ?? 0)
+    this.#idle = new ExpiryList(runtime, idleMs, release, this.#endings)
+    const cheapIdle = new ExpiryList(runtime, idleMs, release, this.#endings)
+    this.#kept = new ExpiryList(runtime, keptMs, release, this.#endings)
+    this.#idleStates = new IdleStateCache(runtime, options.durables?.settings.cacheBytes ?? 0)
     this.#idleLists = [this.#idle, cheapIdle, this.#kept, this.#idleStates]
     this.#starts = new Throttle(runtime, this.#slices)
     this.#finishes = new Throttle(runtime, this.#endings)
@@ -231,7 +231,7 @@ export class EntityTerms<State> {
   ): Promise<void> {
     const { runtime } = this.#options
     const rows = new Barrier(runtime, moving.length)
-    const grace = new IdleList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles(), this.#slices)
+    const grace = new ExpiryList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles(), this.#slices)
     const handoff = { rows, grace }
     const why = `it moves away from this member (${reason})`
     this.#handoffs.add(handoff)

@@ -2,7 +2,7 @@
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { Gate } from './gates.js'
 
-export class IdleList<T> {
+export class ExpiryList<T> {
   readonly #runtime: Runtime
   readonly #idleMs: number
   readonly #expire: (item: T) => void

@@ -4,7 +4,7 @@
  * The term goes on, so neither `finish` nor a row is needed, and the next update loads the state again.
  */
 import type { Runtime } from '../../base/runtime.js'
-import { IdleList } from './expiry-list.js'
+import { ExpiryList } from './expiry-list.js'
 
 export interface StateHolder {
   readonly heldBytes: number
@@ -19,16 +19,16 @@ const leastCountedBytes = 512
 /** A busy entity is idle between any two requests, and must not read all its id records for each of them. */
 const idRecordsGraceMs = 1_000
 
-export class IdleStates {
+export class IdleStateCache {
   readonly #budget: number
   /** The bytes of each holder. The one that has been idle longest comes first. */
   readonly #counted = new Map<StateHolder, number>()
-  readonly #inGrace: IdleList<StateHolder>
+  readonly #inGrace: ExpiryList<StateHolder>
   #bytes = 0
 
   constructor(runtime: Runtime, cacheBytes: number) {
     this.#budget = Math.max(leastBudgetBytes, cacheBytes / 4)
-    this.#inGrace = new IdleList(runtime, idRecordsGraceMs, (holder) => this.#count(holder))
+    this.#inGrace = new ExpiryList(runtime, idRecordsGraceMs, (holder) => this.#count(holder))
   }
 
   add(holder: StateHolder): void {

@@ -20,7 +20,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { Durables } from '../durable/durables.js'
 import type { EntityChange, UpdateOptions } from '../durable/options.js'
-import type { Cell } from '../durable/turns/turn-queue.js'
+import type { TurnQueue } from '../durable/turns/turn-queue.js'
 import type { UpdateCaller } from '../durable/turns/update.js'
 import { cleanEnd, type LastTerm, lastTermIn } from '../log/last-term.js'
 import type { Membership } from '../member/membership.js'
@@ -28,7 +28,7 @@ import { type EntityStep, sendOfEntity, tracedStep } from '../member/traced-step
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
-import type { IdleStates, StateHolder } from './idle-state-cache.js'
+import type { IdleStateCache, StateHolder } from './idle-state-cache.js'
 import { checkedPhase, type Phase } from './phases.js'
 import type { Throttle } from './throttle.js'
 
@@ -72,7 +72,7 @@ export interface OpenWaiter {
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<OpenWaiter>
   readonly endings: Pick<EndingGate, 'countUnwritten'>
-  readonly idleStates: Pick<IdleStates, 'add'>
+  readonly idleStates: Pick<IdleStateCache, 'add'>
   /** The terms that must hear of a lost lease at once. It includes all that are not `isAtRest`. */
   readonly alert: Set<ServedEntity<State>>
   /** Shared by all terms that begin between two losses of the member's lease, so that one assignment loses them all. */
@@ -135,7 +135,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<OpenWaiter> | undefined
   #sends = 0
-  #cell: Cell | undefined
+  #queue: TurnQueue | undefined
   #hasBegunErasure = false
   #isErased = false
   #hasBegunLastRow = false
@@ -163,7 +163,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#term = owned?.term ?? -1n
     this.#last = owned?.last
     this.#handoffReason = owned?.handoffReason
-    if (owned?.former !== undefined) this.#cell = owned.former.#cell
+    if (owned?.former !== undefined) this.#queue = owned.former.#queue
     this.#partition = owned?.partition
     if (this.#partition?.isBare !== true) return
     this.#phase = 'serving'
@@ -177,7 +177,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   /** Whether the term can end at once, because nothing uses it and its end needs neither `finish` nor a row. */
   get isSpare(): boolean {
     const isUnused = this.#phase === 'serving' && !this.isInUse && this.#sends === 0
-    return isUnused && this.#partition?.isBare === true && this.#cell?.isAtRest !== false
+    return isUnused && this.#partition?.isBare === true && this.#queue?.isAtRest !== false
   }
 
   /**
@@ -185,33 +185,33 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
    * may still run, and those of the next term would overlap it.
    */
   get isCheapToRestart(): boolean {
-    const cell = this.#cell
-    return this.#partition?.isBare === true && cell?.hasIdRecords !== true && cell?.isAtRest !== false
+    const queue = this.#queue
+    return this.#partition?.isBare === true && queue?.hasIdRecords !== true && queue?.isAtRest !== false
   }
 
   /** Whether nothing runs for an idle term and nobody has its signal, so that only a call could notice its loss. */
   get isAtRest(): boolean {
-    return !this.isInUse && this.#cell?.isAtRest !== false && this.#ownership?.hasSignal !== true
+    return !this.isInUse && this.#queue?.isAtRest !== false && this.#ownership?.hasSignal !== true
   }
 
   get heldBytes(): number {
-    return this.#cell?.bytes ?? 0
+    return this.#queue?.bytes ?? 0
   }
 
   /** Whether a function of an update is running. */
   get isInTurn(): boolean {
-    return this.#phase === 'serving' && this.#cell?.current !== undefined
+    return this.#phase === 'serving' && this.#queue?.current !== undefined
   }
 
   get hasIdRecords(): boolean {
-    return this.#cell?.hasIdRecords === true
+    return this.#queue?.hasIdRecords === true
   }
 
   /** Undefined unless the running code was called from the function of an update. It tells whether that still runs. */
   get callingUpdate(): (() => boolean) | undefined {
-    const cell = this.#cell
-    const current = cell?.isCalledWithin === true ? cell.current : undefined
-    return current && (() => cell?.current === current)
+    const queue = this.#queue
+    const current = queue?.isCalledWithin === true ? queue.current : undefined
+    return current && (() => queue?.current === current)
   }
 
   get phase(): Phase {
@@ -437,7 +437,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#reportUnfinished()
     this.#lost = error
     this.#rejectWaiters(error)
-    this.#cell?.lose(error)
+    this.#queue?.lose(error)
     if (this.#phase === 'dormant' || this.#phase === 'serving') {
       this.#phase = checkedPhase(this.name, this.#phase, 'ending')
       this.#ending = ending
@@ -460,33 +460,33 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
-    const cell = this.#useCell()
-    if (cell === undefined) throw notDurableError(this.name)
+    const queue = this.#useQueue()
+    if (queue === undefined) throw notDurableError(this.name)
     this.#keeper.membership.traffic.workFor(this.name)
-    const answer = this.#traced('update', () => cell.update(change, options, caller), true)
+    const answer = this.#traced('update', () => queue.update(change, options, caller), true)
     // The handle that `start` got can load or enlarge the state while the entity is idle.
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
   read<T>(use: (state: object) => T): Promise<T> {
-    return this.#useCell()?.read(use) ?? Promise.reject(notDurableError(this.name))
+    return this.#useQueue()?.read(use) ?? Promise.reject(notDurableError(this.name))
   }
 
   dropState(): boolean {
-    if (this.#cell?.isAtRest === false) return false
-    this.#cell = undefined
+    if (this.#queue?.isAtRest === false) return false
+    this.#queue = undefined
     return true
   }
 
   /** Deletes the entity's expired ids. That neither starts the entity nor counts as its use. @throws the error of the write */
   async deleteExpiredIds(): Promise<void> {
     const mayWrite = (): boolean => this.#term >= 0n && !this.isEnding
-    if (mayWrite()) await this.#useCell()?.deleteExpiredIds(mayWrite)
+    if (mayWrite()) await this.#useQueue()?.deleteExpiredIds(mayWrite)
   }
 
-  /** As `Cell.whileUnloaded`. It does not start the entity. */
+  /** As `TurnQueue.whileUnloaded`. It does not start the entity. */
   whileUnloaded<T>(write: () => Promise<T>): Promise<T> {
-    return this.#useCell()?.whileUnloaded(write) ?? write()
+    return this.#useQueue()?.whileUnloaded(write) ?? write()
   }
 
   get hasSends(): boolean {
@@ -507,7 +507,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   closed(handle: Handle<unknown>): void {
-    this.#cell?.noteEnded(handle)
+    this.#queue?.noteEnded(handle)
     const before = this.handles
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
     if (this.#handles?.get(handle) === 'mailbox') this.#mailboxes -= 1
@@ -520,10 +520,10 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     else this.#keeper.unused(this)
   }
 
-  #useCell(): Cell | undefined {
+  #useQueue(): TurnQueue | undefined {
     this.beAlert()
-    this.#cell ??= this.#keeper.durables?.cellOf(this)
-    return this.#cell
+    this.#queue ??= this.#keeper.durables?.queueOf(this)
+    return this.#queue
   }
 
   #reportUnfinished(): void {
@@ -576,7 +576,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#keeper.endings.countUnwritten(1)
     // All handles have ended. Await their sends, so that these commit before the row that ends the term.
     await this.#until(() => this.#sends === 0)
-    if (this.#cell !== undefined) await this.#cell.settle()
+    if (this.#queue !== undefined) await this.#queue.settle()
     if (this.#keeper.hooks.halt !== undefined) await this.#keeper.hooks.halt(this.name)
     if (this.#ending?.erasesState === true && !this.isLost) await this.#erase()
     if (this.#partition === undefined) {
@@ -596,7 +596,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   async #erase(): Promise<void> {
     try {
       // If the row then cannot be deleted, the term goes on. It must not keep the deleted state in memory.
-      this.#cell = undefined
+      this.#queue = undefined
       this.#hasBegunErasure = true
       this.#isErased = (await this.#keeper.durables?.erase(this, this.#ending?.request)) !== false
       if (!this.#isErased) this.#ending = unused

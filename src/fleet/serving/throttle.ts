@@ -2,7 +2,7 @@
 
 import { Notifier } from '../../base/notifier.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
-import { IdleList } from './expiry-list.js'
+import { ExpiryList } from './expiry-list.js'
 import type { Gate } from './gates.js'
 
 const sideBySide = 16
@@ -21,7 +21,7 @@ interface QueuedTask {
 /** Runs at most 16 calls at a time, first in, first out. Each call first passes the gate. */
 export class Throttle {
   readonly #running = new Set<QueuedTask>()
-  readonly #overdue: IdleList<QueuedTask>
+  readonly #overdue: ExpiryList<QueuedTask>
   readonly #gate: Gate
   #first: QueuedTask | undefined
   #last: QueuedTask | undefined
@@ -30,7 +30,7 @@ export class Throttle {
 
   constructor(runtime: Runtime, gate: Gate) {
     this.#gate = gate
-    this.#overdue = new IdleList(runtime, longestTurnMs, (turn) => this.#end(turn))
+    this.#overdue = new ExpiryList(runtime, longestTurnMs, (turn) => this.#end(turn))
   }
 
   get isFull(): boolean {

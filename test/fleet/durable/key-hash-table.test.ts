@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KeyOffsets } from '../../../src/fleet/durable/store/key-hash-table.js'
+import { KeyHashTable } from '../../../src/fleet/durable/store/key-hash-table.js'
 
 test('the table of an index answers as a Map does', () => {
   const keys = Array.from({ length: 120 }, (_, number) => Buffer.from('k'.repeat(number % 40) + (number || '')))
   const step = fc.tuple(fc.constantFrom(...keys), fc.option(fc.maxSafeNat(), { freq: 2 }))
   fc.assert(
     fc.property(fc.integer(), fc.array(step, { maxLength: 1_000, size: 'max' }), (seed, steps) => {
-      const table = new KeyOffsets(seed)
+      const table = new KeyHashTable(seed)
       const map = new Map<Buffer, number>()
       for (const [key, offset] of steps) {
         if (offset === null) for (const one of [table, map]) one.delete(key)
@@ -19,14 +19,14 @@ test('the table of an index answers as a Map does', () => {
 })
 
 /** Gives many keys one hash, and makes their searches wrap around the end of the table. */
-class Colliding extends KeyOffsets {
+class Colliding extends KeyHashTable {
   override hashOf(key: Uint8Array): number {
     return 2 ** 32 - 1 - (super.hashOf(key) % 5)
   }
 }
 
 test.each([
-  ['spread', KeyOffsets],
+  ['spread', KeyHashTable],
   ['colliding', Colliding],
 ])('a key is found by its %s hash and its offset while it has that offset', (_, Table) => {
   const keys = Array.from({ length: 120 }, (_, number) => Buffer.from(`${'k'.repeat(number % 40)}${number}`))

@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { MemberStorage } from '../../../src/fleet/durable/member-storage.js'
 import type { Ownership, Updatable } from '../../../src/fleet/index.js'
-import { IdleStates } from '../../../src/fleet/serving/idle-state-cache.js'
+import { IdleStateCache } from '../../../src/fleet/serving/idle-state-cache.js'
 import { clock, useCluster } from '../../support/memory.js'
 import { joined, type Pod, type Wallet } from '../durable/wallets.js'
 import { add } from '../partitions/pods.js'
@@ -64,7 +64,7 @@ test('state that the handle of `start` loads for an idle entity counts', async (
 })
 
 test('a busy entity keeps its id records between requests, however large they are', async () => {
-  const states = new IdleStates(clock, 0)
+  const states = new IdleStateCache(clock, 0)
   const busy = { heldBytes: 100 * mebibyte, hasIdRecords: true, dropState: vi.fn(() => true) }
   for (let request = 0; request < 10; request++) {
     states.add(busy)
@@ -76,7 +76,7 @@ test('a busy entity keeps its id records between requests, however large they ar
 })
 
 test('the budget is a quarter of a large cacheBytes, and passes over state that is being written', () => {
-  const states = new IdleStates(clock, 1024 * mebibyte)
+  const states = new IdleStateCache(clock, 1024 * mebibyte)
   const holders = [false, true, true].map((isAtRest) => ({
     heldBytes: 100 * mebibyte,
     hasIdRecords: false,

@@ -1,7 +1,7 @@
 /** Checks this library against the vectors of messages and of named timers. */
 
 import { Inbox } from '../../../fleet/durable/store/inbox.js'
-import { KeyOffsets } from '../../../fleet/durable/store/key-hash-table.js'
+import { KeyHashTable } from '../../../fleet/durable/store/key-hash-table.js'
 import {
   type Attempts,
   attemptsIn,
@@ -57,7 +57,7 @@ export const messageChecks: Checks = {
   invalid: (vector: Fields<'hex' | 'part'>) => refuses(decodeMessageValue, unhex(vector.hex), vector),
   requests: ({ text }: Fields<'text'>) => same(discardValue, text),
   times({ appendTime, dueAt, ...vector }: Fields<'key' | 'appendTime' | 'dueAt'>) {
-    const [key, offsets] = [Buffer.from(vector.key), new KeyOffsets(1)]
+    const [key, offsets] = [Buffer.from(vector.key), new KeyHashTable(1)]
     const sources = { offsets: () => offsets, openBatches: () => [], settled: async () => {}, isReplaced: () => false }
     const inbox = new Inbox({ fleet, partition: 0, partitionCount: 1, changed() {}, misplaced() {}, ...sources })
     offsets.set(key, 7)

@@ -29,7 +29,7 @@ import { keyPartition } from '../../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../../topics/read/markers.js'
 import { AttemptedMessages } from './attempted-messages.js'
 import { DueMessages, type PendingMessage } from './due-messages.js'
-import type { KeyOffsets } from './key-hash-table.js'
+import type { KeyHashTable } from './key-hash-table.js'
 import { MessageQueue, type MessageRef, type RefVisitor, rankOf } from './message-queue.js'
 import { OpenCommands } from './open-commands.js'
 
@@ -37,7 +37,7 @@ export interface InboxOptions {
   readonly fleet: FleetName
   readonly partition: number
   readonly partitionCount: number
-  offsets(): KeyOffsets
+  offsets(): KeyHashTable
   /** Whether this member has committed a record of this key above this offset, which the index may lack. */
   isReplaced(key: Uint8Array, offset: number): boolean
   /** The batches of transactions whose markers were not read yet. */

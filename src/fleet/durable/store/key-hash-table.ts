@@ -10,7 +10,7 @@ const firstSlots = 16
 const empty = 0
 const lengthBytes = 4
 
-export class KeyOffsets {
+export class KeyHashTable {
   size = 0
   readonly #seed: number
   /** Each key behind its length. Deleted keys stay until the buffer is full. */

@@ -5,9 +5,9 @@
  */
 import { keyText } from '../../../topics/table/judge.js'
 import { forgetBelow } from '../../../topics/table/rows.js'
-import { KeyOffsets } from './key-hash-table.js'
+import { KeyHashTable } from './key-hash-table.js'
 
-export class NewestOffsets extends KeyOffsets {
+export class NewestOffsets extends KeyHashTable {
   highest = -1
   /** The tombstones that lie above a record whose transaction is still open, in the order in which they settled. */
   readonly #tombstones = new Map<string, number>()

@@ -13,7 +13,7 @@ import type { FoundRecord } from '../../../topics/read/record-lookup.js'
 import { keyText } from '../../../topics/table/judge.js'
 import { Erasures } from './erasures.js'
 import { Inbox, type InboxOptions } from './inbox.js'
-import { KeyOffsets } from './key-hash-table.js'
+import { KeyHashTable } from './key-hash-table.js'
 import { NewestOffsets } from './newest-offsets.js'
 import type { SoleWriter } from './sole-writer.js'
 import type { PartitionValues } from './value-cache.js'
@@ -64,7 +64,7 @@ export class StateIndex {
   /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
   #next: Promise<OpenRecords> | undefined
   #offsets = new NewestOffsets(0)
-  #idRecordDates = new KeyOffsets(0)
+  #idRecordDates = new KeyHashTable(0)
   /** False during a read from the earliest offset, when a missing key proves nothing. */
   #isComplete = false
   #isClosed = false
@@ -86,7 +86,7 @@ export class StateIndex {
         this.#isComplete = false
         const seed = Math.floor(options.runtime.random() * 2 ** 31)
         this.#offsets = new NewestOffsets(seed)
-        this.#idRecordDates = new KeyOffsets(seed)
+        this.#idRecordDates = new KeyHashTable(seed)
         this.#undecodable = undefined
         this.soleWriter?.doubt()
         this.inbox.clear()
@@ -113,7 +113,7 @@ export class StateIndex {
   }
 
   /** Roughly when each id record was written, in monotonic ms. Undefined while the index is being built. */
-  get idRecordDates(): Pick<KeyOffsets, 'get' | 'keysBelow'> | undefined {
+  get idRecordDates(): Pick<KeyHashTable, 'get' | 'keysBelow'> | undefined {
     return this.#isComplete ? this.#idRecordDates : undefined
   }
 

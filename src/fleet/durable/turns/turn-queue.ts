@@ -25,8 +25,8 @@ import { UpdateTurn } from './turn.js'
 import { abortedError, appended, finalRefusal, overdueError, Update, type UpdateCaller } from './update.js'
 import { type GivenState, type OutcomeContext, outcomeOf, type UpdateOutcome } from './update-outcome.js'
 
-/** The context that the cells of one fleet share. */
-export interface CellContext extends OutcomeContext, WritesContext {
+/** The context that the queues of one fleet share. */
+export interface QueueContext extends OutcomeContext, WritesContext {
   readonly settings: DurableSettings
   readonly userWork?: UserWork
   readonly failures: FailingCalls
@@ -34,10 +34,10 @@ export interface CellContext extends OutcomeContext, WritesContext {
   readonly deadlines: Deadlines<PendingFunction>
 }
 
-export function cellContext(
-  given: Pick<CellContext, 'runtime' | 'settings' | 'userWork' | 'warn' | 'countIrreversible'>,
+export function queueContext(
+  given: Pick<QueueContext, 'runtime' | 'settings' | 'userWork' | 'warn' | 'countIrreversible'>,
   leaseMs: number,
-): CellContext {
+): QueueContext {
   const { runtime } = given
   return {
     ...given,
@@ -50,7 +50,7 @@ export function cellContext(
 
 /** An update from its call until its function has ended. */
 interface Call {
-  readonly cell: Cell
+  readonly queue: TurnQueue
   readonly update: Update
   readonly scope: CallScope
   /** The function, bound to the async context of its caller. */
@@ -83,9 +83,9 @@ const maxWaiting = 10_000
 /** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
 const charactersInTurn = 1_000_000
 
-export class Cell implements WritesOwner {
+export class TurnQueue implements WritesOwner {
   readonly storage: EntityStorage
-  readonly #context: CellContext
+  readonly #context: QueueContext
   readonly #writes: EntityWrites
   #waiting: Call[] = []
   /** Set while `#advance` runs, or will be called again. */
@@ -105,7 +105,7 @@ export class Cell implements WritesOwner {
   /** When a function was last given up, in monotonic ms. */
   #gaveUpAt: number | undefined
 
-  constructor(context: CellContext, storage: EntityStorage) {
+  constructor(context: QueueContext, storage: EntityStorage) {
     this.storage = storage
     this.#context = context
     this.#writes = new EntityWrites(context, this)
@@ -137,7 +137,7 @@ export class Cell implements WritesOwner {
     return this.#current
   }
 
-  /** Calls `change` at once if the cell is at rest and the state is in memory. Rejects, and never throws. */
+  /** Calls `change` at once if the queue is at rest and the state is in memory. Rejects, and never throws. */
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     try {
       checkUpdate(change, options)
@@ -306,7 +306,7 @@ export class Cell implements WritesOwner {
   #enqueue(update: Update): void {
     const scope = new CallScope()
     const outer = innermostOwner(CallScope)?.call
-    scope.call = { cell: this, update, scope, outer, tracked: trackCallback(scope, update.change) }
+    scope.call = { queue: this, update, scope, outer, tracked: trackCallback(scope, update.change) }
     this.#waiting = appended(this.#waiting, scope.call)
     // The caller of an update that is given up hears that it has no effect. So what it has asked for must not begin.
     if (outer !== undefined) update.dependOn(outer.update, () => this.#cancel(update, outer))
@@ -319,7 +319,7 @@ export class Cell implements WritesOwner {
 
   #cancel(update: Update, outer: Call): void {
     const { names } = this.storage
-    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside ${this.#context.settings.isDefinition ? 'a method' : 'an update'} of ${named(outer.cell.storage.names)}, which was aborted or is in a call cycle; look for a timeout there, or for entities that await each other`
+    const message = `${aTurnOf(this.#context.settings, names)} had no effect, because it was called inside ${this.#context.settings.isDefinition ? 'a method' : 'an update'} of ${named(outer.queue.storage.names)}, which was aborted or is in a call cycle; look for a timeout there, or for entities that await each other`
     const role = `${names.fleet}/${names.entity}`
     const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.update.signal.reason })
     this.#dequeue(update)
@@ -331,12 +331,12 @@ export class Cell implements WritesOwner {
    * Cancels the inner updates by which entities wait for each other in a cycle with `overdue`. Otherwise its end would
    * let one of them begin just before its own outer update runs out of time. True if this entity is in such a cycle.
    */
-  #cancelCycle(overdue: Cell, seen: Set<Cell>): boolean {
+  #cancelCycle(overdue: TurnQueue, seen: Set<TurnQueue>): boolean {
     let isInCycle = false
     seen.add(this)
     for (const { update, outer } of this.#waiting.slice()) {
-      if (outer === undefined || outer.cell.#current !== outer) continue
-      if (outer.cell !== overdue && (seen.has(outer.cell) || !outer.cell.#cancelCycle(overdue, seen))) continue
+      if (outer === undefined || outer.queue.#current !== outer) continue
+      if (outer.queue !== overdue && (seen.has(outer.queue) || !outer.queue.#cancelCycle(overdue, seen))) continue
       this.#cancel(update, outer)
       isInCycle = true
     }
@@ -516,7 +516,7 @@ export class Cell implements WritesOwner {
     if (!update.isSettled) delivery?.returned()
   }
 
-  /** The cell goes on when the promise has settled, or at the deadline, which a codec and its function share. */
+  /** The queue goes on when the promise has settled, or at the deadline, which a codec and its function share. */
   #await<T>(promise: Promise<T>, fulfilled: (value: T) => void, rejected: (error: unknown) => void): void {
     const { runtime, settings, budget, deadlines, userWork } = this.#context
     const { fleet, entity } = this.storage.names
