@@ -451,7 +451,7 @@ async function vacate<State>(
   reconciler.close()
   balancer.stop()
   await member.leave(signal)
-  await Promise.all([...workloads].map((workload) => workload.close()))
+  await Promise.all([...workloads].map(async (workload) => workload.close()))
 }
 
 function messageReportOf<State>(entities: EntityHost<State>): PartitionedEntities<State>['messageReport'] | undefined {
