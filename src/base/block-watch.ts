@@ -23,7 +23,7 @@ export class BlockWatch {
     this.#options = options
   }
 
-  /** Returns the argument of `hasBlockedSince`. */
+  /** Starts the watch, unless it runs. Returns the argument of `hasBlockedSince`. */
   begin(): number {
     if (this.#check === undefined) inNoCallersContext(() => this.#checkLater())
     return this.#blocks

@@ -1,4 +1,4 @@
-/** What maps and sets lack. `entryOf` and `groupBy` stand in for `getOrInsertComputed` and `Map.groupBy` in Node 20. */
+/** Helpers for maps and sets. Node 20 has neither `getOrInsertComputed` nor `Map.groupBy`. */
 
 /** The value of `key`. If the map has none, it gets the one that `make` returns. */
 export function entryOf<Key, Value>(

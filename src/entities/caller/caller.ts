@@ -429,6 +429,7 @@ export class Caller {
 
   #timeOut(call: WaitingCall, why: string): void {
     this.#giveUp(call, `${why}: ${call.state.why}`)
+    // This comes last, because the end of the call has set the phase to `ended`.
     if (call.outer !== undefined) call.outer.inner.phase = 'timedOut'
   }
 

@@ -67,7 +67,7 @@ const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
 /** A caller has at most a few attempts of one call open. */
 const maxWaiters = 16
-/** Nothing shows whether a call is awaited, so a call cycle gets this long to open by itself. */
+/** Nothing shows whether a call is awaited, so a call cycle gets this long to end by itself. */
 const cycleMs = 1_000
 
 export class Owner {

@@ -87,10 +87,8 @@ export class MemberLink implements ExchangeTarget {
 
   warn(why: string): void {
     if (!this.#warnings.allows()) return
-    this.#services.diagnostics.warn(
-      { fleet: this.fleet, member: this.#hop.member },
-      `Calls are retried, because ${why}`,
-    )
+    const fields = { fleet: this.fleet, member: this.#hop.member }
+    this.#services.diagnostics.warn(fields, `Calls are retried, because ${why}`)
   }
 
   #flushSoon(): void {

@@ -11,7 +11,7 @@ import type { Backpressure } from './backpressure.js'
 import type { BadRecord, DeadLetters, LetterForm } from './dead-letters.js'
 import { isOfBadValue } from './faults.js'
 import type { FedMessages, FedRecord, FeedPlan } from './options.js'
-import { Hold } from './stall-report.js'
+import { StallReport } from './stall-report.js'
 
 export interface WriterContext extends Pick<FeedPlan, 'topic' | 'read'> {
   readonly services: Services
@@ -29,13 +29,13 @@ const refusalsOfRecord: ReadonlySet<unknown> = new Set([2, 10, 18, 32, 87])
 export class FeedWriter {
   /** How many messages wait for `commit`. */
   size = 0
-  readonly hold: Hold
+  readonly stall: StallReport
   readonly #context: WriterContext
   readonly #shard: Shard
   #results: Result[] = []
 
   constructor(context: WriterContext, shard: Shard) {
-    this.hold = new Hold(context.services, context.fleet)
+    this.stall = new StallReport(context.services, context.fleet)
     this.#context = context
     this.#shard = shard
   }
@@ -66,17 +66,17 @@ export class FeedWriter {
   }
 
   async #persist(result: Result, next: string, first: Error): Promise<void> {
-    this.hold.begin(result.record)
+    this.stall.begin(result.record)
     for (let refusal: Error | undefined = first; refusal !== undefined; refusal = await this.#send([result], next)) {
       if (await this.#sendsLetter(result, next, refusal)) break
       const what = 'output' in result ? 'the result of its function' : 'its dead letter'
-      await this.hold.pause(
+      await this.stall.pause(
         `${what} was refused: ${refusal.message}. The write is tried again`,
         refusal,
         this.#shard.signal,
       )
     }
-    this.hold.end()
+    this.stall.end()
   }
 
   /** Tries ever shorter forms of a dead letter, if the refusal is about the content. */

@@ -9,7 +9,7 @@ import { type FeedFault, faultOf, markingAdvice } from './faults.js'
 import { countOf, FeedWriter, type WriterContext } from './feed-writer.js'
 import { type FedMessages, type FedRecord, type FeedPlan, fedRecordOf } from './options.js'
 import type { Probe, ProbeRecords, Success } from './probe-records.js'
-import { Hold } from './stall-report.js'
+import { StallReport } from './stall-report.js'
 
 export interface FeedContext extends WriterContext, Pick<FeedPlan, 'toMessages'> {
   readonly budget: LoopBudget
@@ -29,18 +29,18 @@ export class PartitionFeed {
   readonly #context: FeedContext
   readonly #shard: Shard
   readonly #writer: FeedWriter
-  readonly #hold: Hold
+  readonly #stall: StallReport
   #commitAt = 0
 
   constructor(context: FeedContext, shard: Shard) {
     this.#context = context
     this.#shard = shard
     this.#writer = new FeedWriter(context, shard)
-    this.#hold = new Hold(context.services, context.fleet)
+    this.#stall = new StallReport(context.services, context.fleet)
   }
 
   get problem(): string | undefined {
-    return this.#writer.hold.problem ?? this.#hold.problem
+    return this.#writer.stall.problem ?? this.#stall.problem
   }
 
   async run(): Promise<void> {
@@ -61,9 +61,9 @@ export class PartitionFeed {
       const record = fedRecordOf(topic, partition, message)
       const attempt = this.#attempt(record)
       if (attempt === undefined) continue
-      this.#hold.begin(record)
+      this.#stall.begin(record)
       for (let failure = await attempt; failure !== undefined; ) failure = await this.#afterFailure(record, failure)
-      this.#hold.end()
+      this.#stall.end()
     }
     await this.#commit(String(offsets.topics[0]?.partitions[0]?.offset))
   }
@@ -104,7 +104,7 @@ export class PartitionFeed {
     const advice = hasLetters
       ? `, because it may be good. ${markingAdvice}`
       : '; correct the function, or set deadLetters'
-    await this.#hold.pause(
+    await this.#stall.pause(
       `its function threw: ${thrownText(error)}. The record is tried again${fault === 'outage' ? ' until the cause is gone' : advice}`,
       error,
       this.#shard.signal,
@@ -116,7 +116,8 @@ export class PartitionFeed {
   /** The record is bad if it fails between two good probes. With only one, an outage could have begun or ended in between. */
   async #examine(record: FedRecord, first: Failure): Promise<Failure | undefined> {
     const { probes } = this.#context
-    const works = (): Promise<boolean> => probes.areFound(record, (other) => this.#probe(other), this.#shard.signal)
+    const works = (): Promise<boolean> =>
+      probes.worksForAnother(record, (other) => this.#probe(other), this.#shard.signal)
     if (probes.givesUp()) return { ...first, fault: 'record', isGuess: true }
     let last: Failure | undefined = first
     for (let n = 1; n < triesBeforeProbes && last?.fault === 'unknown'; n++) last = await this.#attempt(record)

@@ -19,7 +19,7 @@ export type Probe = (record: FedRecord) => Promise<Success | 'failed'>
 
 const rememberedCount = 3
 /** While the function has never succeeded, an outage and a run of bad records look the same. */
-const timeoutMs = { lone: 30_000, run: 15 * 60_000 }
+const giveUpAfterMs = { lone: 30_000, run: 15 * 60_000 }
 /** So many offsets before a record, and at the end of its partition, hold further candidates. */
 const nearOffsets = 8n
 /** A read waits for open transactions. */
@@ -45,7 +45,10 @@ export class ProbeRecords {
   get msLeft(): number {
     if (this.#successes > 0 || this.#doubt === undefined) return Number.POSITIVE_INFINITY
     const { since, isLone } = this.#doubt
-    return Math.max(0, Math.floor(since + timeoutMs[isLone ? 'lone' : 'run'] - this.#services.runtime.monotonicNow()))
+    return Math.max(
+      0,
+      Math.floor(since + giveUpAfterMs[isLone ? 'lone' : 'run'] - this.#services.runtime.monotonicNow()),
+    )
   }
 
   /** Returns whether the record is a probe record. */
@@ -59,7 +62,7 @@ export class ProbeRecords {
   }
 
   /** Whether the function now works for another record than this failing one. @throws the signal's reason */
-  async areFound(record: FedRecord, probe: Probe, signal: AbortSignal): Promise<boolean> {
+  async worksForAnother(record: FedRecord, probe: Probe, signal: AbortSignal): Promise<boolean> {
     for (const known of this.#remembered) if ((await probe(known)) !== 'failed') return true
     this.#doubt ??= { record, since: this.#services.runtime.monotonicNow(), isLone: !this.#hasGivenUp }
     const doubt = this.#doubt

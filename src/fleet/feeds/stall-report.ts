@@ -7,9 +7,9 @@ import type { FedRecord } from './options.js'
 
 const pauses = { firstMs: 100, longestMs: 10_000 }
 /** A record that takes longer, with its retries, makes the member unhealthy. */
-const timeoutMs = { failing: 5_000, running: 60_000 }
+const unhealthyAfterMs = { failing: 5_000, running: 60_000 }
 
-export class Hold {
+export class StallReport {
   readonly #services: Services
   readonly #fleet: string
   #record: FedRecord | undefined
@@ -24,7 +24,7 @@ export class Hold {
 
   get problem(): string | undefined {
     const ms = this.#services.runtime.monotonicNow() - this.#since
-    return this.#record === undefined || ms < timeoutMs[this.#failures === 0 ? 'running' : 'failing']
+    return this.#record === undefined || ms < unhealthyAfterMs[this.#failures === 0 ? 'running' : 'failing']
       ? undefined
       : this.#text
   }

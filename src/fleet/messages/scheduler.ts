@@ -62,7 +62,7 @@ export class Scheduler {
     const shared = { slots: this.#slots, health: this.health, process: this.#process }
     const mailboxes = new Mailboxes({ ...this.#options, ...shared, ...owned })
     this.#queue.add(mailboxes)
-    this.#options.search.workloads.add(this.#slots)
+    this.#options.search.fleets.add(this.#slots)
     this.wake()
     if (mailboxes.marks !== undefined) this.#markTimer ??= this.#markLater()
     return mailboxes
@@ -76,7 +76,7 @@ export class Scheduler {
     this.#markTimer?.cancel()
     this.#markTimer = undefined
     this.#slots.rest()
-    this.#options.search.workloads.delete(this.#slots)
+    this.#options.search.fleets.delete(this.#slots)
   }
 
   close(): void {

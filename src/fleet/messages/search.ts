@@ -11,7 +11,7 @@ import { inMicrotask, type Runtime, type Timer } from '../../base/runtime.js'
 import type { Attempts } from '../../format/fleet/attempts.js'
 import { groupSizeOf, longestTrialMs, mustRunAlone } from './attempt-rules.js'
 
-/** The messages that one member is receiving. */
+/** One fleet of the process, as the search sees it: the messages that its member is receiving. */
 export interface SearchedFleet {
   /** Whether all its running calls are slow ones, for which a suspect does not wait. */
   readonly isQuiet: boolean
@@ -64,7 +64,7 @@ export function searchOf(runtime: Runtime): Search {
 }
 
 export class Search {
-  readonly workloads: Set<SearchedFleet> = new Set()
+  readonly fleets: Set<SearchedFleet> = new Set()
   readonly #runtime: Runtime
   readonly #classes = new Map<number, SuspectClass>()
   readonly #waitingAlone = new Set<Entry>()
@@ -112,7 +112,7 @@ export class Search {
     return entry
   }
 
-  /** Call it when a workload may have become quiet. */
+  /** Call it when a fleet may have become quiet. */
   noteQuiet(): void {
     if (this.stopsOthers) this.#reviewSoon()
   }
@@ -181,7 +181,7 @@ export class Search {
     if (this.stopsOthers && (!isWanted || tookMs >= alonePhaseMs)) {
       this.#phase = undefined
       this.#nextPhaseAt = now + tookMs
-      for (const workload of this.workloads) workload.grant()
+      for (const fleet of this.fleets) fleet.grant()
     }
     this.#phaseTimer?.cancel()
     if (!isWanted) return
@@ -190,13 +190,13 @@ export class Search {
       return
     }
     this.#phase ??= {}
-    const workloads = [...this.workloads]
-    if (!workloads.every(({ isQuiet }) => isQuiet)) return
+    const fleets = [...this.fleets]
+    if (!fleets.every(({ isQuiet }) => isQuiet)) return
     this.#phase.since ??= now
     this.#waitingAlone.delete(next)
     this.#running.add(next)
     next.state = 'alone'
-    next.isBesideSlow = workloads.some(({ hasSlow }) => hasSlow)
+    next.isBesideSlow = fleets.some(({ hasSlow }) => hasSlow)
     next.admitted()
   }
 }

@@ -29,7 +29,7 @@ export class CallHealth {
     return this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem ?? this.#methods.problem
   }
 
-  /** Call it when a call of a method has reached its deadline, or has found no place. */
+  /** Call it when a call of a method has reached its deadline, or has got no permit. */
   noteFailed(entity: string, why: string, beganAt: number): void {
     this.#methods.failed(attemptsFor(entity), why, beganAt)
   }

@@ -4,7 +4,7 @@ import type { Gate } from './gates.js'
 
 export class ExpiryList<T> {
   readonly #runtime: Runtime
-  readonly #idleMs: number
+  readonly #lifetimeMs: number
   readonly #expire: (item: T) => void
   /** When each item expires, in monotonic ms. All items wait equally long, so the first entry expires first. */
   readonly #dueAt = new Map<T, number>()
@@ -12,10 +12,10 @@ export class ExpiryList<T> {
   #timer: Timer | undefined
 
   /** With a `gate`, items that are due together expire only as fast as it allows. */
-  constructor(runtime: Runtime, idleMs: number, expire: (item: T) => void, gate?: Gate) {
+  constructor(runtime: Runtime, lifetimeMs: number, expire: (item: T) => void, gate?: Gate) {
     this.#gate = gate
     this.#runtime = runtime
-    this.#idleMs = idleMs
+    this.#lifetimeMs = lifetimeMs
     this.#expire = expire
   }
 
@@ -24,10 +24,10 @@ export class ExpiryList<T> {
   }
 
   add(item: T): void {
-    if (this.#idleMs === Number.POSITIVE_INFINITY) return
+    if (this.#lifetimeMs === Number.POSITIVE_INFINITY) return
     this.#dueAt.delete(item)
-    this.#dueAt.set(item, this.#runtime.monotonicNow() + this.#idleMs)
-    this.#timer ??= this.#runtime.setTimer(this.#idleMs, () => void this.#expireDue())
+    this.#dueAt.set(item, this.#runtime.monotonicNow() + this.#lifetimeMs)
+    this.#timer ??= this.#runtime.setTimer(this.#lifetimeMs, () => void this.#expireDue())
   }
 
   /** Expires the oldest items early if there are more than `size`. It takes several at once, because finding the oldest is slow. */

@@ -119,15 +119,15 @@ export class Swaps {
   // timeout, this loop aborts the other transaction. The broker would do so only up to 10 s after it has timed out.
   async #clearTheWay({ swaps, over: { signal } }: Burst): Promise<void> {
     const { runtime, settings, diagnostics } = this.#services
-    const timeoutMs = settings.requestTimeoutMs / 2
-    let pauseMs = timeoutMs / 10
+    const abortAfterMs = settings.requestTimeoutMs / 2
+    let pauseMs = abortAfterMs / 10
     while (!signal.aborted) {
       try {
         await sleep(runtime, pauseMs, signal)
-        const rows = this.#rowsInTheWay(swaps, runtime.monotonicNow() - timeoutMs)
+        const rows = this.#rowsInTheWay(swaps, runtime.monotonicNow() - abortAfterMs)
         await Promise.all(rows.map((row) => this.#writer.abortTransactionOf(row, this.#log)))
       } catch (err) {
-        pauseMs = timeoutMs
+        pauseMs = abortAfterMs
         if (!signal.aborted)
           diagnostics.warn({ err }, 'The lease store could not abort a transaction that blocks it; trying again')
       }

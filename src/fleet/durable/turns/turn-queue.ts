@@ -172,7 +172,7 @@ export class TurnQueue implements WritesOwner {
     })
   }
 
-  /** Calls `use` with a copy of a committed state that was the newest at some time during this call. It joins no queue. */
+  /** Calls `use` with a copy of a committed state that was the newest at some time during this call. It waits for no turn. */
   async read<T>(use: (state: object) => T): Promise<T> {
     const { settings, budget } = this.#context
     const { storage } = this
