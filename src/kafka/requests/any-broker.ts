@@ -6,25 +6,25 @@ import type { Runtime, Timer } from '../../base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse } from './api-table.js'
 import type { ClusterConnection, RequestOptions } from './connection.js'
 
-/** Doubles with each broker, so that a slow cluster is not asked again and again. */
-const firstTimeoutMs = 500
-/** How long a slow answer counts. A broker that crashes later must cost only the first timeout. */
+/** The wait before the next broker is asked too. Doubles with each broker, so that a slow cluster is not asked again and again. */
+const firstDelayMs = 500
+/** How long a slow answer counts. A broker that crashes later must cost only the first delay. */
 const slowForMs = 10_000
 
 /** The fastest answer to the last question of each connection, if even that one was slow. */
 const slowAnswers = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
 
 /** While all brokers are slow, a repetition only costs a new connection and delays the questions behind it. */
-function timeoutOf(connection: ClusterConnection, now: number, expiresAt: number): number {
+function delayOf(connection: ClusterConnection, now: number, expiresAt: number): number {
   const slow = slowAnswers.get(connection)
-  if (slow === undefined || now - slow.at >= slowForMs) return firstTimeoutMs
+  if (slow === undefined || now - slow.at >= slowForMs) return firstDelayMs
   // The broker may have frozen since, so a healthy one must still have time to answer.
-  return Math.max(firstTimeoutMs, Math.min(2 * slow.tookMs, expiresAt - now - 2 * firstTimeoutMs))
+  return Math.max(firstDelayMs, Math.min(2 * slow.tookMs, expiresAt - now - 2 * firstDelayMs))
 }
 
 /** A slow answer of the only broker that was asked says nothing about the others. */
 function noteAnswer(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
-  if (tookMs <= firstTimeoutMs) slowAnswers.delete(connection)
+  if (tookMs <= firstDelayMs) slowAnswers.delete(connection)
   else if (asked > 1) slowAnswers.set(connection, { tookMs, at })
 }
 
@@ -39,7 +39,7 @@ export function askAnyBroker<A extends ApiName>(
     let asked = 0
     let inFlight = 0
     let isAnswered = false
-    let timeoutMs = timeoutOf(connection, runtime.monotonicNow(), options.expiresAt)
+    let delayMs = delayOf(connection, runtime.monotonicNow(), options.expiresAt)
     let timer: Timer | undefined
     const ask = (): void => {
       const askedAt = runtime.monotonicNow()
@@ -60,10 +60,10 @@ export function askAnyBroker<A extends ApiName>(
           reject(error)
         },
       )
-      timer = runtime.setTimer(timeoutMs, () => {
+      timer = runtime.setTimer(delayMs, () => {
         if (runtime.monotonicNow() >= options.expiresAt) return
         connection.leaveSeed()
-        timeoutMs *= 2
+        delayMs *= 2
         ask()
       })
     }

@@ -25,7 +25,8 @@ interface Used {
   quietChecks: number
 }
 
-const recheckMs = 1_000
+/** A step that takes this long is held up. The answer to a check is used for as long. */
+const heldUpMs = 1_000
 const intervalMs = 250
 
 export class RemovedBrokers {
@@ -57,12 +58,12 @@ export class RemovedBrokers {
   /** A broker to ask in place of a seed, which may be the frozen one. Undefined unless one has just answered a check. */
   get answering(): Node | undefined {
     const found = this.#answering
-    return found !== undefined && this.#options.runtime.monotonicNow() - found.at < recheckMs ? found.node : undefined
+    return found !== undefined && this.#options.runtime.monotonicNow() - found.at < heldUpMs ? found.node : undefined
   }
 
   /** Watches the brokers from the time at which `step` has taken a second until it settles. */
   async during<T>(step: Promise<T>): Promise<T> {
-    if (this.#steps++ === 0) this.#checkIn(recheckMs)
+    if (this.#steps++ === 0) this.#checkIn(heldUpMs)
     try {
       return await step
     } finally {

@@ -47,6 +47,7 @@ export interface ServerCodec<Request, Response> extends Range {
   readonly serve: (request: Request, site: Site) => Promise<Response>
   /** Writes the response's body up to its tagged fields. */
   readonly encodeResponse: (fields: FieldWriter, response: Response, version: number) => void
+  /** The tagged fields at the end of a flexible response. Default: none. */
   readonly tagsOf?: (response: Response) => readonly TaggedField[]
 }
 
