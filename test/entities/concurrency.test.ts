@@ -112,7 +112,8 @@ describe('a backlog that meets a pool of ten connections', () => {
       ...numbers(20).map((n) => Account.message(`x${n}`).run(fail)),
     ])
     await clock.advance(5_000)
-    expect(watched.warnings.filter((line) => line.includes('the option concurrency'))).toHaveLength(expected)
+    const warnings = watched.warnings.filter((line) => /have timed out within .* the option concurrency/.test(line))
+    expect(warnings).toHaveLength(expected)
   })
 })
 
