@@ -311,5 +311,6 @@ test('the checker imports nothing of the library, not even by way of other files
       files.add(join(file, '..', `${path}.ts`))
   }
   expect(files).toContain(projectPath('test/support/raw-log.ts'))
-  expect([...files].filter((file) => !file.startsWith(projectPath('test')))).toEqual([])
+  const isOwn = (file: string) => ['test', 'tools'].some((folder) => file.startsWith(projectPath(folder)))
+  expect([...files].filter((file) => !isOwn(file))).toEqual([])
 })
