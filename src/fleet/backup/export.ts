@@ -12,7 +12,7 @@ import { checkSameTopic, openPasses } from '../observe/stored-state.js'
 import { hasChanged } from './changes.js'
 import { backupVersion, entryText } from './entries.js'
 import { LineWriter } from './lines.js'
-import { partitionEntries } from './partition-export.js'
+import { checkExportable, partitionEntries } from './partition-export.js'
 import { FleetTerms } from './rising-terms.js'
 import { saveFeeds } from './saved-feeds.js'
 
@@ -72,15 +72,20 @@ export async function exportFleet(client: ClientInternals, name: string, options
   }
   const startedAt = Math.floor(runtime.wallNow())
   const feedSource = { pass, fleet, startedAt, timeoutMs }
-  // A feed that runs on gets ahead of the entities that are saved first, so a live backup takes its times before them.
-  const early = isLive ? await saveFeeds(client, feedSource) : undefined
   const spec = stateTopicSpec(settings, fleet, false)
   const follower = await services.follow(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
+  const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, other }
+  let early: Awaited<ReturnType<typeof saveFeeds>> | undefined
   try {
+    if (isLive) {
+      // The feeds' records lie in partition 0, and on a stale replica their read would wait until its timeout.
+      await checkExportable(source, 0)
+      // A feed that runs on gets ahead of the entities that are saved first, so its times are taken before them.
+      early = await saveFeeds(client, feedSource)
+    }
     const id = messageIdOf(runtime.randomBytes(messageIdBytes))
     const layout = { placement: wayOf(pass), partitions, startedAt }
     await options.write(writer.line(entryText({ kind: 'backup', version: backupVersion, id, fleet, ...layout })))
-    const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, other }
     for (let partition = 0; partition < partitionCount; partition++) {
       for await (const texts of partitionEntries(source, partition)) {
         for (const text of texts) {

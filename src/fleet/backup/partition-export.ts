@@ -59,6 +59,12 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
   throw retriableError(message)
 }
 
+/** @throws as `partitionEntries` does for a stale replica or an unreadable batch. */
+export async function checkExportable(source: PartitionSource, partition: number): Promise<void> {
+  const cut = await PartitionCut.read({ ...source, partition, seed: 0, isWanted: () => false })
+  await checkReadable(source, partition, cut)
+}
+
 /** The second pass reads committed records, which a stale broker withholds behind a transaction that it has left open. */
 async function checkReadable(source: PartitionSource, partition: number, { unmarked }: PartitionCut): Promise<void> {
   if (unmarked.length === 0) return
