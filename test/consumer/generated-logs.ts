@@ -40,7 +40,7 @@ export async function generateLogs(brokers: readonly string[], folder: string, s
     Array.from({ length }, (_, partition) => ({ topic, partition, path: join(folder, `${topic}-${partition}`) })),
   )
   const logs = all.filter(({ partition }) => partition % 20 !== 0)
-  await runJava('consumer/LogGenerator', { bootstrap: brokers.join(), seed, compacted: 'compacted', logs })
+  await runJava('test/consumer/LogGenerator', { bootstrap: brokers.join(), seed, compacted: 'compacted', logs })
   await eventually(() => {
     const cleanedUpTo = readFileSync(join(folder, 'cleaner-offset-checkpoint'), 'utf8').split('\n')
     return logs.every(({ topic, partition, path }) => {

@@ -39,7 +39,7 @@ describeWithKafka('a late start', { nodes: 1, transactionVersion: 2 }, (cluster)
     await producer.send(at(30, 'beside'))
 
     const starts = ['latest' as const, base + 5, base + 15, base + 25, base + 35]
-    const java = await startJava('consumer/LateReader', { bootstrap: bootstrap.join(), topic, starts })
+    const java = await startJava('test/consumer/LateReader', { bootstrap: bootstrap.join(), topic, starts })
     onTestFinished(async () => void (await java.kill()))
     // A reader with a group commits its start, which shows that it has chosen it.
     const leadership = await clientOf(pipeline).acquire(freshName('reader'))

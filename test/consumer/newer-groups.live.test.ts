@@ -69,7 +69,7 @@ function suite(): void {
 
   async function memberOf(program: string, { groupId }: Pipeline, topics: readonly string[]): Promise<Child> {
     const setup = { bootstrap: broker.bootstrap.join(), groupId, topic: topics.join() }
-    const member = await startJava(`consumer/${program}`, setup, [streamsJar])
+    const member = await startJava(`test/consumer/${program}`, setup, [streamsJar])
     onTestFinished(async () => void (await member.kill()))
     return member
   }

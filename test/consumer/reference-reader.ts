@@ -23,7 +23,9 @@ export class ReferenceReader implements AsyncDisposable {
   readonly #child: Child
 
   static async start(brokers: readonly string[], maxWaitMs = 20): Promise<ReferenceReader> {
-    return new ReferenceReader(await startJava('consumer/ReferenceReader', { bootstrap: brokers.join(), maxWaitMs }))
+    return new ReferenceReader(
+      await startJava('test/consumer/ReferenceReader', { bootstrap: brokers.join(), maxWaitMs }),
+    )
   }
 
   private constructor(child: Child) {

@@ -59,7 +59,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     const { bootstrap } = cluster()
     await using pipeline = await Pipeline.open(bootstrap, 1)
     const setup = { bootstrap: bootstrap.join(), groupId: pipeline.groupId, topic: pipeline.input }
-    const consumer = await startJava('consumer/GroupMember', setup)
+    const consumer = await startJava('test/consumer/GroupMember', setup)
     const consumed = (value: string) => consumer.nextWhere((event) => event.value === value, value)
     try {
       await pipeline.write(numbers(5))

@@ -10,7 +10,7 @@ const silent = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
 /** A short program spends most of its CPU time in the JVM's second compiler. */
 const quickStart = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
 
-/** `program` is a path below `test/` without `.java`. The program gets `setup` as JSON in its first argument. */
+/** `program` is a path from the project's root without `.java`. The program gets `setup` as JSON in its first argument. */
 export function startJava(program: string, setup: object, moreJars: readonly string[] = []): Promise<Child> {
   return start(program, setup, quickStart, moreJars)
 }
@@ -28,7 +28,7 @@ async function start(
 ): Promise<Child> {
   const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
   const options = [silent, ...jvmOptions, '-cp', [classpath, ...moreJars].join(delimiter)]
-  return Child.run(basename(program), java, [...options, projectPath('test', `${program}.java`), JSON.stringify(setup)])
+  return Child.run(basename(program), java, [...options, projectPath(`${program}.java`), JSON.stringify(setup)])
 }
 
 /** As `startJava`, for a program that ends by itself. Rejects with its standard error if it fails. */

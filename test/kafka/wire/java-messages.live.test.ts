@@ -57,7 +57,7 @@ describeWithBrokers("Java's message classes", () => {
         exchanges.map(({ frame }) => ({ frame: frame.toString('hex'), isAboutOne })),
       )
       await writeFile(file, JSON.stringify(asked))
-      await runJava('kafka/wire/MessageJudge', { file, seed })
+      await runJava('test/kafka/wire/MessageJudge', { file, seed })
       const judged = JSON.parse(await readFile(file, 'utf8'))
       for (const [index, exchange] of messages.flatMap(({ exchanges }) => exchanges).entries()) {
         verdicts.set(exchange, judged[index])
