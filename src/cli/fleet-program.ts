@@ -1,4 +1,4 @@
-/** What can be typed after `mandate fleet`. Import only types from `subcommands/` here, as `program.ts` does. */
+/** Declares the subcommands of `mandate fleet`. Import only types from `subcommands/` here, as `program.ts` does. */
 import type { Command } from 'commander'
 import { given, oneOf, text, wholeNumber } from './flags.js'
 import type { OutputFlags, ResultFlags, WaitFlags } from './session.js'

@@ -1,5 +1,5 @@
 /**
- * What a process pays for leading many roles whose leases it renews by its own clock: CPU time, and the delay of a write beside them.
+ * Measures the CPU time of a process that leads many idle roles, and the latency of a write beside them.
  *
  * Each round wins its roles anew and gives them up, because a subject must be idle between its rounds.
  */

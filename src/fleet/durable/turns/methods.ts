@@ -1,4 +1,4 @@
-/** What a definition tells the fleet about a call and its method. `TurnControl` is the other direction. */
+/** The types by which a definition describes a call to the fleet. It acts on a turn through `TurnControl`. */
 
 /** A call of a method, as the entity's queue sees it. */
 export interface MethodCall {

@@ -7,7 +7,7 @@ import type { FleetWorld, Host } from '../../world.js'
 export interface Payment {
   readonly number: number
   readonly by: 'call' | 'message' | 'timer'
-  /** What the method does after `give` has failed. Unless a retry succeeds, it then throws that error. */
+  /** The method's reaction to a failed `give`. Unless a retry succeeds, the method then throws that error. */
   readonly recovery: 'none' | 'read' | 'retry' | 'refund' | 'refund and time out'
 }
 

@@ -1,7 +1,7 @@
 /**
  * The story of payments, which ends each seed of the world `calls`. Inner calls fail there, and their errors escape their methods.
  *
- * It has a cluster of its own and one trouble, so that the judges know why an inner call has failed.
+ * The story has its own cluster and one trouble, so that the judges know why an inner call has failed.
  */
 import { sleep } from '../../../../../../src/base/runtime.js'
 import type { EntitiesOf } from '../../../../../../src/entities/index.js'
@@ -15,7 +15,7 @@ import { orderMs, type Plan, planOf } from './plan.js'
 const stepMs = 250
 /** The members have shared the partitions by then. */
 const sharingMs = 4_000
-/** It covers the longest trouble, and the pauses of a message that has failed throughout. */
+/** This wait covers the longest trouble, and the pauses of a message that has failed throughout. */
 const restMs = 60_000
 /** By then a caller has learnt that its owner is dead, or has heard from a busy one. */
 const noticeMs = 2_500
