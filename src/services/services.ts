@@ -8,6 +8,7 @@ import { closableRuntime } from '../base/closable-runtime.js'
 import { shortestRetentionMs } from '../base/retention.js'
 import type { Runtime } from '../base/runtime.js'
 import { UserWork } from '../base/user-work.js'
+import type { RenewalGroup } from '../election/renewal-group.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { clusterOf } from '../kafka/requests/cluster.js'
@@ -71,7 +72,7 @@ export interface ClientServices extends Services {
   readonly health: HealthRegistry
   readonly memory: RoleMemory
   /** The clocks of a group renew together: at the monotonic instant `at`, and at whole intervals from it. */
-  readonly renewalGroups: Set<{ readonly at: number; readonly intervalMs: number; readonly clocks: Set<object> }>
+  readonly renewalGroups: Set<RenewalGroup>
   close(): void
 }
 

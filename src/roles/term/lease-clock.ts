@@ -6,6 +6,7 @@
  */
 import { type Instant, longestSince, type Runtime, type Timer } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
+import { behindMs, groupToJoin, type RenewalGroup } from '../../election/renewal-group.js'
 import { renewalReserveMs } from '../../options/timeouts.js'
 import type { ClientServices } from '../../services/services.js'
 
@@ -17,22 +18,13 @@ export interface LeaseClockEvents {
   expired(): void
 }
 
-/** The wall clock counts whole ms, so a renewal that is on time can seem a little early. */
-const roundingMs = 2
-/** At most. Renewals that begin together share wake-ups and Fetches, but a write may have to wait for all of them. */
-const groupSize = 8
-
-/** By how much `ms` lies behind a multiple of the interval. */
-const behindMs = (ms: number, intervalMs: number): number =>
-  Math.max(0, ms - Math.floor((ms + roundingMs) / intervalMs) * intervalMs)
-
 export class LeaseClock {
   /** If set, renewals move to the times of the wall clock that lie this far behind a multiple of the interval. */
   phaseMs: number | undefined
   readonly #runtime: Runtime
   readonly #policy: LeasePolicy
   readonly #events: LeaseClockEvents
-  readonly #group: { readonly at: number; readonly intervalMs: number; readonly clocks: Set<object> }
+  readonly #group: RenewalGroup
   /** Just before the newest confirmed lease was sent, which is earlier than anybody else saw it. */
   #sentAt: Instant
   #confirmedAt: number
@@ -51,15 +43,9 @@ export class LeaseClock {
     this.#events = events
     this.#sentAt = sentAt
     this.#confirmedAt = runtime.monotonicNow()
-    // The first renewal falls into the second half of the interval, so joining a group costs no renewal.
     const latest = sentAt.monotonic + intervalMs
-    const halfMs = intervalMs / 2
     for (const group of groups) if (group.clocks.size === 0) groups.delete(group)
-    const alike = [...groups].filter((group) => group.intervalMs === intervalMs)
-    const open = alike.find(({ at, clocks }) => clocks.size < groupSize && behindMs(latest - at, intervalMs) < halfMs)
-    // A random start keeps processes out of step. Steps of the golden ratio keep any number of groups evenly apart.
-    const nextAt = (alike.at(-1)?.at ?? latest + runtime.random() * halfMs) + 0.618_033_988_7 * halfMs
-    this.#group = open ?? { at: latest - behindMs(latest - nextAt, halfMs), intervalMs, clocks: new Set() }
+    this.#group = groupToJoin(groups, latest, intervalMs, () => runtime.random())
     this.#group.clocks.add(this)
     groups.add(this.#group)
     this.#renewAt = latest - behindMs(latest - this.#group.at, intervalMs)
