@@ -64,11 +64,10 @@ describe('a leader', () => {
   })
 
   test('knows whether it leads, and who waits', async () => {
-    const leads = () =>
-      example('who-leads.md', 'Ask whether this process leads', {}, (code) => `${code}return isLeader`)
+    const leads = () => example('roles.md', 'Ask whether this process leads', {}, (code) => `${code}return isLeader`)
     const next = watchedClient({ memberId: 'b' }).client.acquire('controller')
     await clock.advance(1_000)
-    await clock.settle(example('who-leads.md', 'Count the standbys'))
+    await clock.settle(example('roles.md', 'Count the standbys'))
     expect([await leads(), printed]).toEqual([true, ['0 b']])
     await clock.settle(Promise.all([leadership.resign(), next]))
     expect(await leads()).toBe(false)

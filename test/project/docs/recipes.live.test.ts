@@ -182,7 +182,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
         .replace('http://registry:8081', registry.url)
         .replace("'commands'", "'framed'"),
     )
-    const valve = trial.start(recipeOf('late-commands.md', '## Protect a consumer'), names)
+    const valve = trial.start(recipeOf('effects.md', '## Protect a consumer'), names)
     await whileRunning(
       valve,
       eventually(() => valve.lines.length >= read.length),

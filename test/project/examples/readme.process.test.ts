@@ -132,7 +132,7 @@ test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
   const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
   const askers = [
     blockOf(readme, 'js'),
-    blockOf(textOf('docs/guides/who-leads.md'), 'ts'),
+    blockOf(sectionOf('docs/guides/roles.md', '## Find out who leads'), 'ts'),
     blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
   ].map((code, index) => withClient(`asker-${index}`, `${code}await client.close()`))
   const example = startFile(join(installed, 'examples/describe.mjs'), broker.bootstrap)

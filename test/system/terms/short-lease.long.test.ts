@@ -1,7 +1,7 @@
 /**
  * A lease of 2 s on three brokers: how soon a successor commits, and who leads after a broker's crash.
  *
- * Times and changes of owner are told and not asserted, because a busy machine causes both. The long form has the counts of docs/reference/failover-times.md.
+ * Times and changes of owner are told and not asserted, because a busy machine causes both. The long form has the counts of tools/bench/results/failover-times.md.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
