@@ -422,6 +422,9 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   /**
    * Reports which member owns an entity or a shard, and why that member got it. With `placement: 'partition'`,
    * `describe`, `history` and `watch` report on the entity's partition, which is the shard `/@state/NUMBER`.
+   * While such a fleet has no members, they report each entity as `vacant`, with no `partition` and no history.
+   *
+   * These calls, `entities` and `members` work without `join`, `placement` or `durable`, and start no entity.
    *
    * @example
    * ```ts

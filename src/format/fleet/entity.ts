@@ -37,7 +37,7 @@ import {
  *
  * - `placement`: the entity had no owner, and placement chose this member.
  * - `load`: the entity was moved to spread the load.
- * - `drain`: the previous owner was drained.
+ * - `drain`: the previous owner was drained or has left.
  * - `operator`: an operator moved the entity.
  * - `share`: the entity is a shard, and belongs to this member's share of its set.
  */

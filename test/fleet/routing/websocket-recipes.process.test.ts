@@ -1,4 +1,4 @@
-/** The recipes of the WebSockets guide as printed, in three processes behind a balancer without sticky sessions. */
+/** The WebSocket recipes of the guide as printed, in three processes behind a balancer without sticky sessions. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -105,7 +105,7 @@ async function expectPlainRoute(url: string): Promise<void> {
 }
 
 test('a WebSocket is told to reconnect when its room moves, and curl --http2 reaches the other routes', async () => {
-  const { url, hosts, fleet } = await deploy('websockets.md', '## Serve WebSockets', 'polls')
+  const { url, hosts, fleet } = await deploy('routing.md', '## Serve WebSockets', 'polls')
   await spread(fleet)
   await expectPlainRoute(url)
   const dial = async () => {
@@ -130,7 +130,7 @@ test('a WebSocket is told to reconnect when its room moves, and curl --http2 rea
 })
 
 test('clients on any pod get the state when they connect, after each vote, and after a timer', async () => {
-  const { url, fleet } = await deploy('websockets.md', '## Serve WebSockets', 'polls')
+  const { url, fleet } = await deploy('routing.md', '## Serve WebSockets', 'polls')
   await spread(fleet)
   const dial = async () => {
     const webSocket = new WebSocket(`${url}/polls/a`)
@@ -150,7 +150,7 @@ test('clients on any pod get the state when they connect, after each vote, and a
 })
 
 test('socket.io clients of each transport hear their own room, also after it has moved', async () => {
-  const { url, hosts, fleet } = await deploy('socket-io.md', '## Serve socket.io', 'chat')
+  const { url, hosts, fleet } = await deploy('routing.md', '## Serve socket.io', 'chat')
   await expectPlainRoute(url)
   const kinds = [['polling'], ['polling', 'websocket'], ['websocket']]
   const clients = ['a', 'b'].flatMap((room) =>

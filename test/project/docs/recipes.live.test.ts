@@ -125,7 +125,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
   async function tenantCalls(): Promise<Trial> {
     const trial = await trialWith(['calls'])
     const calls = "for (let n = 0; n < 4; ) console.log(String((n = await call('acme', 'a call'))))"
-    const code = `process.env.POD_IP = '127.0.0.1'\n${recipeOf('fleet.md')}${calls}\n`
+    const code = `process.env.POD_IP = '127.0.0.1'\n${recipeOf('durable.md', '## Own entities one by one')}${calls}\n`
     const names = ['calls', 'tenants']
     await trial.crash(code, names, 'calls')
     const program = trial.start(code, names)
