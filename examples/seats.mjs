@@ -1,4 +1,4 @@
-// Seats that a customer holds, and may buy until the hold expires. The steps: docs/guides/entity-examples.md#hold-seats
+// Seats that a customer holds, and may buy until the hold expires. The steps: examples/README.md#hold-seats
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { defineEntity } from 'mandate/entities'
 

@@ -1,5 +1,5 @@
 // Subscriptions that a named timer bills every 30 days, into the topic `invoices`.
-// docs/guides/entity-examples.md#bill-subscriptions has the steps for a deploy, a rollback, a backup and a restore.
+// examples/README.md#bill-subscriptions has the steps for a deploy, a rollback, a backup and a restore.
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { defineEntity } from 'mandate/entities'
 

@@ -1,5 +1,5 @@
 // Moves money as another team's topic asks. Each command gets one result, however these processes crash. They need the
-// topics `transfers` and `transfer-results`. The steps: docs/guides/entity-examples.md#transfer-money
+// topics `transfers` and `transfer-results`. The steps: examples/README.md#transfer-money
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { defineEntity } from 'mandate/entities'
 

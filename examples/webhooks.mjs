@@ -1,4 +1,4 @@
-// Posts each customer's events to its endpoint, in order. The steps: docs/guides/entity-examples.md#deliver-webhooks
+// Posts each customer's events to its endpoint, in order. The steps: examples/README.md#deliver-webhooks
 import { createServer } from 'node:http'
 import { CoordinationClient, gracefulShutdown } from 'mandate'
 import { defineEntity } from 'mandate/entities'

@@ -82,7 +82,7 @@ describe('the recipe for Retry-After', () => {
         requests++
         const text = ${header}
         return new Response(null, { status: ${status}, headers: text === undefined ? {} : { 'Retry-After': text } })
-      }\n${recipeOf('pausing.md', '## Obey `Retry-After`')}`,
+      }\n${recipeOf('failing-messages.md', '### Obey `Retry-After`')}`,
       'Customer',
       `start = await now(); ${steps}`,
     )
@@ -125,7 +125,7 @@ describe('the recipe for Retry-After', () => {
 test('a pause for an hour ends although messages wait, and resume ends it sooner', () =>
   inWorld(
     `const posted = []
-    const post = async (event) => void posted.push(event)\n${recipeOf('pausing.md', '## Pause for an hour')}`,
+    const post = async (event) => void posted.push(event)\n${recipeOf('failing-messages.md', '### Pause for an hour')}`,
     'Customer',
     `await acme.pause()
     for (const event of [1, 2]) await send('deliver', event)
@@ -143,7 +143,8 @@ test('a pause for an hour ends although messages wait, and resume ends it sooner
 test('a removed customer leaves no event for the next one of its name', async () => {
   const posted: string[] = []
   const fetch = async (_: string, { body }: { body: string }) => new Response(String(posted.push(body)))
-  const code = `${recipeOf('pausing.md')}\n${recipeOf('pausing.md', '## Delete a paused entity')}
+  const code = `${recipeOf('failing-messages.md', '## Pause an entity')}
+    \n${recipeOf('failing-messages.md', '### Delete a paused entity')}
     const [customers, sender] = [await Customer.serve({ client }), await client.acquire('sender')]
     await customers.get('acme').pause()
     await sender.send([1, 2, 3].map((event) => Customer.message('acme').deliver(event)))
@@ -159,7 +160,7 @@ test('a repeating timer outlasts giveUp, and the replay of its letter bills no o
     `const charged = []
     let failures = 3
     const charge = async (_name, dueAt) => (failures-- > 0 ? assert.fail('Down') : charged.push(dueAt))
-    \n${recipeOf('timers.md', '## Keep repeating after a failure')}`,
+    \n${recipeOf('messages.md', '### Keep repeating after a failure')}`,
     'Plan',
     `await acme.start()
     await world.advance(2.5 * day)

@@ -1,4 +1,4 @@
-/** The files and commands of the guide to web frameworks, in real Next.js on a dev broker. */
+/** The files and commands of the recipe for Next.js, in real Next.js on a dev broker. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { projectPath } from '../../support/project-root.js'
 import { sectionOf } from './pages.js'
 import { accountModule } from './recipe-trial.js'
 
-const guide = sectionOf('docs/guides/frameworks.md', '## Run it in Next.js')
+const guide = sectionOf('docs/guides/service.md', '## Run it in Next.js')
 const [develop = '', build = '', serve = ''] = /```sh\n([^`]*)/.exec(guide)?.[1]?.split('\n') ?? []
 const project = join(await installed('next'), 'build')
 const longWait = { timeout: 180_000, interval: 200 }

@@ -58,8 +58,8 @@ const trials: readonly (readonly [guide: string, heading: string, definitions: s
     assert.deepEqual(tried, ['first', 'second', 'first'])`,
   ],
   [
-    'timers.md',
-    'Set, move or cancel a timer',
+    'messages.md',
+    'Set a timer',
     'Seat',
     `await Promise.all([a.hold(), b.hold()])
     await world.advance(500_000)
@@ -70,7 +70,7 @@ const trials: readonly (readonly [guide: string, heading: string, definitions: s
     assert.deepEqual([await a.status(), await b.status()], ['sold', 'free'])`,
   ],
   [
-    'timers.md',
+    'messages.md',
     'Repeat a timer',
     'Plan',
     `await a.start()
@@ -137,7 +137,7 @@ test("the giveUp of the guide to feeds empties a dead customer's queue", async (
 })
 
 describe('a timeout on input from a feed', { timeout: 120_000 }, () => {
-  const recipe = recipeOf('feed-timeouts.md')
+  const recipe = recipeOf('feeds.md', '## Time out on input from a feed')
   const devices = Array.from({ length: 30 }, (_, index) => `device-${index}`)
   const [dead = '', ...healthy] = devices
 

@@ -10,7 +10,7 @@ import { projectPath } from '../../support/project-root.js'
 import { accountModule, recipeOf, whileRunning } from '../docs/recipe-trial.js'
 
 test('the wallet of the guide has 30 lines at most, turns errors into statuses, and stops', async () => {
-  const code = recipeOf('frameworks.md')
+  const code = recipeOf('service.md', '## Call entities from Express')
   expect(code.trimEnd().split('\n').length).toBeLessThanOrEqual(30)
   await using broker = await startDevBroker()
   const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]

@@ -34,7 +34,7 @@ main().catch((error) => console.log(error.code, error.message)).then(() => proce
 `
 
 function recipeOf(heading: string): string {
-  return /```sh\n(.*?)```/s.exec(sectionOf('docs/guides/bundling.md', heading))?.[1]?.replaceAll('\\\n', '') ?? ''
+  return /```sh\n(.*?)```/s.exec(sectionOf('docs/guides/service.md', heading))?.[1]?.replaceAll('\\\n', '') ?? ''
 }
 
 /** What the recipe's last line prints. */
@@ -54,8 +54,8 @@ async function outputOf(recipe: string, program = service): Promise<string> {
   return (await run([`exec ${lines.at(-1)}`], join(folder, 'deployed'))).stdout
 }
 
-const esm = recipeOf('## Bundle as an ES module')
-const cjs = recipeOf('## Bundle as CommonJS')
+const esm = recipeOf('### Bundle as an ES module')
+const cjs = recipeOf('### Bundle as CommonJS')
 const unsplit = esm.replace(' --splitting', '')
 
 test.each([
