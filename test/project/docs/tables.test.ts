@@ -205,7 +205,7 @@ describe('the tables of the documentation', () => {
 
   test('name every diagnostics channel with its fields', () => {
     const told = Object.fromEntries(
-      splitTableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([channel, , fields]) => [
+      tableOf('docs/operations/metrics.md', '## Diagnostics channels').map(([channel, , fields]) => [
         unquoted(channel),
         namesIn(fields),
       ]),

@@ -10,7 +10,7 @@ import { Fleet } from '../../../src/fleet/index.js'
 import type { ClientOptions } from '../../../src/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { traceNames, tracingChannelName } from '../../../src/telemetry/tracing.js'
-import { splitTableOf, unquoted } from '../../project/docs/pages.js'
+import { tableOf, unquoted } from '../../project/docs/pages.js'
 import { eventually } from '../../support/eventually.js'
 import { freshName } from '../../support/kafka-suites.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
@@ -26,9 +26,7 @@ export const topics = { input: 'orders', output: 'invoices' } as const
 const timeoutMs = 120_000
 
 const channels = {
-  diagnostics: splitTableOf('docs/operations/diagnostics.md', '## Diagnostics channels').map(([name]) =>
-    unquoted(name),
-  ),
+  diagnostics: tableOf('docs/operations/metrics.md', '## Diagnostics channels').map(([name]) => unquoted(name)),
   // All events of an operation share one object, which gets the result or the error later.
   tracing: traceNames.map((name) => `tracing:${tracingChannelName(name)}:start`),
 }

@@ -156,7 +156,7 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       expect(leadership.signal.aborted).toBe(false)
     })
 
-    test('with its own pair and next sequence swallows one guarded record of it, as docs/operations/trust.md says', async () => {
+    test('with its own pair and next sequence swallows one guarded record of it, as docs/operations/security.md says', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, { ...lease, leaseMs: 60_000, renewIntervalMs: 20_000 })
       const [topic, guarded] = [
