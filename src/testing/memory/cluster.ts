@@ -3,7 +3,7 @@
  *
  * `broker-requests.ts` has what a broker answers. Clients reach the cluster in the same process (`connection.ts`) or over TCP (the dev
  * broker); this file knows neither way. What it does not share with a real cluster is listed in
- * `docs/reference/testing.md`.
+ * `docs/guides/testing.md`.
  */
 import { checkValue, optionChecker, toleratesAllButNull, toleratesNameless } from '../../base/option-checks.js'
 import {

@@ -96,12 +96,12 @@ describe('a leader', () => {
 
 describe('a job', () => {
   beforeEach(async () => {
-    await example('testing-failover.md', 'Test a job')
+    await example('testing.md', 'Test a job')
   })
 
   test('counts its runs in its note', async () => {
     const eachMinute = (code: string) => code.replace("'0 * ", "'* * ")
-    const running = example('jobs.md', 'Pass data into and out of a run', {}, eachMinute)
+    const running = example('jobs.md', 'Keep data between runs', {}, eachMinute)
     await until(() => values('editions').length === 3, 200_000)
     await stop(running)
     expect(values('editions')).toEqual(['1', '2', '3'])
@@ -115,7 +115,7 @@ describe('a job', () => {
 
     function start(heading: string, memberId: string, report: Report) {
       const { client } = watchedClient({ memberId })
-      const code = recipeOf('jobs.md', '## Run a job by hand, or test it') + recipeOf('jobs.md', `### ${heading}`)
+      const code = recipeOf('jobs.md', '## Run a job by hand') + recipeOf('jobs.md', `### ${heading}`)
       return { client, ended: run(code, client, { report }) }
     }
     const outcomes = async () => (await clock.settle(client.runs('nightly-report'))).map(({ outcome }) => outcome)
@@ -170,7 +170,7 @@ describe('a job', () => {
 
   test('stops by its signal', async () => {
     const later = (code: string) => code.replace('// Later:', 'await pause(5_000)')
-    await clock.settle(example('jobs.md', 'Pause or stop a job', { pause }, later))
+    await clock.settle(example('jobs.md', 'Change, stop or remove a job', { pause }, later))
     expect(await clock.settle(client.describe('cleanup'))).toMatchObject({ state: 'vacant' })
   })
 })
@@ -192,7 +192,7 @@ describe('a shard', () => {
 
   test('repeats the batch that it could not save', async () => {
     const save = vi.fn().mockRejectedValueOnce(new Error('down'))
-    await finish('saver', example('shard-errors.md', 'Retry a failed batch', { fleet, save }))
+    await finish('saver', example('shards.md', 'Retry a failed batch', { fleet, save }))
     expect(save.mock.calls.map(([messages]) => messages.length)).toEqual([25, 25])
   })
 
@@ -204,7 +204,7 @@ describe('a shard', () => {
       return limit.signal
     }
     const given = { fleet, upload, AbortSignal: { timeout } }
-    await finish('uploader', example('shard-errors.md', 'Recover from a handler that hangs', given, inShard))
+    await finish('uploader', example('shards.md', 'Recover from a handler that hangs', given, inShard))
     expect(upload).toHaveBeenCalledTimes(2)
   })
 
@@ -221,7 +221,7 @@ describe('a shard', () => {
   })
 
   test('commits the offsets of a batch that has nothing of its kind', async () => {
-    const running = example('shards.md', 'Give several services or kinds of work the same topic', { fleet })
+    const running = example('shards.md', 'Read one topic for several purposes', { fleet })
     await until(() => values('refunds').length > 0, 60_000)
     write(3, ['no refund'], 'orders')
     await finish('refunds', running, 26)
@@ -230,8 +230,8 @@ describe('a shard', () => {
 
   test('begins at a date', async () => {
     cluster.append('orders', 3, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.parse('2025-03-02')) }] })
-    const heading = 'Choose where partitions without an offset start'
-    await finish('billing', example('consumer-to-shards.md', heading, { fleet }, inShard), 26)
+    const heading = 'Move a consumer group to shards'
+    await finish('billing', example('shards.md', heading, { fleet }, inShard), 26)
     expect(values('archive')).toEqual(['new'])
   })
 })
@@ -253,6 +253,6 @@ test('the holder of a single lease learns that it has expired', async () => {
 })
 
 test('a timer follows the manual clock', async () => {
-  await example('testing-failover.md', 'Keep real I/O away from the manual clock')
+  await example('testing.md', 'Control time')
   expect(printed).toEqual(['a minute has passed'])
 })

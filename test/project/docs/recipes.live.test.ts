@@ -10,7 +10,7 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { partitions, RecipeTrial, recipeOf, whileRunning } from './recipe-trial.js'
 
-const copier = recipeOf('resuming.md')
+const copier = recipeOf('reading.md', '## Resume where the last leader stopped')
 const range = (length: number): readonly number[] => Array.from({ length }, (_, index) => index)
 const sorted = (texts: readonly string[]): readonly string[] => texts.toSorted()
 
@@ -99,7 +99,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
   async function counts(): Promise<Trial> {
     const newest = (records: readonly { readonly partition: number; readonly value: string }[]): readonly number[] =>
       range(partitions).map((number) => Number(records.findLast(({ partition }) => partition === number)?.value))
-    const code = recipeOf('shard-state.md')
+    const code = recipeOf('shards.md', "## Keep a shard's state in a topic")
     const topic = await processOrders(code, ['counter'], 'counts', (records) =>
       newest(records).every((count) => count >= waves.length),
     )
@@ -111,7 +111,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
 
   async function cursor(): Promise<Trial> {
     const trial = await trialWith(['vouchers'])
-    const [code, names] = [recipeOf('notes.md', '## Keep a cursor in a note'), ['vouchers', 'issuer']]
+    const [code, names] = [recipeOf('reading.md', '## Keep a cursor in a checkpoint'), ['vouchers', 'issuer']]
     await trial.crash(code, names, 'vouchers')
     const program = trial.start(code, names)
     expect(await program.ended, program.output).toBe(0)

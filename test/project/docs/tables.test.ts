@@ -238,7 +238,7 @@ describe('the tables of the documentation', () => {
       name,
       minVersion === maxVersion ? `${minVersion}` : `${minVersion}-${maxVersion}`,
     ])
-    expect(tableOf('docs/reference/testing.md', '### Served requests')).toEqual(served)
+    expect(tableOf('docs/guides/testing.md', '### Served requests')).toEqual(served)
   })
 
   test('give the supported versions of the manifest', () => {

@@ -11,7 +11,7 @@ useCluster(withDelays)
 test.each([
   ['entities.md', '## Test'],
   ['testing.md', '## Test entities'],
-  ['testing-failover.md', undefined],
+  ['testing.md', "## Test a leader's program"],
 ])('the test in %s passes', async (guide, heading) => {
   await run(`${accountModule()}\n${recipeOf(guide, heading)}`)
 })

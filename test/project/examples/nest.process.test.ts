@@ -50,7 +50,7 @@ test('compiles, logs through Nest, and stops under load and with WebSockets, wit
 })
 
 test('passes its Jest test with the settings of the guide', async () => {
-  const section = sectionOf('docs/guides/jest.md', '### Configure Jest for NestJS')
+  const section = sectionOf('docs/guides/testing.md', '### Configure Jest for NestJS')
   const [, settings = ''] = /```json\n(.*?)```/s.exec(section) ?? []
   const path = join(project, 'package.json')
   const made = jsonOf(path)

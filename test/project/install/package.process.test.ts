@@ -252,7 +252,7 @@ describe('the types of entities', () => {
 })
 
 describe('Jest runs a test of the documentation', () => {
-  const blocks = [...sectionOf('docs/guides/jest.md', '## Configure Jest').matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)]
+  const blocks = [...sectionOf('docs/guides/testing.md', '## Configure Jest').matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)]
   const block = (language: string, index: number): string =>
     blocks.filter(([, name]) => name === language)[index]?.[2] ?? ''
   const body = `test('leads', async () => {

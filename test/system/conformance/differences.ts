@@ -1,5 +1,5 @@
 /**
- * What the cluster in memory deliberately does not share with Kafka: the list of `docs/reference/testing.md`, and of each difference that can be
+ * What the cluster in memory deliberately does not share with Kafka: the list of `docs/guides/testing.md`, and of each difference that can be
  * shown what both answer.
  *
  * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs fixed, not listed.
@@ -10,7 +10,7 @@ import type { ContractClient } from './client.js'
 import type { TargetFacts } from './target.js'
 
 export interface Difference {
-  /** As the list of `docs/reference/testing.md` has it. */
+  /** As the list of `docs/guides/testing.md` has it. */
   readonly name: string
   readonly shown?: {
     /** Where it can be shown; default everywhere. */
