@@ -36,7 +36,6 @@ const flagRows: readonly FlagRow[] = [
     return { subcommands, flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
   ...tableOf(page, '### Flags of single subcommands').map((row) => flagRowOf(row)),
-  ...tableOf(page, '## Fleets').map((row) => flagRowOf(row)),
   ...tableOf(fleetPage, '## Flags').map((row) => flagRowOf(row, 'fleet ')),
 ]
 

@@ -93,7 +93,7 @@ describeOnClusters('mandate run that loses its role', (cluster) => {
     await untilWaiting(role)
     stopped.stop()
     await next.next('started')
-    // A stopped `mandate` cannot end its command, as docs/reference/run.md says.
+    // A stopped `mandate` cannot end its command, as docs/reference/command-line.md says.
     expect(isAlive(pid)).toBe(true)
     const wokenAt = monotonicNow()
     stopped.continue()

@@ -2,7 +2,7 @@
  * `mandate run`: waits for a role, runs a command while it leads the role, and resigns.
  *
  * The command starts after the first lease is committed, and is gone before the lease can expire or the role is
- * resigned. Kafka does not refuse what the command writes after a loss: see docs/reference/run.md.
+ * resigned. Kafka does not refuse what the command writes after a loss: see docs/reference/command-line.md.
  */
 
 import { isPermanent } from '../../base/errors.js'

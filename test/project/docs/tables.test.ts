@@ -162,14 +162,14 @@ const optionDefaults: { [Option in keyof Required<ClientOptions>]: unknown } = {
 
 describe('the tables of the documentation', () => {
   test('name every error code with its fields', () => {
-    const rows = splitTableOf('docs/reference/errors.md', '## Error codes')
+    const rows = tableOf('docs/reference/errors.md', '## Error codes')
     expect(Object.fromEntries(rows.map(([code, , , fields]) => [unquoted(code), namesIn(fields)]))).toEqual(
       fieldLists(errorFields),
     )
   })
 
   test('say what the caller does about each code', () => {
-    for (const [code, when, action] of splitTableOf('docs/reference/errors.md', '## Error codes'))
+    for (const [code, when, action] of tableOf('docs/reference/errors.md', '## Error codes'))
       expect([code, when !== '', action !== '']).toEqual([code, true, true])
   })
 
@@ -193,7 +193,7 @@ describe('the tables of the documentation', () => {
 
   test('give the defaults that the source has', () => {
     const told = Object.fromEntries(
-      tableOf('docs/reference/options.md', '## Client options').map(([option, , byDefault]) => [
+      tableOf('docs/reference/options.md', '## Client options').map(([option, byDefault]) => [
         unquoted(option),
         defaultIn(byDefault),
       ]),

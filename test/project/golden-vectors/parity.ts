@@ -1,4 +1,4 @@
-/** The tables of shared rules in docs/reference/port-rules.md, as data: which rules the library follows, and where it is seen to differ. */
+/** The tables of shared rules in golden-vectors/port-rules.md, as data: which rules the library follows, and where it is seen to differ. */
 import { tableOf, unquoted } from '../docs/pages.js'
 
 /** What the tables say of a rule. */
@@ -9,13 +9,13 @@ export type Parity =
 
 /** What the tables say, by rule. Throws for a rule that stands in both. */
 export function readParity(): ReadonlyMap<string, Parity> {
-  const equal = tableOf('docs/reference/port-rules.md', '### Rules that this library follows')
-  const differing = tableOf('docs/reference/port-rules.md', '### Rules that this library improves')
+  const equal = tableOf('golden-vectors/port-rules.md', '### Rules that this library follows')
+  const differing = tableOf('golden-vectors/port-rules.md', '### Rules that this library improves')
   const rows = [
     ...equal.map(([rule]) => [unquoted(rule), { ours: 'equal' }] as const),
     ...differing.map(([rule, vector]) => [unquoted(rule), { ours: 'differs', shown: unquoted(vector) }] as const),
   ]
   const parity = new Map<string, Parity>(rows)
-  if (parity.size !== rows.length) throw new Error('A rule stands twice in docs/reference/port-rules.md')
+  if (parity.size !== rows.length) throw new Error('A rule stands twice in golden-vectors/port-rules.md')
   return parity
 }

@@ -53,7 +53,7 @@ export interface DecisionVector {
   readonly instant: string | null
 }
 
-/** The rules in which this library differs on purpose. `docs/reference/port-rules.md` says how. */
+/** The rules in which this library differs on purpose. `golden-vectors/port-rules.md` says how. */
 export const improvedRules: ReadonlySet<string> = new Set([
   'holder-registered-again',
   'register-again',
