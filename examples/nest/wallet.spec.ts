@@ -1,4 +1,4 @@
-// The module on a dev broker, under Jest. docs/guides/jest.md has the settings that Jest needs.
+// The module on a dev broker, under Jest. docs/guides/testing.md has the settings that Jest needs.
 import { Test } from '@nestjs/testing'
 import { MemoryCluster, startDevBroker } from 'mandate/testing'
 import { Accounts } from './accounts.js'

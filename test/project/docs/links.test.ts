@@ -10,6 +10,18 @@ const manifest: { files: readonly string[]; scripts: Record<string, string> } = 
 const shipped: readonly string[] = [...manifest.files, 'README.md', 'LICENSE', 'package.json']
 /** Errors of released versions print this path, and logs outlive an upgrade. The page only links to the runbooks. */
 const forwardingPage = 'docs/operations.md'
+/** They only keep the links of releases alive, so no other page links to them. */
+const forwarders: readonly string[] = [
+  'docs/guides/bundling.md',
+  'docs/guides/entity-examples.md',
+  'docs/guides/jest.md',
+  forwardingPage,
+  'docs/operations/servers.md',
+  'docs/reference/port-rules.md',
+  'docs/reference/run.md',
+  'docs/reference/shutdown.md',
+  'docs/reference/testing.md',
+]
 const contents = 'docs/README.md'
 const apiIndex = 'docs/api/README.md'
 
@@ -63,7 +75,14 @@ test('the README links to the contents', () => {
 test('the contents link to every page', () => {
   const linked = [contents, ...linksOf(contents).map(({ path }) => path)]
   const others = [...pages, apiIndex].filter((page) => page.startsWith('docs/') || page === 'CHANGELOG.md')
-  expect(others.filter((page) => !linked.includes(page))).toEqual([forwardingPage])
+  expect(others.filter((page) => !linked.includes(page)).toSorted()).toEqual(forwarders)
+})
+
+test('no page links to a forwarder', () => {
+  const detours = [...pages, ...generatedPages].filter((page) =>
+    linksOf(page).some(({ path }) => forwarders.includes(path)),
+  )
+  expect(detours).toEqual([])
 })
 
 test('the index of the API reference links to its other pages', () => {

@@ -13,7 +13,7 @@ export const miniSearch = {
     boostDocument: (id, term, { title, titles }) => {
       if (/\/(CHANGELOG|docs\/(api|internals)\/|golden-vectors\/|test\/)|\/docs\/#/.test(id)) return 0.2
       // Tables of figures repeat their words in each row.
-      if (/\/(performance|scale)\.html/.test(id) && titles.length > 0) return 0.4
+      if (/\/performance\.html/.test(id) && titles.length > 0) return 0.4
       const isStartOfPage = titles.length === 0
       // Many examples use `setTimer`. The section that explains it has "set" and "timer" in its heading.
       const words = (title.toLowerCase().match(/\p{L}{3,}/gu) ?? []).filter((word) => word.length + 3 <= term.length)
