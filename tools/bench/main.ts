@@ -13,11 +13,11 @@ import { headlines } from './headlines.js'
 import type { Bench, Subject } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
-import { runsOf, withTable } from './page.js'
+import { pathOfPage, runsOf, withTable } from './page.js'
 import { type Result, resultOf } from './result.js'
 import { buildRevision, currentCommit, type Revision } from './revision.js'
 import { runSubjects } from './runner.js'
-import { summarised } from './summary.js'
+import { comparisonsPage, performancePage, summarised } from './summary.js'
 import { changesOf, tableOf } from './table.js'
 
 const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), node: process.version }
@@ -75,16 +75,20 @@ async function runPage(
       }
       signal.throwIfAborted()
       const isWhole = results.every(({ rows }) => rows.every((row) => 'median' in row))
-      if (isWhole) writePage(page, withTable(readFileSync(path, 'utf8'), args, results, where))
+      if (isWhole) writeFileSync(path, withTable(readFileSync(path, 'utf8'), args, results, where))
       else console.error(`A row has no figures, so ${page} keeps its table for ${args.join(' ')}`)
     }
   }
   console.error(`The figures are in ${page} and in ${json}, after ${minutes(performance.now() - startedAt)} minutes`)
+  if (page === comparisonsPage) writeSummary()
   return tables.flat()
 }
 
-function writePage(page: string, text: string): void {
-  for (const [file, content] of summarised(page, text, headlines[page] ?? [])) writeFileSync(projectPath(file), content)
+function writeSummary(): void {
+  const textOf = (page: string): string => readFileSync(projectPath(page), 'utf8')
+  for (const [file, text] of summarised(textOf(performancePage), textOf(comparisonsPage), headlines)) {
+    writeFileSync(projectPath(file), text)
+  }
 }
 
 function hasFailed(results: readonly Result[]): boolean {
@@ -170,7 +174,7 @@ async function main(): Promise<number> {
   try {
     const results = await (options.page === undefined
       ? run(options, interrupted.signal)
-      : runPage(options.page, options, interrupted.signal))
+      : runPage(pathOfPage(options.page), options, interrupted.signal))
     return hasFailed(results) ? 1 : 0
   } catch (error) {
     if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')

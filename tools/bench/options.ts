@@ -1,7 +1,7 @@
 /** The options of `npm run bench`. */
 import { parseArgs } from 'node:util'
 import type { Measure } from './measure.js'
-import { performancePage, scalePage } from './page.js'
+import { pageNames } from './page.js'
 
 export interface Options {
   readonly measures: readonly Measure[]
@@ -16,7 +16,7 @@ export interface Options {
   readonly json: string
   readonly against: string | undefined
   readonly beside: string | undefined
-  /** The page whose measures are run, and whose tables are written. */
+  /** The name of the page whose measures are run, and whose tables are written. */
   readonly page: string | undefined
 }
 
@@ -31,8 +31,7 @@ export function usageOf(measures: readonly Measure[]): string {
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
   --beside REV    add a row for another commit below each row of the library; quicker than --against, and gives no verdict
-  --page          run what docs/reference/performance.md lists, and write its tables, summary and charts; keep the machine quiet
-  --scale-page    the same for docs/reference/scale.md
+  --page NAME     run what tools/bench/results/NAME.md lists, and write its tables; keep the machine quiet. The pages: ${pageNames.join(', ')}
 
 Measures:
 ${measures.map(({ name, title }) => `  ${name.padEnd(width)}  ${title}`).join('\n')}`
@@ -51,18 +50,17 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
       json: { type: 'string', default: 'build/bench.json' },
       against: { type: 'string' },
       beside: { type: 'string' },
-      page: { type: 'boolean', default: false },
-      'scale-page': { type: 'boolean', default: false },
+      page: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
-  const { measure, subject: subjects, rounds, brokers, shrink, json, against, beside } = values
-  const [page, otherPage] = [...(values.page ? [performancePage] : []), ...(values['scale-page'] ? [scalePage] : [])]
-  if (page && (otherPage ?? subjects ?? rounds ?? brokers ?? shrink ?? against ?? beside) !== undefined) {
-    throw new Error(
-      `--${values.page ? '' : 'scale-'}page takes no other option but --json and --measure: the page says what is to run`,
-    )
+  const { measure, subject: subjects, rounds, brokers, shrink, json, against, beside, page } = values
+  if (page !== undefined && !pageNames.includes(page)) {
+    throw new Error(`--page takes one of ${pageNames.join(', ')}, not "${page}"`)
+  }
+  if (page !== undefined && (subjects ?? rounds ?? brokers ?? shrink ?? against ?? beside) !== undefined) {
+    throw new Error('--page takes no other option but --json and --measure: the page says what is to run')
   }
   if (against !== undefined && beside !== undefined) throw new Error('Give either --against or --beside, not both')
   const wanted = measure?.flatMap((names) => names.split(','))

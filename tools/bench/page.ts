@@ -4,11 +4,11 @@
  * Each table is followed by a line that says where it was measured, so the tables can be replaced one at a time.
  */
 import type { Result } from './result.js'
+import type { Summary } from './statistics.js'
 import { jointTableOf } from './table.js'
 
-export const performancePage = 'docs/reference/performance.md'
-/** Its measures take about 70 minutes, so they are run apart. */
-export const scalePage = 'docs/reference/scale.md'
+/** The pages that `--page` renews. The summary for users is made from the first. */
+export const pageNames: readonly string[] = ['comparisons', 'roles', 'entities', 'messages', 'starts']
 
 const run = /^<!-- bench (.+) -->\n(?:\n((?:\|.*\n)+))?(?:\nMeasured at (.+)\n)?/gm
 
@@ -16,10 +16,19 @@ const run = /^<!-- bench (.+) -->\n(?:\n((?:\|.*\n)+))?(?:\nMeasured at (.+)\n)?
 export interface Figures {
   readonly name: string
   readonly unit: string
-  /** Undefined if the line below its table names none. */
-  readonly commit: string | undefined
-  /** By subject. A row without figures is left out. */
-  readonly medians: ReadonlyMap<string, number>
+  /** The commit and the machine, as the line below its table names them. */
+  readonly where: string
+  /** A row without figures is left out. */
+  readonly rows: readonly Samples[]
+}
+
+export interface Samples extends Omit<Summary, 'p99'> {
+  readonly subject: string
+}
+
+/** From the root of the project. */
+export function pathOfPage(name: string): string {
+  return `tools/bench/results/${name}.md`
 }
 
 /** The arguments of each run that the page asks for, in its order. */
@@ -41,14 +50,17 @@ export function figuresOf(page: string): readonly Figures[] {
       ([, name = '', unit = '', rows = '']) => ({
         name,
         unit,
-        commit: /^commit `(.+?)`/.exec(where)?.[1],
-        medians: mediansOf(rows),
+        where: where.replace(/ Load average .*/, ''),
+        rows: samplesOf(rows),
       }),
     ),
   )
 }
 
-function mediansOf(rows: string): ReadonlyMap<string, number> {
-  const cells = [...rows.matchAll(/^\|([^|]+)\|[^|]+\|([\d,.]+)\|/gm)]
-  return new Map(cells.map(([, subject = '', median = '']) => [subject, Number(median.replaceAll(',', ''))]))
+function samplesOf(rows: string): readonly Samples[] {
+  const lines = [...rows.matchAll(/^\|([^|]+)\|([\d,.]+)\|([\d,.]+)\|[^|]+\|([\d,.]+)\|(\d+)\|/gm)]
+  return lines.map(([, subject = '', ...cells]) => {
+    const [min = 0, median = 0, max = 0, runs = 0] = cells.map((cell) => Number(cell.replaceAll(',', '')))
+    return { subject, min, median, max, runs }
+  })
 }

@@ -1,73 +1,106 @@
 /**
- * Makes the summary and the charts of a page of figures. They are read from the page's own tables, so they cannot
- * differ from them. The summary stands between `<!-- summary -->` and `<!-- /summary -->`.
+ * Makes the table and the charts of the users' page of performance. They are read from the tables of the comparisons, so they
+ * cannot differ from them. They stand between `<!-- summary -->` and `<!-- /summary -->`.
  */
 import { posix } from 'node:path'
-import { type Bar, chartOf } from './chart.js'
+import { chartOf } from './chart.js'
 import type { Headline } from './headlines.js'
-import { figuresOf } from './page.js'
+import { type Figures, figuresOf, pathOfPage, type Samples } from './page.js'
 import { readable } from './table.js'
 
-interface Chart extends Headline {
+export const comparisonsPage: string = pathOfPage('comparisons')
+export const performancePage = 'docs/reference/performance.md'
+
+/** A headline with its figures. */
+export interface Standing extends Headline {
   readonly unit: string
-  readonly commit: string | undefined
-  readonly bars: readonly Bar[]
+  readonly ours: Samples
+  readonly others: readonly Rival[]
+}
+
+interface Rival {
+  readonly label: string
+  readonly value: number
+  readonly place: (typeof places)[number]
 }
 
 const summary = /(?<=^<!-- summary -->\n)[\s\S]*?(?=^<!-- \/summary -->$)/m
 /** Medians move by this share from run to run, so a smaller difference has no winner. */
 const noise = 0.15
-const list = new Intl.ListFormat('en-GB')
+const places = ['ahead of', 'level with', 'behind'] as const
 
-/** The page with a new summary, and its charts, by their paths. What has no figures is left out. */
-export function summarised(path: string, page: string, headlines: readonly Headline[]): ReadonlyMap<string, string> {
-  const figures = figuresOf(page)
-  const charts = headlines.flatMap((headline): Chart[] => {
-    const found = figures.find(({ name }) => name === headline.measure)
-    const bars = headline.rows.flatMap(([subject, label = subject]) => {
-      const [, value] = [...(found?.medians ?? [])].find(([name]) => name.startsWith(subject)) ?? []
-      return value === undefined ? [] : [{ label, value, isOurs: subject.startsWith('mandate') }]
-    })
-    return found !== undefined && bars[0]?.isOurs ? [{ ...headline, ...found, bars }] : []
-  })
+/** The page with a new summary, and its charts, by their paths. Throws if a row is missing, or if the tables are of several commits or machines. */
+export function summarised(
+  page: string,
+  comparisons: string,
+  headlines: readonly Headline[],
+): ReadonlyMap<string, string> {
+  const figures = figuresOf(comparisons)
+  const wheres = [...new Set(figures.map(({ where }) => where))]
+  if (wheres.length > 1) {
+    throw new Error(
+      `${performancePage} needs tables of one commit and machine. Renew all of ${comparisonsPage}, which has:\n${wheres.join('\n')}`,
+    )
+  }
+  const standings = headlines.map((headline) => standingOf(headline, figures))
   const text = `
-These are medians from the tables below. "Level" means within ${noise * 100} %.
+Measured at ${wheres[0]} The figures are medians.
+mandate's lowest and highest samples are in brackets. Medians move from run to run, so "level" means within ${noise * 100} %.
 
-${charts.map((chart) => `- **${chart.title}:** ${verdictOf(chart)}`).join('\n')}
+|comparison|mandate|${places.join('|')}|
+|-|-|-|-|-|
+${standings.map(lineOf).join('\n')}
 
-${charts.map((chart) => `![${chart.title}: ${valuesOf(chart)}](${fileOf(chart)})`).join('\n')}
+${standings.map((standing) => `![${standing.title}](${fileOf(standing)})`).join('\n')}
 
 `
   return new Map([
-    [path, page.replace(summary, () => text)],
-    ...charts.map((chart) => [posix.join(path, '..', fileOf(chart)), pictureOf(chart)] as const),
+    [performancePage, page.replace(summary, () => text)],
+    ...standings.map((standing) => [posix.join(performancePage, '..', fileOf(standing)), pictureOf(standing)] as const),
   ])
 }
 
-function fileOf({ measure }: Chart): string {
+/** Throws if a row of the headline has no figures. */
+export function standingOf(headline: Headline, figures: readonly Figures[]): Standing {
+  const { measure, better, rivals } = headline
+  const { unit = '', rows = [] } = figures.find(({ name }) => name === measure) ?? {}
+  const rowOf = (start: string): Samples => {
+    const row = rows.find(({ subject }) => subject.startsWith(start))
+    if (row !== undefined) return row
+    throw new Error(`${comparisonsPage} has no row "${start}" for ${measure}. Renew its table, or change headlines.ts`)
+  }
+  const ours = rowOf('mandate')
+  const placeOf = (value: number): Rival['place'] => {
+    if (Math.abs(value - ours.median) <= noise * ours.median) return 'level with'
+    return (better === 'lower' ? ours.median < value : ours.median > value) ? 'ahead of' : 'behind'
+  }
+  const others = rivals.map(([subject, label = subject]) => {
+    const { median } = rowOf(subject)
+    return { label, value: median, place: placeOf(median) }
+  })
+  return { ...headline, unit, ours, others }
+}
+
+function lineOf({ title, unit, ours: { min, median, max, runs }, others }: Standing): string {
+  const spread = runs === 1 ? 'one sample' : `${readable(min)}–${readable(max)}`
+  const cells = places.map((place) =>
+    others
+      .filter((rival) => rival.place === place)
+      .map(({ label, value }) => `${label} ${readable(value)}`)
+      .join(', '),
+  )
+  return `|${title}|**${readable(median)} ${unit}** (${spread})|${cells.join('|')}|`
+}
+
+function fileOf({ measure }: Standing): string {
   return `charts/${measure}.svg`
 }
 
-function pictureOf({ title, unit, better, commit, bars }: Chart): string {
+function pictureOf({ title, unit, better, ours, others }: Standing): string {
+  const bars = [
+    { label: 'mandate', value: ours.median, isOurs: true },
+    ...others.map(({ label, value }) => ({ label, value, isOurs: false })),
+  ]
   const bestFirst = bars.toSorted((a, b) => (better === 'lower' ? a.value - b.value : b.value - a.value))
-  return chartOf(title, `${unit}, ${better} is better${commit === undefined ? '' : ` (${commit})`}`, bestFirst)
-}
-
-function valuesOf({ bars, unit }: Chart): string {
-  return `${list.format(bars.map(({ label, value }) => `${readable(value)} ${unit} with ${label}`))}.`
-}
-
-function verdictOf(chart: Chart): string {
-  const [ours] = chart.bars
-  const others = chart.bars.filter(({ isOurs }) => !isOurs)
-  if (ours === undefined || others.length === 0) return valuesOf(chart)
-  const placeOf = ({ value }: Bar): string => {
-    if (Math.abs(value - ours.value) <= noise * ours.value) return 'Level with'
-    return (chart.better === 'lower' ? ours.value < value : ours.value > value) ? 'Ahead of' : 'Behind'
-  }
-  const places = ['Ahead of', 'Level with', 'Behind'].flatMap((place) => {
-    const labels = others.filter((bar) => placeOf(bar) === place).map(({ label }) => label)
-    return labels.length === 0 ? [] : [`${place} ${list.format(labels)}.`]
-  })
-  return `${readable(ours.value)} ${chart.unit}. ${places.join(' ')}`
+  return chartOf(title, `${unit}, ${better} is better`, bestFirst)
 }

@@ -30,6 +30,7 @@ test('each option is read', () => {
   })
   expect(read('--shrink', '100')).toMatchObject({ shrink: 100 })
   expect(read('--measure', 'second,first')).toMatchObject({ measures: [first, second] })
+  expect(read('--page', 'roles', '--measure', 'second')).toMatchObject({ page: 'roles', measures: [second] })
   expect(read('--help')).toBe('help')
   expect(usageOf([first, second])).toContain('  first   The first\n  second  The second')
 })
@@ -40,8 +41,8 @@ test.each([
   [['--rounds', '0'], '--rounds takes a number from 1 to 9999, not "0"'],
   [['--brokers', '2'], '--brokers takes 1 or 3, not "2"'],
   [['--shrink', '101'], '--shrink takes a number from 1 to 100, not "101"'],
-  [['--page', '--scale-page'], '--page takes no other option but --json'],
-  [['--page', '--shrink', '10'], '--page takes no other option but --json'],
+  [['--page', 'scale'], '--page takes one of comparisons, roles, entities, messages, starts, not "scale"'],
+  [['--page', 'roles', '--shrink', '10'], '--page takes no other option but --json'],
   [['--round', '1'], "Unknown option '--round'"],
 ])('%j is refused with a reason', (args, reason) => {
   expect(() => read(...args)).toThrow(reason)

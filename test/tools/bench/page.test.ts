@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { measures } from '../../../tools/bench/measures.js'
 import { readOptions } from '../../../tools/bench/options.js'
-import { figuresOf, performancePage, runsOf, scalePage, withTable } from '../../../tools/bench/page.js'
+import { figuresOf, pageNames, pathOfPage, runsOf, withTable } from '../../../tools/bench/page.js'
 import type { Result } from '../../../tools/bench/result.js'
-import { textOf } from '../../project/docs/pages.js'
+import { filesBelow, textOf } from '../../project/docs/pages.js'
 
 const result = (name: string, median: number): Result => ({
   name,
@@ -22,7 +22,8 @@ test('a run replaces its own table and commit, and leaves the others and the tex
   const half = withTable(empty, ['--measure', 'a,b'], [result('a', 7)], 'commit `old`.')
   const old = withTable(half, ['--measure', 'c'], [result('c', 4)], 'commit `old`.')
   const page = withTable(old, ['--measure', 'a,b'], [result('a', 2), result('b', 3)], 'commit `new`.')
-  expect(figuresOf(page).map(({ commit }) => commit)).toEqual(['new', 'new', 'old'])
+  expect(figuresOf(page).map(({ where }) => where)).toEqual(['commit `new`.', 'commit `new`.', 'commit `old`.'])
+  expect(figuresOf(page)[0]?.rows).toEqual([{ subject: 'mandate', min: 1, median: 2, max: 1230, runs: 9 }])
   expect(page).toBe(`<!-- bench --measure a,b -->
 
 |subject|min|median|p99|max|runs|ratio|
@@ -47,7 +48,14 @@ Measured at commit \`old\`.
 `)
 })
 
-test.each([performancePage, scalePage])('each table of %s has figures for all measures that it asks for', (path) => {
+const paths = pageNames.map(pathOfPage)
+
+test('--page can renew each page of results that asks for a run', () => {
+  const asking = filesBelow('tools/bench/results').filter((path) => runsOf(textOf(path)).length > 0)
+  expect(asking.toSorted()).toEqual(paths.toSorted())
+})
+
+test.each(paths)('each table of %s has figures for all measures that it asks for', (path) => {
   const page = textOf(path)
   const asked = runsOf(page).flatMap((args) => {
     const options = readOptions(args, measures)

@@ -1,16 +1,15 @@
-import { describe, expect, test } from 'vitest'
-import { headlines } from '../../../tools/bench/headlines.js'
+/** The figures that users read, on the page of performance and in the README, are those of the tables of the comparisons. */
+import { expect, test } from 'vitest'
+import { type Headline, headlines } from '../../../tools/bench/headlines.js'
 import { measures } from '../../../tools/bench/measures.js'
 import { figuresOf } from '../../../tools/bench/page.js'
-import { summarised } from '../../../tools/bench/summary.js'
-import { filesBelow, textOf } from '../../project/docs/pages.js'
+import { comparisonsPage, performancePage, standingOf, summarised } from '../../../tools/bench/summary.js'
+import { readable } from '../../../tools/bench/table.js'
+import { filesBelow, sectionOf, textOf } from '../../project/docs/pages.js'
 import { projectPath } from '../../support/project-root.js'
 
-const page = `<!-- summary -->
-Old.
-<!-- /summary -->
-
-<!-- bench --measure a -->
+const page = '<!-- summary -->\nOld.\n<!-- /summary -->\n'
+const tableAt = (commit: string, load = 1): string => `<!-- bench --measure a -->
 
 |**The a** (\`a\`, ms)|
 |mandate|1|1,000|-|9,000|9|1|
@@ -18,44 +17,65 @@ Old.
 |near|1|1,100|-|9,000|9|1.1|
 |small|1|500|-|9,000|9|0.5|
 |absent|-|-|-|-|-|-|
+
+Measured at commit \`${commit}\`, on 2 cores. Load average at the start: ${load}.
 `
-const rows = [['mandate'], ['large'], ['near'], ['small', 'S&L'], ['absent']] as const
+const a: Headline = { measure: 'a', title: 'A', better: 'lower', rivals: [['large'], ['near'], ['small', 'S&L']] }
 
 test.each([
-  ['lower', 'Ahead of large. Level with near. Behind S&L.', [79, 158, 173.8, 316]],
-  ['higher', 'Ahead of S&L. Level with near. Behind large.', [316, 173.8, 158, 79]],
-] as const)('names wins and losses, and draws bars in proportion, if %s is better', (better, verdict, lengths) => {
-  const files = summarised('docs/page.md', page, [{ measure: 'a', title: 'A', better, rows }])
-  expect(files.get('docs/page.md')).toContain(`- **A:** 1,000 ms. ${verdict}\n`)
-  expect(files.get('docs/page.md')).not.toContain('Old.')
-  const chart = files.get('docs/charts/a.svg') ?? ''
+  ['lower', 'large 2,000|near 1,100|S&L 500', [79, 158, 173.8, 316]],
+  ['higher', 'S&L 500|near 1,100|large 2,000', [316, 173.8, 158, 79]],
+] as const)('names wins and losses, and draws bars in proportion, if %s is better', (better, places, lengths) => {
+  const files = summarised(page, tableAt('new'), [{ ...a, better }])
+  expect(files.get(performancePage)).toContain(
+    `|comparison|mandate|ahead of|level with|behind|\n|-|-|-|-|-|\n|A|**1,000 ms** (1–9,000)|${places}|\n`,
+  )
+  expect(files.get(performancePage)).not.toContain('Old.')
+  const chart = files.get('docs/reference/charts/a.svg') ?? ''
   expect([...chart.matchAll(/width="([\d.]+)" height="10"/g)].map(([, length]) => Number(length))).toEqual(lengths)
   expect(chart).toContain('>S&amp;L<')
 })
 
-describe.each(Object.entries(headlines))('%s', (path, wanted) => {
-  test('has the summary and the charts of its tables; --update draws them again', async () => {
-    expect(textOf(path)).toContain('<!-- /summary -->')
-    for (const [file, text] of summarised(path, textOf(path), wanted)) {
-      await expect(text).toMatchFileSnapshot(projectPath(file))
-    }
-  })
-
-  test.each(wanted)('has each row of the chart of $measure, and the benchmark still measures it', (headline) => {
-    const subjects = expect.arrayContaining(
-      headline.rows.map(([subject]) => expect.toSatisfy((name: string) => name.startsWith(subject))),
-    )
-    const figures = figuresOf(textOf(path)).find(({ name }) => name === headline.measure)
-    const measure = measures.find(({ name }) => name === headline.measure)
-    expect([...(figures?.medians.keys() ?? [])]).toEqual(subjects)
-    expect(measure?.subjects.map(({ name }) => name)).toEqual(subjects)
-    expect(measure?.better).toBe(headline.better)
-  })
+test('names the one commit of all tables, and refuses tables of two', () => {
+  expect(summarised(page, tableAt('new') + tableAt('new', 2), [a]).get(performancePage)).toContain(
+    'Measured at commit `new`, on 2 cores. The figures',
+  )
+  expect(() => summarised(page, tableAt('new') + tableAt('old'), [a])).toThrow(/`new`.*\n.*`old`/)
 })
 
-test('no chart is left over', () => {
-  const drawn = Object.entries(headlines).flatMap(([path, wanted]) => [
-    ...summarised(path, textOf(path), wanted).keys(),
-  ])
-  expect(drawn).toEqual(expect.arrayContaining([...filesBelow('docs/reference/charts')]))
+test('refuses a rival without figures, so that no loss is left out', () => {
+  expect(() => summarised(page, tableAt('new'), [{ ...a, rivals: [['absent']] }])).toThrow('no row "absent" for a')
+})
+
+test('the page has the table and the charts of the comparisons, and no other chart; --update draws them again', async () => {
+  expect(textOf(performancePage)).toContain('<!-- /summary -->')
+  const files = summarised(textOf(performancePage), textOf(comparisonsPage), headlines)
+  for (const [file, text] of files) await expect(text).toMatchFileSnapshot(projectPath(file))
+  expect([...files.keys()]).toEqual(expect.arrayContaining([...filesBelow('docs/reference/charts')]))
+})
+
+test.each(headlines)('the benchmark still measures each row of $measure', (headline) => {
+  const measure = measures.find(({ name }) => name === headline.measure)
+  for (const [start] of [['mandate'], ...headline.rivals]) {
+    expect(
+      measure?.subjects.filter(({ name }) => name.startsWith(start)),
+      start,
+    ).not.toEqual([])
+  }
+  expect(measure?.better).toBe(headline.better)
+})
+
+test('the README has the figures of a win and of a loss, and no others', () => {
+  const figures = figuresOf(textOf(comparisonsPage))
+  const [win, loss] = ['write-512-200b', 'write-one'].map((name) => {
+    const headline = headlines.find(({ measure }) => measure === name)
+    if (headline === undefined) throw new Error(`The page of performance has no row for ${name}`)
+    const { ours, others } = standingOf(headline, figures)
+    const rival = others.find(({ label }) => label === 'PostgreSQL')
+    return { place: rival?.place, medians: [ours.median, rival?.value ?? Number.NaN].map(readable) }
+  })
+  expect([win?.place, loss?.place]).toEqual(['ahead of', 'behind'])
+  expect(sectionOf('README.md', '## Speed').match(/\d+(?:[,.]\d+)*/g)).toEqual(
+    ['512', win?.medians, loss?.medians].flat(),
+  )
 })
