@@ -23,6 +23,7 @@ import {
 
 export interface MemoryClusterParts {
   readonly runtime: Runtime
+  readonly clusterId: string
   readonly nodes: readonly Node[]
   readonly topics: MemoryTopics
   readonly brokers: Brokers
@@ -145,7 +146,7 @@ function metadata(
   const operations = withAuthorizedOperations === true ? { authorizedOperations: everyTopicOperation } : {}
   return {
     brokers: parts.nodes.filter(({ id }) => alive.includes(id)),
-    clusterId: 'in-memory',
+    clusterId: parts.clusterId,
     controllerId: alive[0] ?? -1,
     topics: names.map((name) => {
       const topic = parts.topics.find(name)

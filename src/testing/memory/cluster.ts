@@ -161,6 +161,8 @@ export class MemoryCluster implements ServingCluster {
     })
     this.#handlers = requestHandlers({
       runtime,
+      // A restored feed tells clusters apart by this id, so two clusters with the same seed must not share it.
+      clusterId: `in-memory-${Buffer.from(backgroundRuntime.randomBytes(8)).toString('hex')}`,
       nodes: this.nodes,
       topics: this.#topics,
       brokers: this.#brokers,
