@@ -37,6 +37,7 @@ async function deliver({ term, signal }, { key, value, offset }) {
   const request = { method: 'POST', headers: { 'mandate-term': String(term), 'command-offset': offset }, body: value }
   while (true) {
     try {
+      if (!devices.has(String(key))) throw new Error('DEVICES lacks it')
       const response = await fetch(devices.get(String(key)), { ...request, signal: AbortSignal.timeout(5000) })
       const answer = await response.text()
       if (response.ok) return
