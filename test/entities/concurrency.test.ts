@@ -1,6 +1,7 @@
 /** The option `concurrency`, and the batches of a busy entity beside a backlog. All times are virtual. */
 import { describe, expect, test, vi } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
+import { defineEntity, type MethodTurn } from '../../src/entities/index.js'
 import { partitionOf } from '../../src/fleet/log/partitions.js'
 import { commandOutcome, sendCommand } from '../../src/fleet/operate/command.js'
 import { requestDueDiscards } from '../../src/fleet/operate/discard-due.js'
@@ -211,6 +212,32 @@ describe('at the bound', () => {
     await clock.advance(2_000)
     expect(times).toHaveLength(100)
     expect(new Set(times).size).toBeLessThanOrEqual(4)
+  })
+
+  test.each([0, 1])('a method of partition %d counts during a handover, until its signal aborts', async (partition) => {
+    let most = 0
+    const definitionOfMember = () => {
+      const signals: AbortSignal[] = []
+      function wait(_state: object, _input: unknown, { signal }: MethodTurn): Promise<never> {
+        signals.push(signal)
+        most = Math.max(most, signals.filter(({ aborted }) => !aborted).length)
+        return hang()
+      }
+      return defineEntity({ name: 'waiters', initial: () => ({}), partitions: 2, concurrency: 1, methods: { wait } })
+    }
+    const Waiter = definitionOfMember()
+    const { client } = processOf('a')
+    const { fleet } = await clock.settle(Waiter.serve({ client }))
+    const sender = await clock.settle(client.acquire('sender'))
+    for (const wanted of [partition, 1 - partition]) {
+      const name = numbers(20).find((one) => partitionOf(one as EntityName, 2) === wanted) ?? ''
+      await clock.settle(sender.send(Waiter.message(name).wait(undefined)))
+      await clock.advance(200)
+    }
+    await clock.settle(definitionOfMember().serve({ client: processOf('b').client }))
+    await clock.advance(20_000)
+    const members = await clock.settle(fleet.members())
+    expect([most, members.map(({ partitions }) => partitions)]).toEqual([1, [1, 1]])
   })
 
   test('a method may call entities whose messages wait for its slot', async () => {
