@@ -212,7 +212,10 @@ const outageInTransaction: Fault = (world) => {
 /** A request is applied and its answer lost; the copy that follows on another connection is held up there, and arrives much later. */
 const copied: Fault = (world) => {
   // A late end does the greatest harm: it ends the transaction that is open by then.
-  const api = world.random() < 0.5 ? 'EndTxn' : oneOf(world, transactionApis)
+  const draw = world.random()
+  const drawn = draw < 0.5 ? 'EndTxn' : oneOf(world, transactionApis)
+  // A late Produce can add records to a later transaction, so it is more frequent than the rest.
+  const api = draw > 0.8 ? 'Produce' : drawn
   const loss = oneOf(world, [{ do: 'dropAnswer' }, { do: 'cutAnswer' }] as const)
   if (api === undefined || loss === undefined) return undefined
   const role = someRole(world)
