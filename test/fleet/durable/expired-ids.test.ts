@@ -7,6 +7,7 @@ import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { rounds } from '../../support/form.js'
 import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
+import { timeoutFactor } from '../../support/timeouts.js'
 import {
   balanceOf,
   debit,
@@ -22,8 +23,9 @@ import {
 } from './wallets.js'
 
 useCluster(withOrders)
-// Two of these tests take seconds of CPU time, and a busy machine must not fail them.
-vi.setConfig({ testTimeout: 120_000 })
+// Two of these tests take seconds of CPU time, and a busy machine must not fail them. The long form of the property takes
+// minutes: its runs share one log, which nothing compacts and each new member reads from the start.
+vi.setConfig({ testTimeout: timeoutFactor * 120_000 })
 
 const idMs = 20_000
 const soonIdle: PodOptions = { idMs, fleet: { idleMs: 1_000 } }
