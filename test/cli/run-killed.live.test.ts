@@ -23,7 +23,7 @@ describeOnClusters('mandate run that is killed', (cluster) => {
     const at = monotonicNow()
     const started: ChildEvent = await next.next('started')
     expect(Number(started.at) - at).toBeLessThan(2 * leaseMs)
-    // Nobody ends the command of a killed `mandate`, as docs/reference/command-line.md says.
+    // The command keeps running after `mandate` is killed, as docs/reference/command-line.md says.
     expect(isAlive(pid)).toBe(true)
     process.kill(Number(pid), 'SIGKILL')
     await next.kill('SIGTERM')

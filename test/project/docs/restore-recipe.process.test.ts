@@ -1,14 +1,12 @@
 /** A restore from one dev broker into another, and the reset of the feed's group as the page on backups prints it. */
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { defineEntity } from '../../../src/entities/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { projectRoot } from '../../support/project-root.js'
+import { runIn } from '../install/user-project.js'
 import { sectionOf } from './pages.js'
-
-const run = (file: string, args: readonly string[]) => promisify(execFile)(file, args, { cwd: projectRoot })
+import { snippetsOf } from './snippets.js'
 
 async function depositOn({ bootstrap, cluster }: DevBroker, count: number): Promise<void> {
   cluster.createTopic('deposits')
@@ -41,15 +39,18 @@ test('the feed refuses the offsets of another dev broker, and skips no record af
   await depositOn(fresh, 10)
   const fleet = `"$0" dist/cli/main.js fleet`
   const copy = `${fleet} export accounts --brokers ${old.bootstrap} | ${fleet} import accounts-2 --brokers ${fresh.bootstrap}`
-  await run('sh', ['-c', copy, process.execPath])
+  const copied = await runIn(projectRoot, 'sh', ['-c', copy, process.execPath])
+  expect(copied.code, String(copied.stderr)).toBe(0)
 
   await expect(feedUntil(fresh, 'accounts-2', 13)).rejects.toMatchObject({
     code: 'CONFIG',
     message: expect.stringContaining('another cluster'),
   })
 
-  const section = sectionOf('docs/operations/backup.md', '### Tell a feed where to begin')
-  const [, recipe = ''] = /```js\n([^`]+)```/.exec(section) ?? []
-  await run(process.execPath, ['--input-type=module', '-e', recipe.replace('localhost:9092', `${fresh.bootstrap}`)])
+  const page = 'docs/operations/backup.md'
+  const [recipe] = snippetsOf(page, sectionOf(page, '### Tell a feed where to begin'))
+  const script = String(recipe?.code).replace('localhost:9092', `${fresh.bootstrap}`)
+  const reset = await runIn(projectRoot, process.execPath, ['--input-type=module', '-e', script])
+  expect(reset.code, String(reset.stderr)).toBe(0)
   await feedUntil(fresh, 'accounts-2', 13)
 })

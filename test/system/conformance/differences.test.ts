@@ -1,4 +1,4 @@
-/** That docs/guides/testing.md lists the differences that the suite knows, each with its reason, and no other. */
+/** docs/guides/testing.md lists exactly the differences of the suite, and gives a reason for each. */
 import { expect, test } from 'vitest'
 import { tableOf } from '../../project/docs/pages.js'
 import { differences } from './differences.js'

@@ -1,8 +1,8 @@
 /**
- * What the cluster in memory deliberately does not share with Kafka: the list of `docs/guides/testing.md`, and of each difference that can be
- * shown what both answer.
+ * The intended differences between the cluster in memory and Kafka, which `docs/guides/testing.md` lists. Where a request can show a
+ * difference, its entry has the answers of both.
  *
- * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs fixed, not listed.
+ * If a difference disappears, its test fails: remove the entry. Fix an unintended difference, and do not list it.
  */
 import { expect } from 'vitest'
 import { freshName } from '../../support/kafka-suites.js'
