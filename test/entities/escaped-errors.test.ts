@@ -170,6 +170,20 @@ describe('a message', () => {
     expect([await world.balancesAfter(60_000), givenUp]).toEqual([[-10, 10], 0])
   })
 
+  test('that refunds during a handover keeps its place in the retry policy', async () => {
+    const world = await bank(2)
+    await world.downFor(45_000)
+    const leaveAndRefund = payOr((turn) => {
+      void world.payer.entities.fleet.leave()
+      return refund(turn)
+    })
+    void world.start('message', (turn) => (runs.length === 2 ? leaveAndRefund(turn) : Promise.reject(new Error('no'))))
+    await clock.advance(35_000)
+    expect(storedRound()).toBe(2)
+    await served(processOf('b', { leaseMs: 30_000 }), {}, world.Payer)
+    expect([await world.balancesAfter(60_000), runs, givenUp]).toEqual([[0, 0], [1, 2, 2], 1])
+  })
+
   test.each<[string, Body, number]>([
     ['throws', refund, 29_000],
     ['times out', (turn) => refund(turn).then(hang), 30_000],

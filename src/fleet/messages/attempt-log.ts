@@ -133,7 +133,9 @@ export class AttemptLog {
 
   /** Gives the message's next run new inner ids. Call it after `stop`, because only `withdraw` writes them. */
   renewIds(message: AnnouncedMessage, error: unknown): void {
-    this.note(message, afterFailure(this.of(message), error, false, true))
+    const { retry, membership } = this.#options
+    const before = this.of(message)
+    this.note(message, withPolicy(retry, before, afterFailure(before, error, false, true), membership.brokerNow()))
     this.#announced.set(message.id, message)
   }
 
