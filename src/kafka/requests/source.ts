@@ -42,7 +42,8 @@ export function nameOf({ topic, partition }: TopicPartition): string {
 }
 
 export function unavailable({ topic }: Source): StallCause {
-  return { reason: 'unavailable', text: `a partition of '${topic}' is unavailable, or the topic was deleted` }
+  const text = `a partition of '${topic}' is unavailable; check that its broker can be reached, and that the topic still exists`
+  return { reason: 'unavailable', text }
 }
 
 export function withheld({ topic }: Source): StallCause {
