@@ -53,6 +53,7 @@ declare module '*/account.mjs' {
   const definition: typeof Account
   export { definition as Account }
 }
+declare module '*/loops.mjs'
 declare module 'next'
 `
 
