@@ -1,4 +1,4 @@
-/** A restore from one dev broker into another, and the reset of the feed's group as the page on backups prints it. */
+/** A restore from one dev broker into another, with the scripts that the page on backups prints. */
 import { expect, test } from 'vitest'
 import { defineEntity } from '../../../src/entities/index.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -8,10 +8,9 @@ import { runIn } from '../install/user-project.js'
 import { sectionOf } from './pages.js'
 import { snippetsOf } from './snippets.js'
 
-async function depositOn({ bootstrap, cluster }: DevBroker, count: number): Promise<void> {
-  cluster.createTopic('deposits')
+async function depositOn({ bootstrap }: DevBroker, count: number): Promise<void> {
   await using client = new CoordinationClient({ kafka: { brokers: bootstrap } })
-  const messages = Array.from({ length: count }, () => ({ value: '1' }))
+  const messages = Array.from({ length: count }, (_, index) => ({ value: '1', partition: index % 2 }))
   await (await client.acquire('shop')).send({ topic: 'deposits', messages })
 }
 
@@ -31,26 +30,40 @@ async function feedUntil({ bootstrap }: DevBroker, name: string, balance: number
   ])
 }
 
-test('the feed refuses the offsets of another dev broker, and skips no record after the reset', async () => {
+function scriptOf(heading: string): string {
+  const page = 'docs/operations/backup.md'
+  return String(snippetsOf(page, sectionOf(page, heading))[0]?.code)
+}
+
+/** In the command, `$0` is Node.js and `$1` the script. */
+async function shell(command: string, script = ''): Promise<void> {
+  const { code, stderr } = await runIn(projectRoot, 'bash', ['-o', 'pipefail', '-c', command, process.execPath, script])
+  expect(code, String(stderr)).toBe(0)
+}
+
+test('the feed refuses the offsets of another dev broker, and applies the unread input once after the reset', async () => {
   await using old = await startDevBroker()
   await using fresh = await startDevBroker()
+  for (const { cluster } of [old, fresh]) cluster.createTopic('deposits', { partitions: 3 })
   await depositOn(old, 3)
   await feedUntil(old, 'accounts', 3)
-  await depositOn(fresh, 10)
+  await depositOn(old, 10)
   const fleet = `"$0" dist/cli/main.js fleet`
-  const copy = `${fleet} export accounts --brokers ${old.bootstrap} | ${fleet} import accounts-2 --brokers ${fresh.bootstrap}`
-  const copied = await runIn(projectRoot, 'sh', ['-c', copy, process.execPath])
-  expect(copied.code, String(copied.stderr)).toBe(0)
+  const backup = `${fleet} export accounts --brokers ${old.bootstrap}`
+  const node = '"$0" --input-type=module -e "$1"'
+  await shell(`${backup} | ${fleet} import accounts-2 --brokers ${fresh.bootstrap}`)
+  const copy = scriptOf('### Copy the unread input')
+    .replace('old-cluster:9092', `${old.bootstrap}`)
+    .replace('new-cluster:9092', `${fresh.bootstrap}`)
+  await shell(`${backup} | tail -n 1 | ${node}`, copy)
+  const copied = fresh.cluster.committed('deposits').map(({ partition }) => partition)
+  expect(copied.sort().join('')).toBe('0000011111')
 
   await expect(feedUntil(fresh, 'accounts-2', 13)).rejects.toMatchObject({
     code: 'CONFIG',
     message: expect.stringContaining('another cluster'),
   })
 
-  const page = 'docs/operations/backup.md'
-  const [recipe] = snippetsOf(page, sectionOf(page, '### Tell a feed where to begin'))
-  const script = String(recipe?.code).replace('localhost:9092', `${fresh.bootstrap}`)
-  const reset = await runIn(projectRoot, process.execPath, ['--input-type=module', '-e', script])
-  expect(reset.code, String(reset.stderr)).toBe(0)
+  await shell(node, scriptOf('### Tell a feed where to begin').replace('localhost:9092', `${fresh.bootstrap}`))
   await feedUntil(fresh, 'accounts-2', 13)
 })
