@@ -170,6 +170,27 @@ describe('a message', () => {
     expect([await world.balancesAfter(60_000), givenUp]).toEqual([[-10, 10], 0])
   })
 
+  test.each(['message', 'timer'])(
+    'that refunds and postpones itself during a handover pays later (%s)',
+    async (way) => {
+      const world = await bank(1)
+      await world.downFor(45_000)
+      void world.start(way, async (turn) => {
+        await x(turn).deposit(-10)
+        await y(turn)
+          .deposit(10)
+          .catch(async () => {
+            if (runs.length === 1) void world.payer.entities.fleet.leave()
+            await refund(turn)
+            turn.postpone({ afterMs: 1_000 })
+          })
+      })
+      await clock.advance(35_000)
+      await served(processOf('b', { leaseMs: 30_000 }), {}, world.Payer)
+      expect([await world.balancesAfter(60_000), runs, givenUp]).toEqual([[-10, 10], [1, 1], 0])
+    },
+  )
+
   test('that refunds during a handover keeps its place in the retry policy', async () => {
     const world = await bank(2)
     await world.downFor(45_000)

@@ -15,7 +15,7 @@ import type { DurableSettings } from '../durable/options.js'
 import type { PendingMessage } from '../durable/store/due-messages.js'
 import type { Inbox } from '../durable/store/inbox.js'
 import { mailboxRecords } from '../durable/turns/state-records.js'
-import { afterDeath, afterFailure, afterWake, announced, type Company } from './attempt-rules.js'
+import { afterDeath, afterPostponement, afterWake, announced, type Company } from './attempt-rules.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
 import { withPolicy } from './retry-policy.js'
 
@@ -131,11 +131,12 @@ export class AttemptLog {
     this.#known.set(message.id, attempts)
   }
 
-  /** Gives the message's next run new inner ids. Call it after `stop`, because only `withdraw` writes them. */
-  renewIds(message: AnnouncedMessage, error: unknown): void {
-    const { retry, membership } = this.#options
-    const before = this.of(message)
-    this.note(message, withPolicy(retry, before, afterFailure(before, error, false, true), membership.brokerNow()))
+  /**
+   * Gives the message's next run new inner ids, by a postponement that has already ended. Call it after `stop`, because only
+   * `withdraw` writes them.
+   */
+  renewIds(message: AnnouncedMessage): void {
+    this.note(message, afterPostponement(this.of(message), Math.floor(this.#options.membership.brokerNow())))
     this.#announced.set(message.id, message)
   }
 

@@ -100,9 +100,10 @@ export class DueBatch implements Delivery {
         // The end of the handle may end the partition's term, which withdraws the announcements that are left.
         for (const { id } of this.#messages.slice(0, result.received)) this.#context.attempts.forget(id)
         const [last, message] = [this.#last, this.#messages[this.#calls - 1]]
-        // A mailbox that a handover has closed stores no failure, but the next owner needs the new inner ids.
-        if (this.#owner.isClosed && message && last?.fault && last.method?.hasCompensated(last.fault.error))
-          this.#context.attempts.renewIds(message, last.fault.error)
+        const runsAgain = last?.fault !== undefined || result.postponedUntil !== undefined
+        // A mailbox that a handover has closed stores no failure or pause, but the next owner needs the new inner ids.
+        if (this.#owner.isClosed && message && runsAgain && last?.method?.hasCompensated(last.fault?.error))
+          this.#context.attempts.renewIds(message)
         this.#owner.isSlow = this.#calls === 1 && this.#methodsMs >= (last?.holdsMessages ? quickMs : batchMs)
         if (last?.fault && last.signal.aborted) this.#context.health.noteTimeout()
         // A method that has timed out never returns, and its failure has yet to be stored.
