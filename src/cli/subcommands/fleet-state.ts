@@ -28,7 +28,7 @@ export async function showState(fleet: string, entity: string, flags: StateFlags
     const { topic, partition, message } = await storedState(client, fleet, entity, { timeoutMs: flags.timeoutMs })
     if (message === undefined) {
       printMessage(
-        `The entity ${JSON.stringify(entity)} has no state: it was never changed, or it was forgotten. If you expected state, check the name`,
+        `The entity ${JSON.stringify(entity)} has no state: no call or message has changed it yet, or it was forgotten. Check the name, and its pending messages with \`mandate fleet messages\``,
       )
       const text = tableText({ columns: columns.slice(0, 2), rows: [cells(entity, partition)] })
       output.print({ document: { fleet, entity, topic, partition, state: null }, text })
