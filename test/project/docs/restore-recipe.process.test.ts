@@ -14,6 +14,19 @@ async function depositOn({ bootstrap }: DevBroker, count: number): Promise<void>
   await (await client.acquire('shop')).send({ topic: 'deposits', messages })
 }
 
+async function leaveOneDeadLetter({ bootstrap }: DevBroker): Promise<void> {
+  await using client = new CoordinationClient({ kafka: { brokers: bootstrap } })
+  const replayer = await client.acquire('replayer')
+  await replayer.send({ topic: 'dead-letters', messages: [{ value: 'replayed' }] })
+  for await (const { offsets } of replayer.read('dead-letters', {
+    groupId: 'replayer',
+    from: 'earliest',
+    until: 'end',
+  }))
+    await replayer.send([], { offsets })
+  await replayer.send({ topic: 'dead-letters', messages: [{ value: 'left' }] })
+}
+
 /** Rejects if the feed refuses to start, or the balance does not become the wanted one. */
 async function feedUntil({ bootstrap }: DevBroker, name: string, balance: number): Promise<void> {
   const Account = defineEntity({
@@ -44,7 +57,11 @@ async function shell(command: string, script = ''): Promise<void> {
 test('the feed refuses the offsets of another dev broker, and applies the unread input once after the reset', async () => {
   await using old = await startDevBroker()
   await using fresh = await startDevBroker()
-  for (const { cluster } of [old, fresh]) cluster.createTopic('deposits', { partitions: 3 })
+  for (const { cluster } of [old, fresh]) {
+    cluster.createTopic('deposits', { partitions: 3 })
+    cluster.createTopic('dead-letters')
+  }
+  await leaveOneDeadLetter(old)
   await depositOn(old, 3)
   await feedUntil(old, 'accounts', 3)
   await depositOn(old, 10)
@@ -55,7 +72,10 @@ test('the feed refuses the offsets of another dev broker, and applies the unread
   const copy = scriptOf('### Copy the unread input')
     .replace('old-cluster:9092', `${old.bootstrap}`)
     .replace('new-cluster:9092', `${fresh.bootstrap}`)
-  await shell(`${backup} | tail -n 1 | ${node}`, copy)
+  const copyInput = () => shell(`${backup} | tail -n 1 | ${node}`, copy)
+  await copyInput()
+  await expect(copyInput()).rejects.toThrow('Error: deposits is not empty')
+  expect(fresh.cluster.committed('dead-letters').map(({ value }) => String(value))).toEqual(['left'])
   const copied = fresh.cluster.committed('deposits').map(({ partition }) => partition)
   expect(copied.sort().join('')).toBe('0000011111')
 
