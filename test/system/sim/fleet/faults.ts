@@ -95,7 +95,7 @@ const sleeper: Fault = (world) => {
 /** Returns what wakes the process. */
 export function putToSleep(world: FleetWorld, life: FleetLife, isFrozen: boolean): () => void {
   const { process, network } = life
-  const wallBefore = process.wallNow()
+  const [wallBefore, since] = [process.wallNow(), world.clock.monotonicNow()]
   if (isFrozen) process.suspend()
   else process.stop()
   network.weather.fleetPollMs = 400
@@ -103,7 +103,7 @@ export function putToSleep(world: FleetWorld, life: FleetLife, isFrozen: boolean
   return () => {
     world.tell(`${life.name} wakes`)
     if (isFrozen) {
-      life.frozenMs += process.wallNow() - wallBefore
+      life.frozenMs += world.clock.monotonicNow() - since
       process.stepWall(wallBefore - process.wallNow())
       process.wake()
     } else process.continue()
