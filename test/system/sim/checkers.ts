@@ -241,14 +241,13 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
 }
 
 /**
- * Whether the sender of a mint cannot tell the lease from a forged one (I7). An earlier mint has fenced the holder and given the
- * role a new producer id, and no coordinator has ever named the old id to the sender.
+ * Whether the sender of a mint cannot tell the lease from a forged one (I7). An earlier mint, or a port's EndTxn at the last epoch, has
+ * given the role a new producer id, and no coordinator has ever named the old id to the sender.
  */
-function isBeyondProof({ minted }: History, lease: CommittedLease, { role, at, confirmedIds }: SentMint): boolean {
-  const idOf = (token: string): bigint => BigInt(token.slice(0, token.indexOf(':')))
-  const id = idOf(lease.token)
-  const isReplaced = minted.some(
-    (one) => one.role === role && one.at >= lease.appendedAt && one.at < at && idOf(one.token) !== id,
+function isBeyondProof({ producerIds }: History, lease: CommittedLease, { role, at, confirmedIds }: SentMint): boolean {
+  const id = BigInt(lease.token.slice(0, lease.token.indexOf(':')))
+  const isReplaced = producerIds.some(
+    (one) => one.role === role && one.at >= lease.appendedAt && one.at < at && one.id !== id,
   )
   return isReplaced && !confirmedIds.includes(id)
 }

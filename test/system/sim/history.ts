@@ -75,6 +75,8 @@ export class History {
   readonly tenures: Tenure[] = []
   readonly sentMints: SentMint[] = []
   readonly minted: Minted[] = []
+  /** Each producer id that a role has had, and the wall time at which it was first seen. */
+  readonly producerIds: { readonly role: string; readonly id: bigint; readonly at: number }[] = []
   readonly descriptions: Description[] = []
   /** Wall times of what ends a term whatever its lease says: a forgotten id, a stranger's mint, a deposal. */
   readonly forced: number[] = []

@@ -301,6 +301,10 @@ export class World {
     for (const role of this.setting.roles) {
       const known = this.cluster.transactionalId(role)
       if (known === undefined) continue
+      const { producerIds } = this.history
+      if (producerIds.findLast((one) => one.role === role)?.id !== known.producerId) {
+        producerIds.push({ role, id: known.producerId, at: this.clock.wallNow() })
+      }
       if (known.state === 'Empty' && known.producerEpoch >= 0) {
         this.#noteMint(role, `${known.producerId}:${known.producerEpoch}`)
       }
