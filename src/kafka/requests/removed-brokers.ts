@@ -35,6 +35,7 @@ export class RemovedBrokers {
   readonly #asking = new Set<number | 'seed'>()
   #answering: { readonly node: Node; readonly listed: number; readonly at: number } | undefined
   #steps = 0
+  #checkedAt = Number.NEGATIVE_INFINITY
   #timer: Timer | undefined
 
   constructor(options: RemovedBrokersOptions) {
@@ -61,9 +62,14 @@ export class RemovedBrokers {
     return found !== undefined && this.#options.runtime.monotonicNow() - found.at < heldUpMs ? found.node : undefined
   }
 
-  /** Watches the brokers from the time at which `step` has taken a second until it settles. */
-  async during<T>(step: Promise<T>): Promise<T> {
-    if (this.#steps++ === 0) this.#checkIn(heldUpMs)
+  /**
+   * Watches the brokers from the time at which the caller has waited for a second until `step` settles. A caller that repeats
+   * quick steps passes the monotonic time of the first as `since`.
+   */
+  async during<T>(step: Promise<T>, since?: number): Promise<T> {
+    const now = this.#options.runtime.monotonicNow()
+    const delayMs = Math.max(0, heldUpMs - (now - (since ?? now)), intervalMs - (now - this.#checkedAt))
+    if (this.#steps++ === 0) this.#checkIn(delayMs)
     try {
       return await step
     } finally {
@@ -77,6 +83,7 @@ export class RemovedBrokers {
 
   #checkIn(delayMs: number): void {
     this.#timer = this.#options.runtime.setTimer(delayMs, () => {
+      this.#checkedAt = this.#options.runtime.monotonicNow()
       this.#checkIn(intervalMs)
       for (const used of this.#used.values()) {
         used.quietChecks += 1

@@ -176,7 +176,10 @@ export class Campaign {
         if (this.#isOnePass && state !== undefined && this.#isTaken(state)) return undefined
         if (state === undefined) this.#throwIfOverdue('the coordination topic is being reloaded')
         else this.#health.waits()
-        if (this.#isLeaseLive()) this.#outage.clear()
+        if (this.#isLeaseLive()) {
+          this.#outage.clear()
+          this.#busySince = undefined
+        }
         if (evaluation.reregister) await this.#register().catch((error) => this.#backOffOrThrow(error))
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
         return 'again'
@@ -200,7 +203,7 @@ export class Campaign {
   }
 
   #watched<T>(step: Promise<T>): Promise<T> {
-    return this.#services.removedBrokers.during(step)
+    return this.#services.removedBrokers.during(step, this.#busySince)
   }
 
   #isLeaseLive(): boolean {

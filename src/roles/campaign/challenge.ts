@@ -225,7 +225,7 @@ export class Challenge {
         leaseMs,
       }
       const verdict = judgeLookup(state, lookup, context)
-      if (verdict === 'repeat-lookup') return { kind: 'busy', lookup }
+      if (verdict === 'repeat-lookup') return this.#view.mustYield(beganAt) ? yielded : { kind: 'busy', lookup }
       const isLeftOver = evaluation.by === 'head-start' && mayOvertake(lookup.state, this.#headStartMints)
       if (verdict === 'stranger' && !isLeftOver && !this.#isOwnUnusedMint(lookup)) {
         const judgement = judgeStranger(this.#stranger, lookup, {

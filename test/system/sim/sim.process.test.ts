@@ -8,6 +8,7 @@ import { mutants, patchOf, worldOf } from './bundle.js'
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
 import { minimumsOfRoles, shortfalls } from './minimums.js'
+import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
 import { testWorlds } from './world-tests.js'
 
@@ -37,6 +38,10 @@ describe('the simulation', () => {
 
   test("finds a message that kills though its broker's clock is ahead", async () => {
     expect((await runFleetSeed(118311723, 'messages')).violations).toEqual([])
+  })
+
+  test('gives up a frozen broker that is removed while the coordinator is busy', async () => {
+    expect((await runOutageSeed(2574)).violations).toEqual([])
   })
 
   test.each(['fleet', 'calls', 'retries'] as const)('replays a seed of the world %s byte for byte', async (world) => {

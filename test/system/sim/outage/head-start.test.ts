@@ -113,3 +113,51 @@ test('a former leader does not depose a successor whose lease it has not read ye
   await clock.advance(12_000)
   expect([phase, terms]).toEqual(['old reads late', ['old', 'standby']])
 })
+
+/** The coordinator seems to be finishing a transaction, if this is the response to a lookup. */
+function asBusy<T>(api: string, response: T): T {
+  if (api !== 'DescribeTransactions') return response
+  const { transactions } = response as { transactions: object[] }
+  return { ...response, transactions: transactions.map((one) => ({ ...one, state: 'PrepareAbort' })) }
+}
+
+test('a stalled lookup that finds the coordinator busy gives the former leader its head start', async () => {
+  const { clock, terms, start } = world()
+  let endsAt = 0
+  const stallFor = (ms: number) => (endsAt > 0 && ms > 0 ? sleep(clock, ms) : undefined)
+  await start(
+    async (api, send) => {
+      if (/Produce|Txn/.test(api)) await stallFor(endsAt + 300 - clock.monotonicNow())
+      return send()
+    },
+    async (api, send) => {
+      if (api === 'DescribeTransactions') await stallFor(endsAt - clock.monotonicNow())
+      const response = await send()
+      return clock.monotonicNow() < endsAt + 50 ? asBusy(api, response) : response
+    },
+  )
+  endsAt = clock.monotonicNow() + 3_300
+  await clock.advance(15_000)
+  expect(terms).toEqual(['old', 'old'])
+})
+
+test('a coordinator that was busy long ago does not delay a takeover', async () => {
+  const { clock, terms, start } = world()
+  let [isCutOff, busyLookups] = [false, 0]
+  await start(
+    (api, send) => (isCutOff && /Produce|Txn|DescribeTransactions/.test(api) ? fail() : send()),
+    async (api, send) => {
+      const response = await send()
+      return api === 'DescribeTransactions' && busyLookups-- > 0 ? asBusy(api, response) : response
+    },
+  )
+  // The former leader returns while the standby waits for the coordinator.
+  ;[isCutOff, busyLookups] = [true, 1_000]
+  await clock.advanceUntil(() => busyLookups < 1_000, 5_000)
+  isCutOff = false
+  await clock.advance(60_000)
+  expect(new Set(terms)).toEqual(new Set(['old']))
+  ;[isCutOff, busyLookups] = [true, 1]
+  await clock.advance(2_500)
+  expect(terms.at(-1)).toBe('standby')
+})
