@@ -144,6 +144,7 @@ const stepClock: Fault = (world) => {
   const slowest = world.clock.wallNow() + Math.min(...world.brokerClocks.aheadMs.values())
   const ms = Math.min(drawn, slowest + 3_500_000 - life.process.wallNow())
   life.process.stepWall(ms)
+  if (ms > 0) life.jumpedAt = world.clock.monotonicNow()
   world.tell(`the wall clock of ${life.name} steps by ${ms.toFixed(0)} ms`)
   return nothing
 }

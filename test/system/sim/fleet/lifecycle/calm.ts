@@ -49,10 +49,11 @@ export async function deploysNewestShape(world: FleetWorld): Promise<boolean> {
   return true
 }
 
-/** A timer whose `receive` always throws is cancelled in even seeds, and discarded in odd ones. */
+/** A timer whose `receive` always throws is cancelled in even seeds, and discarded in odd ones. One that a jump has made late is cancelled. */
 export async function endsAllAlarms(world: FleetWorld): Promise<boolean> {
   const timers = storedTimers(world)
   for (const { entity, name, letter } of timers) {
+    if (world.history.alarms[letter.number]?.isLateByJump) await update(world, entity, { cancels: [name] })
     const hasFailed = world.history.turns.some(({ receives }) => receives === letter.number)
     if (letter.kind !== 'bad' || !hasFailed) continue
     if (world.setting.seed % 2 === 0) await update(world, entity, { cancels: [name] })

@@ -16,6 +16,8 @@ export interface Alarm extends Letter {
   readonly wantedAt: number
   /** It may be so much earlier, because all clocks of its process had stood still. */
   readonly unnoticedMs?: number
+  /** It was set just after its process's clock jumped ahead, and is too late for the story, as `docs/reference/messages.md` allows. */
+  readonly isLateByJump?: boolean
 }
 
 /** One call of `receive`, or of the function of an update. */

@@ -44,6 +44,9 @@ export function migrationsOf(shape: number, isLastBroken: boolean): readonly Mig
   })
 }
 
+/** A story still waits for a timer that is so late. */
+const longestAwaitedMs = 30_000
+
 export class Turns {
   readonly #world: FleetWorld
   readonly #life: FleetLife
@@ -119,7 +122,7 @@ export class Turns {
   }
 
   #set(planned: PlannedAlarm, turn: EntityTurn, logged: LoggedTurn): void {
-    const { history, clock } = this.#world
+    const { history, clock, setting, brokerClocks } = this.#world
     const { name, afterMs, entity = turn.name, kind = 'plain', failsUntil = 0, pauseMs = 0 } = planned
     const body: Letter = { number: history.alarms.length, kind, failsUntil, pauseMs }
     const wantedAt = Math.floor(clock.wallNow() + afterMs)
@@ -130,7 +133,9 @@ export class Turns {
     }
     const dueAt = name === undefined ? undefined : turn.timer(name)?.dueAt
     const unnoticedMs = name === undefined || planned.isAbsolute === true ? 0 : this.#life.frozenMs
-    const alarm: Alarm = { ...body, entity, name, setBy: logged.number, dueAt, wantedAt, unnoticedMs }
+    const lateMs = (dueAt ?? 0) - wantedAt - Math.max(0, ...brokerClocks.aheadMs.values())
+    const isLateByJump = lateMs > longestAwaitedMs && clock.monotonicNow() - this.#life.jumpedAt < setting.leaseMs
+    const alarm: Alarm = { ...body, entity, name, setBy: logged.number, dueAt, wantedAt, unnoticedMs, isLateByJump }
     history.alarms.push(alarm)
     this.#world.tell(`turn ${logged.number} sets alarm ${alarm.number} of ${entity}, ${name ?? 'a message'}: ${dueAt}`)
   }
