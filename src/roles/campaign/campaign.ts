@@ -10,6 +10,7 @@ import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
 import { expiryOf, isLiveByWallClocks } from '../../election/lease-entry.js'
+import { isBeingFinished } from '../../election/lookup.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { ageIsProven, type Receipt } from '../../election/receipt.js'
 import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
@@ -61,6 +62,7 @@ export class Campaign {
   #failures = 0
   #busyLookups = 0
   #busySince: number | undefined
+  #wedgedState: string | undefined
   #loadingSince: number | undefined
   readonly #wedgeWarning = new WarningLimit()
   #saidAt: number
@@ -374,18 +376,20 @@ export class Campaign {
   }
 
   /** The pause before the next lookup: as after CONCURRENT_TRANSACTIONS, or a second once the role is wedged. */
-  async #waitWhileBusy(lookup: TransactionLookup | undefined): Promise<void> {
+  async #waitWhileBusy(lookup: TransactionLookup): Promise<void> {
     const { runtime } = this.#services
     const now = runtime.monotonicNow()
-    if (this.#busySince === undefined) {
+    // A wedged transaction keeps its state, so another state shows that the coordinator works again.
+    if (this.#busySince === undefined || (this.#wedgedState ?? lookup.state) !== lookup.state) {
       this.#busySince = now
       this.#busyLookups = 0
       this.#wedgeWarning.reset()
     }
     this.#outage.noteStep(this.#busySince)
-    const error = stuckError(this.#services, this.#role, lookup, this.#busySince)
+    const error = stuckError(this.#services, this.#role, isBeingFinished(lookup) ? lookup : undefined, this.#busySince)
     if (error !== undefined && this.#isOnePass) throw error
     const isWedged = error?.code === 'WEDGED'
+    this.#wedgedState = isWedged ? lookup.state : undefined
     if (isWedged) {
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
       if (this.#wedgeWarning.allows()) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)

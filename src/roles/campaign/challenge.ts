@@ -41,8 +41,8 @@ export type ChallengeOutcome =
   | { readonly kind: 'over'; readonly reason: string }
   /** Wait until the instant, or a new record of the role, then repeat the lookup. */
   | { readonly kind: 'wait'; readonly until: number; readonly reason: string }
-  /** The coordinator is finishing a transaction: repeat the lookup very soon. */
-  | { readonly kind: 'busy'; readonly lookup: TransactionLookup | undefined }
+  /** The coordinator is finishing a transaction: repeat the lookup very soon. `lookup` may be from before a refused mint. */
+  | { readonly kind: 'busy'; readonly lookup: TransactionLookup }
   /** A failure that may pass: back off, then evaluate again. */
   | { readonly kind: 'failed'; readonly cause: unknown }
 
@@ -263,7 +263,7 @@ export class Challenge {
       )
       // A mint that an outage has held up shows that outage, also if it has lost a race afterwards.
       if ((minted.kind === 'busy' || minted.kind === 'overtaken') && this.#view.mustYield(beganAt)) return yielded
-      if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
+      if (minted.kind === 'busy') return { kind: 'busy', lookup }
       if (minted.kind === 'failed') return minted
       if (minted.kind === 'overtaken') return { kind: 'over', reason: 'another member tried at the same time' }
       const { pair } = minted

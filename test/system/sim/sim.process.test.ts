@@ -44,6 +44,10 @@ describe('the simulation', () => {
     expect((await runOutageSeed(2574)).violations).toEqual([])
   })
 
+  test('retries quickly again once a wedged transaction has moved on', async () => {
+    expect((await runOutageSeed(1005)).violations).toEqual([])
+  })
+
   test.each(['fleet', 'calls', 'retries'] as const)('replays a seed of the world %s byte for byte', async (world) => {
     const [first, again] = [await runFleetSeed(7, world), await runFleetSeed(7, world)]
     expect(again.story).toEqual(first.story)
