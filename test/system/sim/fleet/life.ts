@@ -57,7 +57,7 @@ export class FleetLife {
   isRetired = false
   /** For how long all its clocks have stood still. It cannot notice that before it has renewed its lease. */
   frozenMs = 0
-  /** When its wall clock last jumped ahead, by the world's monotonic clock. */
+  /** When the process's wall clock last jumped ahead, by the world's monotonic clock. */
   jumpedAt: number = Number.NEGATIVE_INFINITY
   readonly #world: FleetWorld
   readonly #updater: Pick<Updater | Turns, 'update'>

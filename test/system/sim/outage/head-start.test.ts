@@ -114,7 +114,7 @@ test('a former leader does not depose a successor whose lease it has not read ye
   expect([phase, terms]).toEqual(['old reads late', ['old', 'standby']])
 })
 
-/** The coordinator seems to be finishing a transaction, if this is the response to a lookup. */
+/** Changes the response to a lookup, so that the coordinator seems to be finishing a transaction. */
 function asBusy<T>(api: string, response: T): T {
   if (api !== 'DescribeTransactions') return response
   const { transactions } = response as { transactions: object[] }

@@ -16,7 +16,7 @@ export interface Alarm extends Letter {
   readonly wantedAt: number
   /** It may be so much earlier, because all clocks of its process had stood still. */
   readonly unnoticedMs?: number
-  /** It was set just after its process's clock jumped ahead, and is too late for the story, as `docs/reference/messages.md` allows. */
+  /** Whether a jump of the owner's clock has made the timer too late to await. `docs/reference/messages.md` allows that delay. */
   readonly isLateByJump?: boolean
 }
 

@@ -44,7 +44,7 @@ export function migrationsOf(shape: number, isLastBroken: boolean): readonly Mig
   })
 }
 
-/** A story still waits for a timer that is so late. */
+/** The simulation waits for a timer that a jump of the clock has delayed by at most this long. */
 const longestAwaitedMs = 30_000
 
 export class Turns {
