@@ -89,6 +89,8 @@ export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
       showcase.populate(() => untilListed(url, /"orders"/)),
       promisesOfRun(showcase),
     ])
+    // A member reports its messages only some seconds after it has joined. Nothing changes after that.
+    await untilListed(url, /"messages":\{/)
     await Promise.all([...questions.map((command) => sample(command, token)), ...watches.map(sampleWatch)])
     lines.push(...variables, ...(await promisesOfConsole(url)))
     await Promise.all(changes.map((command) => sample(command)))
@@ -127,7 +129,6 @@ async function untilListed(url: string, wanted: RegExp): Promise<void> {
 }
 
 async function promisesOfConsole(url: string): Promise<readonly PromiseLine[]> {
-  await untilListed(url, /"memberId":"pod-2","state"/)
   const lines: PromiseLine[] = []
   for (const route of routes) {
     const answer = await fetch(new URL(route, url))
