@@ -1,6 +1,7 @@
 /** Real processes with the default options. Each counter counts the calls of each caller, so a lost or doubled call shows. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
+import { keyPartition } from '../../src/format/partition.js'
 import { CoordinationClient } from '../../src/index.js'
 import { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
@@ -11,7 +12,11 @@ import { type Build, pathIn, prepareServices } from '../system/interop/service.j
 import type { Task } from './programs/counting.js'
 
 const program = 'test/entities/programs/counting.js'
-const entities = Array.from({ length: 24 }, (_, index) => `counter-${index}`)
+const defaultPartitions = 32
+const names = Array.from({ length: 1_000 }, (_, index) => `counter-${index}`)
+const partitions = names.map((name) => keyPartition(Buffer.from(name), defaultPartitions))
+/** Some counters share a partition. Each partition has one, because a member's fair share could else consist of empty ones. */
+const entities = names.filter((_, index) => index < 24 || !partitions.slice(0, index).includes(partitions[index]))
 
 class Processes {
   readonly all: Child[] = []
@@ -39,12 +44,13 @@ class Processes {
   /** Resolves when each process has a new result of every counter from these members, and one from each of them. */
   async untilServed(outsider: Child, members: readonly Child[]): Promise<void> {
     const marks = [outsider, ...members].map(({ events }) => ({ events, from: events.length }))
-    const isServed = ({ events, from }: (typeof marks)[number]): boolean => {
+    const servedIn = ({ events, from }: (typeof marks)[number]): object => {
       const results = events.slice(from).filter(({ owner }) => members.some(({ pid }) => pid === owner))
       const distinct = (field: string): number => new Set(results.map((result) => result[field])).size
-      return distinct('entity') === entities.length && distinct('owner') === members.length
+      return { entities: distinct('entity'), owners: distinct('owner') }
     }
-    await eventually(() => this.#failures().length > 0 || marks.every(isServed))
+    const wanted = marks.map(() => ({ entities: entities.length, owners: members.length }))
+    await eventually(() => this.#failures().length > 0 || expect(marks.map(servedIn)).toEqual(wanted))
     expect(this.#failures()).toEqual([])
   }
 
