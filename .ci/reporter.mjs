@@ -38,7 +38,10 @@ export default class Reporter {
       path: relative(this.#config.root, module.moduleId),
       state: module.state(),
       seconds: secondsOf(module.diagnostic()),
-      tests: [...module.children.allTests()].map((test) => ({ name: test.fullName, state: test.result().state })),
+      tests: [...module.children.allTests()].map((test) => {
+        const { state, errors } = test.result()
+        return { name: test.fullName, state, error: errors?.[0]?.message }
+      }),
     }))
     const errors = unhandledErrors.map(({ message, VITEST_TEST_PATH: path }) =>
       path === undefined ? String(message) : `${message} (${relative(this.#config.root, path)})`,

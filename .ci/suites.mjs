@@ -43,9 +43,15 @@ function run(command) {
   return { files, errors }
 }
 
+/** The error is repeated here, because a long log is often cut to its end. */
+function outcomeOf({ state, error }) {
+  return error === undefined ? state : `${state}: ${error.split('\n')[0].slice(0, 300)}`
+}
+
 /** Each line counts as one failure. A hook or an import can fail a file in which no test failed. */
 function failuresOf({ path, state, tests }) {
-  const lines = tests.filter((test) => test.state !== 'passed').map((test) => `${path}: ${test.name} (${test.state})`)
+  const bad = tests.filter((test) => test.state !== 'passed')
+  const lines = bad.map((test) => `${path}: ${test.name} (${outcomeOf(test)})`)
   return lines.length > 0 || state === 'passed' ? lines : [`${path}: the file as a whole`]
 }
 

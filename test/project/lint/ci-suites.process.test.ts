@@ -30,7 +30,7 @@ describe('CI fails', () => {
   test('for a test that would pass the second time, and still runs the later commands', () => {
     expect(verdictOf({ flaky: failsOnce, steady: passes }, [`${vitest} flaky`, `${vitest} steady`])).toEqual([
       1,
-      'Failed: flaky.test.mjs: wobbles (failed)',
+      'Failed: flaky.test.mjs: wobbles (failed: expected 1 not to be 1 // Object.is equality)',
       '1 passed, 1 failed',
     ])
   })
