@@ -14,9 +14,10 @@ import type { Task } from './programs/counting.js'
 const program = 'test/entities/programs/counting.js'
 const defaultPartitions = 32
 const names = Array.from({ length: 1_000 }, (_, index) => `counter-${index}`)
-const partitions = names.map((name) => keyPartition(Buffer.from(name), defaultPartitions))
+const partitionOf = (name: string): number => keyPartition(Buffer.from(name), defaultPartitions)
+const partitions = names.map(partitionOf)
 /** Some counters share a partition. Each partition has one, because a member's fair share could else consist of empty ones. */
-const entities = names.filter((_, index) => index < 24 || !partitions.slice(0, index).includes(partitions[index]))
+const entities = names.filter((name, index) => index < 24 || partitions.indexOf(partitionOf(name)) === index)
 
 class Processes {
   readonly all: Child[] = []
