@@ -1,7 +1,8 @@
 /** Real processes with the default options. Each counter counts the calls of each caller, so a lost or doubled call shows. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
-import { keyPartition } from '../../src/format/partition.js'
+import { partitionOf } from '../../src/fleet/log/partitions.js'
+import type { EntityName } from '../../src/format/fleet/names.js'
 import { CoordinationClient } from '../../src/index.js'
 import { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
@@ -14,10 +15,10 @@ import type { Task } from './programs/counting.js'
 const program = 'test/entities/programs/counting.js'
 const defaultPartitions = 32
 const names = Array.from({ length: 1_000 }, (_, index) => `counter-${index}`)
-const partitionOf = (name: string): number => keyPartition(Buffer.from(name), defaultPartitions)
-const partitions = names.map(partitionOf)
+const partitions = names.map((name) => partitionOf(name as EntityName, defaultPartitions))
+const firstOfEach = new Set(partitions.map((partition) => partitions.indexOf(partition)))
 /** Some counters share a partition. Each partition has one, because a member's fair share could else consist of empty ones. */
-const entities = names.filter((name, index) => index < 24 || partitions.indexOf(partitionOf(name)) === index)
+const entities = names.filter((_, index) => index < 24 || firstOfEach.has(index))
 
 class Processes {
   readonly all: Child[] = []
