@@ -69,7 +69,14 @@ export const batchesRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-export const lastRelease: Release = batchesRelease
+/** The first release that stores why a message failed, and which topics have fed a fleet. */
+export const reasonsRelease: Release = {
+  version: '0.8.0',
+  commit: '8a074a9c856130580015f0335b165843132faa3d',
+  memberProgram: 'test/support/programs/member',
+}
+
+export const lastRelease: Release = reasonsRelease
 
 const releases = [
   firstRelease,
@@ -79,6 +86,7 @@ const releases = [
   timersRelease,
   callsRelease,
   batchesRelease,
+  reasonsRelease,
 ]
 
 /** This release and all later ones. */
