@@ -66,6 +66,11 @@ export type LeadershipStatus = WithJson<{
   readonly term?: bigint
   /** False if there is no term, or if `term` is an estimate: the smallest offset at which the token was seen. */
   readonly termExact: boolean
+  /**
+   * When the holder's term began, in ms since 1970 by the holder's wall clock. It is the `grantedAt` of the term's first
+   * lease. Absent if there is no lease, or if the start is not known, as it may be for a leader of 0.8.0 or another port.
+   */
+  readonly beganAt?: bigint
   /** Whether the holder's token was the newest when the transaction coordinator was last asked. */
   readonly authority: Authority
   /** True if `authority` is `current`, which means that no newer token existed when the coordinator was asked. */
