@@ -61,5 +61,5 @@ export const servedApis: readonly ServedApi[] = [
   servedApi(deleteGroups),
   servedApi(describeProducers),
   relayedApi(describeTransactions),
-  servedApi(listTransactions),
+  relayedApi(listTransactions),
 ]

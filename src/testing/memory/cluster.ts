@@ -230,8 +230,8 @@ export class MemoryCluster implements ServingCluster {
   }
 
   /**
-   * Sets the clock by which a broker stamps records and markers ahead of the runtime's, or behind it. Timeouts and
-   * compaction keep the runtime's clock.
+   * Sets a broker's clock ahead of the runtime's, or behind it. That clock stamps records and markers, and gives the start
+   * and the age of a transaction. Timeouts and compaction keep the runtime's clock.
    *
    * @hidden
    */

@@ -76,10 +76,14 @@ export class MemoryTopics {
     this.#clocksAheadMs.set(nodeId, aheadMs)
   }
 
+  clockAheadMs(nodeId: number): number {
+    return this.#clocksAheadMs.get(nodeId) ?? 0
+  }
+
   /** What the broker adds to a batch that it appends to the partition now. */
   stamp(partition: Partition): AppendStamp {
     const { topic, leaderEpoch } = partition
-    const aheadMs = this.#clocksAheadMs.get(partition.leaderIn(leaderEpoch)) ?? 0
+    const aheadMs = this.clockAheadMs(partition.leaderIn(leaderEpoch))
     return {
       leaderEpoch,
       wallMs: Math.trunc(this.#options.runtime.wallNow() + aheadMs),

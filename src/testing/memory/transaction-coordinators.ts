@@ -38,6 +38,8 @@ export const transactionalIdExpiryMs: number = 7 * 24 * 60 * 60_000
 interface CoordinatedId {
   readonly transactionalId: string
   state: TransactionalState
+  /** How far the clock of the coordinator that began the last transaction was ahead of the runtime's. */
+  startAheadMs: number
   /** Set while a new state is being persisted; other requests for the id are answered 51 meanwhile. */
   writing: { settle(isKept: boolean, errorCode: number): void } | undefined
   /** Number of the current attempt to write markers. Callbacks of an earlier attempt, or of an earlier coordinator, are ignored. */
@@ -177,7 +179,7 @@ export class TransactionCoordinators {
     if (refusal !== code.none || entry === undefined) {
       return undescribed(transactionalId, refusal === code.none ? code.transactionalIdNotFound : refusal)
     }
-    const { state, timeoutMs, startedAtMs, producerId, producerEpoch, partitions } = entry.state
+    const { state, timeoutMs, producerId, producerEpoch, partitions } = entry.state
     const byTopic = new Map<string, number[]>()
     for (const { topic, partition } of partitions.values()) {
       byTopic.set(topic, [...(byTopic.get(topic) ?? []), partition])
@@ -187,24 +189,31 @@ export class TransactionCoordinators {
       transactionalId,
       state,
       timeoutMs,
-      startTimeMs: BigInt(startedAtMs),
+      startTimeMs: BigInt(startTimeOf(entry)),
       producerId,
       producerEpoch,
       topics: [...byTopic].map(([topic, named]) => ({ topic, partitions: named })),
     }
   }
 
-  /** The transactions that the broker coordinates, filtered by state, by producer and by how long they have been open. */
+  /** The transactions that the broker coordinates, filtered by state, by producer and by the age of their start, also if they have ended. */
   list(
     nodeId: number,
     { states, producerIds = [], longerThanMs }: ServedRequest<'ListTransactions'>,
   ): ServedResponse<'ListTransactions'> {
-    const nowMs = this.#wallNow()
+    const { runtime, topics } = this.#options
+    const isLoading = [...this.#loadedAt].some(
+      ([partition, at]) =>
+        runtime.monotonicNow() < at && topics.partition(transactionStateTopic, partition)?.leaderId === nodeId,
+    )
+    if (isLoading) return { errorCode: code.coordinatorLoadInProgress, transactions: [] }
+    const nowMs = Math.trunc(this.#wallNow() + topics.clockAheadMs(nodeId))
     const transactions = [...this.#entries.values()]
-      .filter(({ transactionalId }) => this.refusal(nodeId, transactionalId) === code.none)
       .filter(({ state }) => states.length === 0 || states.includes(state.state))
       .filter(({ state }) => producerIds.length === 0 || producerIds.includes(state.producerId))
-      .filter(({ state }) => longerThanMs < 0 || (state.startedAtMs >= 0 && nowMs - state.startedAtMs > longerThanMs))
+      .filter(({ transactionalId }) => this.partitionOf(transactionalId).leaderId === nodeId)
+      // Kafka takes the start -1 for a time, so it lists an id without a transaction as very old.
+      .filter((entry) => longerThanMs < 0 || nowMs - startTimeOf(entry) > longerThanMs)
       .map(({ transactionalId, state }) => ({ transactionalId, producerId: state.producerId, state: state.state }))
     return { errorCode: code.none, transactions }
   }
@@ -308,9 +317,13 @@ export class TransactionCoordinators {
 
   /** Persists a state. Resolves with 0, or with the error code when the coordinator changed meanwhile. */
   #write(entry: CoordinatedId, next: TransactionalState): Promise<number> {
-    const delayMs = this.#options.timings.stateWriteMs()
+    const { timings, topics } = this.#options
+    const { leaderId } = this.partitionOf(entry.transactionalId)
+    const startAheadMs = isUnfinished(entry.state) ? entry.startAheadMs : topics.clockAheadMs(leaderId)
+    const keep = (): void => void Object.assign(entry, { state: next, startAheadMs })
+    const delayMs = timings.stateWriteMs()
     if (delayMs <= 0) {
-      entry.state = next
+      keep()
       return Promise.resolve(code.none)
     }
     return new Promise((resolve) => {
@@ -319,7 +332,7 @@ export class TransactionCoordinators {
         settle: (isKept: boolean, errorCode: number) => {
           timer.cancel()
           entry.writing = undefined
-          if (isKept) entry.state = next
+          if (isKept) keep()
           resolve(errorCode)
         },
       }
@@ -420,7 +433,12 @@ export class TransactionCoordinators {
 }
 
 function entryOf(transactionalId: string, state: TransactionalState): CoordinatedId {
-  return { transactionalId, state, writing: undefined, markerRound: 0, timeoutTimer: undefined }
+  return { transactionalId, state, startAheadMs: 0, writing: undefined, markerRound: 0, timeoutTimer: undefined }
+}
+
+/** The start of the last transaction by the clock of the coordinator that began it; -1 after an epoch bump. */
+function startTimeOf({ state, startAheadMs }: CoordinatedId): number {
+  return state.state === 'Empty' ? -1 : Math.trunc(state.startedAtMs + startAheadMs)
 }
 
 function codeOfFence(errorCode: number, version: number, lastOld: number): number {

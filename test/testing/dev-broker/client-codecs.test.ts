@@ -264,7 +264,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   DescribeConfigs: { request: { api: 'DescribeConfigs', topic: 't' }, answered: configs },
   DescribeBrokerConfigs: { request: { api: 'DescribeBrokerConfigs', broker: 1 }, answered: configs },
   ListTransactions: {
-    request: { api: 'ListTransactions', states: ['Ongoing'], longerThanMs: 1000 },
+    request: { api: 'ListTransactions', states: ['Ongoing'], producerIds: [4242n], longerThanMs: 1000 },
     answered: { errorCode: 0, transactions: [{ transactionalId: 'role', producerId: 2n ** 62n, state: 'Ongoing' }] },
   },
   DescribeProducers: {

@@ -1179,14 +1179,13 @@ export const cases: readonly Case[] = [
       if (version >= 1) body.int64(1000n)
       body.tags()
     },
-    asked: (version) => [{ api: 'ListTransactions', states: ['Ongoing'], longerThanMs: version >= 1 ? 1000 : -1 }],
+    asked: (version) => [
+      { api: 'ListTransactions', states: ['Ongoing'], producerIds: [4242n], longerThanMs: version >= 1 ? 1000 : -1 },
+    ],
     answers: {
       ListTransactions: {
         errorCode: 0,
-        transactions: [
-          { transactionalId: 'role', producerId: 4242n, state: 'Ongoing' },
-          { transactionalId: 'of another producer', producerId: 1n, state: 'Ongoing' },
-        ],
+        transactions: [{ transactionalId: 'role', producerId: 4242n, state: 'Ongoing' }],
       },
     },
     read: (body) => {

@@ -1,17 +1,9 @@
 /** ListTransactions 0 and 1: the transactions that this broker coordinates, by state and from version 1 on by age (KIP-664, KIP-994). */
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-
-export interface ListTransactionsQuestion {
-  readonly states: readonly string[]
-  /** Empty = of all. */
-  readonly producerIds: readonly bigint[]
-  readonly longerThanMs: number
-}
+import { noThrottle, type RelayedCodec } from '../server-codec.js'
 
 const ofAnyAge = -1n
 
-export const listTransactions: ServerCodec<ListTransactionsQuestion, ServedResponse<'ListTransactions'>> = {
+export const listTransactions: RelayedCodec<'ListTransactions'> = {
   name: 'ListTransactions',
   apiKey: 66,
   minVersion: 0,
@@ -21,13 +13,7 @@ export const listTransactions: ServerCodec<ListTransactionsQuestion, ServedRespo
     const states = fields.array((state) => state.string())
     const producerIds = fields.array((id) => id.int64())
     const longerThanMs = Number(version >= 1 ? fields.int64() : ofAnyAge)
-    return { states, producerIds, longerThanMs }
-  },
-  async serve({ states, producerIds, longerThanMs }, { ask }) {
-    const request: ServedRequest<'ListTransactions'> = { api: 'ListTransactions', states, longerThanMs }
-    const { errorCode, transactions } = await ask<'ListTransactions'>(request)
-    const isAsked = (id: bigint): boolean => producerIds.length === 0 || producerIds.includes(id)
-    return { errorCode, transactions: transactions.filter(({ producerId }) => isAsked(producerId)) }
+    return { api: 'ListTransactions', states, producerIds, longerThanMs }
   },
   encodeResponse: (fields, { errorCode, transactions }) => {
     fields.int32(noThrottle).int16(errorCode)
