@@ -42,6 +42,7 @@ import { Campaigns } from '../roles/campaign/campaigns.js'
 import { Leads } from '../roles/campaign/leads.js'
 import { checkTokenOf, describeAll, describeRole } from '../roles/observe/describe.js'
 import { historyOf } from '../roles/observe/history.js'
+import { LeaseAges } from '../roles/observe/lease-ages.js'
 import { untilProven } from '../roles/observe/proof.js'
 import { Watch } from '../roles/observe/watch.js'
 import { deposeHolder } from '../roles/operate/depose.js'
@@ -77,6 +78,7 @@ export class CoordinationClient implements AsyncDisposable {
   readonly #services: ClientServices
   readonly #campaigns: Campaigns
   readonly #leads: Leads
+  readonly #leaseAges: LeaseAges
   readonly #closers = new Set<Closer>()
   readonly #closing = new AbortController()
   #closed: Promise<void> | undefined
@@ -89,7 +91,7 @@ export class CoordinationClient implements AsyncDisposable {
    * import { CoordinationClient } from 'mandate'
    *
    * const client = new CoordinationClient({ kafka: { brokers: 'localhost:9092' }, leaseMs: 15_000 })
-   * console.log(await client.describe('controller', { waitMs: 30_000 }))
+   * console.log(await client.describe('controller'))
    * await client.close()
    * ```
    * @throws `CONFIG` for a bad option; `UNSUPPORTED` if `kafka` or Node.js lacks a needed feature.
@@ -101,6 +103,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#services = openServices(settings, connection, diagnostics)
     this.#campaigns = new Campaigns(this.#services, this.#closing.signal)
     this.#leads = new Leads(this.#services, this.#campaigns, this.#closing.signal)
+    this.#leaseAges = new LeaseAges(this.#services.cluster)
     const fleets = new Set<{ readonly stats: () => FleetStats; readonly leave: Closer }>()
     let isShuttingDown = false
     lendInternals(this, {
@@ -345,12 +348,14 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * Reports who leads the role now. It reads the coordination topic and asks the transaction coordinator.
    *
-   * Without `waitMs`, a new client reports the state `unproven`, for a live leader and for a dead one.
+   * A new client tells `held` from `expired` at once, by the coordinator's clock. Where the brokers cannot tell a
+   * lease's age, as before Kafka 3.8, the state is `unproven`.
    *
    * @example
    * ```ts
-   * const { state, holder, term } = await client.describe('controller', { waitMs: 30_000 })
-   * console.log(state === 'held' ? `${holder} leads in term ${term}` : `no live leader: ${state}`)
+   * const { state, holder, term, authority } = await client.describe('controller')
+   * const leads = state === 'held' && authority !== 'superseded'
+   * console.log(leads ? `${holder} leads in term ${term}` : `no live leader: ${state}, ${authority}`)
    * ```
    * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` if the cluster is
    * unreachable.
@@ -360,7 +365,7 @@ export class CoordinationClient implements AsyncDisposable {
     checkOptionsOf.describe(options, this.#services.diagnostics)
     const { notes, ...ask } = options
     return await this.#askUntilProven(ask, `describe('${role}')`, async (deadline) => {
-      const status = await describeRole(this.#services, parsed, deadline)
+      const status = await describeRole(this.#services, parsed, deadline, this.#leaseAgesFor(options))
       if (notes !== true) return status
       await this.#services.notes.readIfPresent([parsed], deadline)
       return withNote(status, this.#services.notes.rowsOf(parsed).note)
@@ -374,7 +379,9 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async roles(options: RolesOptions = {}): Promise<readonly LeadershipStatus[]> {
     checkOptionsOf.roles(options, this.#services.diagnostics)
-    return await this.#askUntilProven(options, 'roles()', (deadline) => describeAll(this.#services, deadline))
+    return await this.#askUntilProven(options, 'roles()', (deadline) =>
+      describeAll(this.#services, deadline, this.#leaseAgesFor(options)),
+    )
   }
 
   /**
@@ -421,7 +428,10 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     checkOptionsOf.watch(options, this.#services.diagnostics)
     const watched = roles === undefined ? undefined : new Set(listOfRoles(roles).map(parseRole))
-    return new Watch(this.#services, watched, [options.signal, this.#closing.signal], { withNotes: options.notes })
+    return new Watch(this.#services, watched, [options.signal, this.#closing.signal], {
+      withNotes: options.notes,
+      ages: this.#leaseAges,
+    })
   }
 
   /**
@@ -635,6 +645,11 @@ export class CoordinationClient implements AsyncDisposable {
       timer.cancel()
       unlink()
     }
+  }
+
+  /** A caller that waits wants to see a renewal, because a lease is also live for a while after its holder has died. */
+  #leaseAgesFor({ waitMs = 0 }: RolesOptions): LeaseAges | undefined {
+    return waitMs > 0 ? undefined : this.#leaseAges
   }
 
   async #askUntilProven<T extends LeadershipStatus | readonly LeadershipStatus[]>(

@@ -8,6 +8,8 @@ import { type WithJson, withJson } from '../format/json.js'
 import type { MemberId, Role } from '../format/names.js'
 import type { FencingToken } from '../format/token.js'
 import type { Authority } from './authority.js'
+import type { LeaseEnd } from './lease-age.js'
+import type { CountedLease } from './lease-entry.js'
 import { ageIsProven, type Receipt, seenAt } from './receipt.js'
 import { needsLookup, type RoleState } from './role-state.js'
 import { roster } from './succession.js'
@@ -18,8 +20,8 @@ import { roster } from './succession.js'
  * - `vacant`: nobody holds the role.
  * - `held`: the holder's lease is live.
  * - `expired`: the last holder's lease has expired, and nobody has taken over yet.
- * - `unproven`: the observer found a lease when it began to read, and cannot tell its age. The state becomes `held` at
- *   the next renewal, or `expired` after one lease without a renewal.
+ * - `unproven`: the observer found a lease when it began to read, and the brokers could not tell it the lease's age, as
+ *   before Kafka 3.8. The state becomes `held` at the next renewal, or `expired` after one lease without a renewal.
  * - `unreadable`: the lease record cannot be decoded.
  * - `unknown`: the observer is reading the coordination topic again, or only the transaction coordinator can tell
  *   whether the lease record belongs to the role.
@@ -44,7 +46,10 @@ export interface WaitingMember {
 export type LeadershipStatus = WithJson<{
   /** The name of the role that this status describes. */
   readonly role: Role
-  /** Whether the role has a live leader. `held` means that it has one. */
+  /**
+   * The state of the role's lease. `held` means that the lease is live. Its holder may still have died or been fenced
+   * since the last renewal; `authority` tells of the fencing.
+   */
   readonly state: LeadershipState
   /** The id of the member that the newest lease names. That lease may have expired, so check `state` too. */
   readonly holder?: MemberId
@@ -81,7 +86,7 @@ export type LeadershipStatus = WithJson<{
     readonly grantedAt: bigint
     /** When the lease expires, in ms since 1970 by the holder's wall clock. */
     readonly deadline: bigint
-    /** The time until the lease expires, in ms by the observer's own clock. Undefined while `state` is `unproven`. */
+    /** The time until the lease expires, in ms from `observedAt`. Undefined while `state` is `unproven`. */
     readonly expiresInMs?: number
   }
   /** The members that wait for the role, in the order of the queue. */
@@ -104,6 +109,8 @@ export interface StatusContext {
   readonly liveSince: number | undefined
   readonly authority: Authority
   readonly coordinatorToken?: FencingToken | undefined
+  /** When the lease ends by the brokers' clocks. It counts only for a lease whose age is not known otherwise. */
+  readonly leaseEnd?: LeaseEnd | undefined
 }
 
 /** The status of the role; an undefined `state` is one that is being read again. */
@@ -123,14 +130,13 @@ export function leadershipStatus(state: RoleState | undefined, context: StatusCo
       observedAt,
     })
   }
-  const { now, ownRegistration, liveSince, authority } = context
-  const isDated = (liveSince !== undefined && lease.receivedAt > liveSince) || ageIsProven(lease, ownRegistration)
-  const remainingMs = seenAt(lease, ownRegistration) + lease.lengthMs - now
-  const isUnproven = remainingMs > 0 && !isDated
+  const { authority } = context
+  const remainingMs = remainingMsOf(lease, context)
+  const isUnproven = remainingMs === undefined
   const { grantedAt, deadline } = lease
   return withJson<StatusFields>({
     role,
-    state: remainingMs <= 0 ? 'expired' : isUnproven ? 'unproven' : 'held',
+    state: isUnproven ? 'unproven' : remainingMs <= 0 ? 'expired' : 'held',
     holder: lease.member,
     token: lease.token,
     ...atCoordinator,
@@ -150,6 +156,16 @@ export function leadershipStatus(state: RoleState | undefined, context: StatusCo
 export function holdsAnything(state: RoleState): boolean {
   if (state.registrations.length > 0 || needsLookup(state)) return true
   return state.lease !== undefined && state.lease.kind !== 'tombstone'
+}
+
+/** Undefined while the lease may be live or expired. */
+function remainingMsOf(lease: CountedLease, context: StatusContext): number | undefined {
+  const { now, ownRegistration, liveSince, leaseEnd } = context
+  const isDated = (liveSince !== undefined && lease.receivedAt > liveSince) || ageIsProven(lease, ownRegistration)
+  const atMostMs = seenAt(lease, ownRegistration) + lease.lengthMs - now
+  if (isDated || atMostMs <= 0) return atMostMs
+  if (leaseEnd === undefined || (now >= leaseEnd.heldUntil && now < leaseEnd.expiredFrom)) return undefined
+  return Math.min(atMostMs, leaseEnd.expiresAt - now)
 }
 
 function withoutLease(state: RoleState | undefined): LeadershipState {

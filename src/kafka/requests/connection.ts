@@ -17,6 +17,7 @@ import type { MissingCodec, ProducedBatch } from './record-types.js'
  * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries lookups, mints and seals, one request at a time (I10),
  * - `probe` asks which brokers are left, while requests on other channels are held up,
+ * - `clock` probes a coordinator's clock for an observer, and is reset if that is slow,
  * - `trial` finds out whether a request is too large for the broker, which then closes the connection,
  * - `work` carries all other requests.
  */
@@ -26,6 +27,7 @@ export type ChannelName =
   | `state ${string}`
   | 'lookup'
   | 'probe'
+  | 'clock'
   | 'trial'
   | 'read'
   | 'notes'

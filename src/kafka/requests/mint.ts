@@ -28,6 +28,8 @@ export interface TransactionLookup extends ProducerPair {
   readonly found: boolean
   readonly state: string
   readonly partitions: readonly string[]
+  /** When the last transaction began, by the coordinator's clock; -1 if none has since the last epoch bump. */
+  readonly startTimeMs: bigint
   readonly sentAt: number
   readonly answeredAt: number
   /** When the last request was sent, if the lookup took several. Its freshness counts from then (I10). */
@@ -309,13 +311,13 @@ export async function mintExpecting(
 }
 
 export function transactionLookup(
-  { state, producerId, producerEpoch, topics }: TransactionDescription,
+  { state, producerId, producerEpoch, topics, startTimeMs }: TransactionDescription,
   found: boolean,
   sentAt: number,
   answeredAt: number,
 ): TransactionLookup {
   const partitions = topics.flatMap(({ topic, partitions: indexes }) => indexes.map((index) => `${topic}-${index}`))
-  return { found, state, producerId, producerEpoch, partitions, sentAt, answeredAt }
+  return { found, state, producerId, producerEpoch, partitions, startTimeMs, sentAt, answeredAt }
 }
 
 function pairOf({ producerId, producerEpoch }: ProducerPair): ProducerPair {

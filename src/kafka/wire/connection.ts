@@ -25,7 +25,8 @@ import type { ApiCodec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
 import { withEscapedIPv6 } from './seed-broker.js'
 
-const mintIdleCloseMs = 60_000
+/** For the channels that are used rarely. */
+const idleCloseMs = 60_000
 /** A client without any traffic for so long was paused or unused, and a proxy may have forgotten its connections. */
 const longPauseMs = 60_000
 
@@ -151,7 +152,7 @@ class KafkaConnection implements ClusterConnection {
       runtime: this.#runtime,
       destination,
       name,
-      idleCloseMs: name === 'mint' ? mintIdleCloseMs : undefined,
+      idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined,
       logIns: this.#logIns,
       onThrottled: this.#onThrottled,
       onTraffic: () => this.#noteTraffic(),

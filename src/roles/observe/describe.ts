@@ -5,7 +5,9 @@
  * It must not write, and no decision about a term may rest on what it gives.
  */
 import { isCoordinationError } from '../../base/errors.js'
+import { type Instant, instantOf } from '../../base/runtime.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
+import type { LeaseEnd } from '../../election/lease-age.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import type { RoleState } from '../../election/role-state.js'
 import { holdsAnything, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
@@ -19,6 +21,7 @@ import { concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
 import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { readLateMarkers } from '../late-markers.js'
+import type { LeaseAges, UndatedRole } from './lease-ages.js'
 
 interface ObservedRole {
   readonly log: CoordinationLog
@@ -27,18 +30,29 @@ interface ObservedRole {
   readonly transactionVersion: number
 }
 
-interface KnownRole {
+export interface KnownRole {
   readonly state: RoleState | undefined
   readonly authority: Authority
   readonly lookup?: TransactionLookup | undefined
+  readonly leaseEnd?: LeaseEnd | undefined
+  /** When this was observed; default now. The lease may have been renewed since, so the status is that of this instant. */
+  readonly at?: Instant
 }
 
 /** How long the markers of a transaction are waited for. */
 const longestMarkerWaitMs = 1_000
 
-export async function describeRole(services: Services, role: Role, deadline: Deadline): Promise<LeadershipStatus> {
-  const { status } = await observeRole(services, role, deadline)
-  return status
+/** Without `ages`, a lease that was not seen being written stays `unproven`. A caller that decides by the state must pass none. */
+export async function describeRole(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+  ages?: LeaseAges,
+): Promise<LeadershipStatus> {
+  const observed = await observe(services, role, deadline, tokenOf)
+  const known = { ...observed, at: instantOf(services.runtime) }
+  const ends = await ages?.endsOf(undatedOf(services, observed.log, [known]), deadline)
+  return statusOf(services, observed.log, role, { ...known, leaseEnd: ends?.get(role) })
 }
 
 /** As `describeRole`. `isExplained`: the log accounts for everything that the coordinator shows; no mint without a record is left over. */
@@ -51,62 +65,87 @@ export async function observeRole(
   return { status: statusOf(services, observed.log, role, observed), isExplained: agrees(observed, observed.authority) }
 }
 
-/** The states of all roles that are led, were not given up, or are waited for, by one read and few lookups. */
-export async function describeAll(services: Services, deadline: Deadline): Promise<readonly LeadershipStatus[]> {
-  const statuses: LeadershipStatus[] = []
+/** The states of all roles that are led, were not given up, or are waited for, by one read and few lookups. `ages` is as in `describeRole`. */
+export async function describeAll(
+  services: Services,
+  deadline: Deadline,
+  ages?: LeaseAges,
+): Promise<readonly LeadershipStatus[]> {
   try {
     const log = await services.log(deadline)
-    const [, transactionVersion] = await Promise.all([
-      log.readAllToEnd(undefined, deadline),
-      services.transactionVersion(deadline),
-    ])
-    await readLateMarkers(services, log, log.knownRoles(), deadline)
-    const roles = log.knownRoles().filter((role) => {
-      const state = log.stateOf(role)
-      return state === undefined || holdsAnything(state)
-    })
-    const lookups = await describeTransactions(services.cluster, roles, deadline)
-    for (const role of roles) {
-      deadline.signal?.throwIfAborted()
-      const lookup = lookups.get(role)
-      if (isCoordinationError(lookup)) {
-        statuses.push(statusOf(services, log, role, { state: log.stateOf(role), authority: 'unknown' }))
-        continue
-      }
-      if (lookup !== undefined) log.applyLookup(role, lookup)
-      const state = log.stateOf(role)
-      // The lookup may have made a tombstone count, so that the role was given up.
-      if (state !== undefined && !holdsAnything(state)) continue
-      const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
-      const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
-      const isPlain = observed !== undefined && agrees(observed, authority)
-      statuses.push(
-        isPlain
-          ? statusOf(services, log, role, { state, authority, lookup })
-          : await describeRole(services, role, deadline),
-      )
-    }
+    const known = await observeAll(services, log, deadline)
+    const ends = await ages?.endsOf(undatedOf(services, log, known.values()), deadline)
+    return [...known].map(([role, one]) => statusOf(services, log, role, { ...one, leaseEnd: ends?.get(role) }))
   } catch (error) {
     if (deadline.signal?.aborted) throw deadline.signal.reason
     throw transportError(error)
   }
-  return statuses
+}
+
+async function observeAll(
+  services: Services,
+  log: CoordinationLog,
+  deadline: Deadline,
+): Promise<ReadonlyMap<Role, KnownRole>> {
+  const [, transactionVersion] = await Promise.all([
+    log.readAllToEnd(undefined, deadline),
+    services.transactionVersion(deadline),
+  ])
+  await readLateMarkers(services, log, log.knownRoles(), deadline)
+  const roles = log.knownRoles().filter((role) => {
+    const state = log.stateOf(role)
+    return state === undefined || holdsAnything(state)
+  })
+  const lookups = await describeTransactions(services.cluster, roles, deadline)
+  const known = new Map<Role, KnownRole>()
+  const keep = (role: Role, one: KnownRole): unknown => known.set(role, { ...one, at: instantOf(services.runtime) })
+  for (const role of roles) {
+    deadline.signal?.throwIfAborted()
+    const lookup = lookups.get(role)
+    if (isCoordinationError(lookup)) {
+      keep(role, { state: log.stateOf(role), authority: 'unknown' })
+      continue
+    }
+    if (lookup !== undefined) log.applyLookup(role, lookup)
+    const state = log.stateOf(role)
+    // The lookup may have made a tombstone count, so that the role was given up.
+    if (state !== undefined && !holdsAnything(state)) continue
+    const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
+    const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
+    const isPlain = observed !== undefined && agrees(observed, authority)
+    keep(role, isPlain ? { state, authority, lookup } : await observe(services, role, deadline, tokenOf))
+  }
+  return known
+}
+
+/** Those of the roles whose leases only the coordinator's clock can date now. */
+export function undatedOf(
+  services: Services,
+  log: CoordinationLog,
+  roles: Iterable<KnownRole>,
+): readonly UndatedRole[] {
+  return [...roles].flatMap((known) => {
+    const { state, lookup } = known
+    if (state === undefined || lookup === undefined) return []
+    return statusOf(services, log, state.role, known).state === 'unproven' ? [{ state, lookup }] : []
+  })
 }
 
 export function statusOf(
   { runtime }: Services,
   log: CoordinationLog,
   role: Role,
-  { state, authority, lookup }: KnownRole,
+  { state, authority, lookup, leaseEnd, at = instantOf(runtime) }: KnownRole,
 ): LeadershipStatus {
   return leadershipStatus(state, {
     role,
-    now: runtime.monotonicNow(),
-    observedAt: runtime.wallNow(),
+    now: at.monotonic,
+    observedAt: at.wall,
     ownRegistration: undefined,
     liveSince: log.liveSince(role),
     authority,
     coordinatorToken: lookup && coordinatorTokenOf(lookup),
+    leaseEnd,
   })
 }
 

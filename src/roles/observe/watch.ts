@@ -10,6 +10,7 @@ import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.
 import { Notifier } from '../../base/notifier.js'
 import { sleep, type Timer } from '../../base/runtime.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
+import type { LeaseEnd } from '../../election/lease-age.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup, type RoleState } from '../../election/role-state.js'
 import { holdsAnything, type LeadershipState, type LeadershipStatus } from '../../election/status.js'
@@ -22,7 +23,8 @@ import { backoffMs, retry, untilAborted } from '../../kafka/requests/retry.js'
 import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { type RoleNote, type StatusWithNote, withNote } from '../../topics/notes-view.js'
-import { statusOf } from './describe.js'
+import { type KnownRole, statusOf, undatedOf } from './describe.js'
+import type { LeaseAges } from './lease-ages.js'
 
 /** The parts of a status whose change is reported. */
 interface Reported {
@@ -37,6 +39,8 @@ interface WatchManner {
   readonly withNotes?: boolean | undefined
   /** Whether changes may be reported some milliseconds later, so that several share a Fetch. */
   readonly mayLag?: boolean
+  /** Dates the leases of the first pass. Without it they are `unproven` until they are renewed. */
+  readonly ages?: LeaseAges
 }
 
 /** How often a watch with notes asks whether their topic has been made. */
@@ -49,6 +53,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #sources: readonly (AbortSignal | undefined)[]
   readonly #withNotes: boolean
   readonly #mayLag: boolean
+  readonly #ages: LeaseAges | undefined
   readonly #own = new AbortController()
   /** Roles that may have changed, in that order. */
   readonly #changed = new Set<Role>()
@@ -56,6 +61,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #highestTerms = new Map<Role, bigint>()
   /** What the last lookup at a role showed, and the offset of the lease that it was about. */
   readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
+  /** The ends of the leases that the first pass has dated, with their offsets. */
+  readonly #leaseEnds = new Map<Role, { readonly offset: bigint | undefined; readonly end: LeaseEnd }>()
   readonly #wanted = new Set<Role>()
   /** Roles whose lookup is in flight. */
   readonly #describedAt = new Set<Role>()
@@ -75,8 +82,9 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     services: Services,
     roles: ReadonlySet<Role> | undefined,
     sources: readonly (AbortSignal | undefined)[],
-    { withNotes = false, mayLag = false }: WatchManner = {},
+    { withNotes = false, mayLag = false, ages }: WatchManner = {},
   ) {
+    this.#ages = ages
     this.#mayLag = mayLag
     this.#withNotes = withNotes
     this.#services = services
@@ -165,10 +173,26 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       const state = log.stateOf(role)
       return state !== undefined && (state.lease?.kind === 'lease' || needsLookup(state))
     })
-    await this.#persist((deadline) => this.#describeRoles(log, led, deadline))
+    const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline))
+    await this.#dateLeases(log, described)
     if (this.#withNotes) await this.#followNotes(log)
     for (const role of roles) this.#note(log, role)
     return log
+  }
+
+  async #dateLeases(log: CoordinationLog, described: readonly KnownRole[]): Promise<void> {
+    if (this.#ages === undefined) return
+    const undated = undatedOf(this.#services, log, described)
+    const ends = await this.#ages.endsOf(undated, { expiresAt: Number.POSITIVE_INFINITY, signal: this.#signal })
+    for (const { state } of undated) {
+      const end = ends.get(state.role)
+      if (end !== undefined) this.#leaseEnds.set(state.role, { offset: state.lease?.offset, end })
+    }
+  }
+
+  #leaseEndOf(role: Role, state: RoleState | undefined): LeaseEnd | undefined {
+    const dated = this.#leaseEnds.get(role)
+    return dated?.offset === state?.lease?.offset ? dated?.end : undefined
   }
 
   async #followNotes(log: CoordinationLog): Promise<void> {
@@ -220,7 +244,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   /** A caller that has not taken the role's last change yet must still get it, so that role stays. */
   #forget(role: Role): void {
     if (this.#roles !== undefined || this.#changed.has(role)) return
-    for (const byRole of [this.#reported, this.#highestTerms, this.#authorities]) byRole.delete(role)
+    for (const byRole of [this.#reported, this.#highestTerms, this.#authorities, this.#leaseEnds]) byRole.delete(role)
   }
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
@@ -242,7 +266,10 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const known = this.#authorities.get(role)
     const authority = known !== undefined && known.offset === state?.lease?.offset ? known.authority : 'unknown'
     const note = this.#withNotes ? this.#services.notes.rowsOf(role).note : undefined
-    const status = withNote(statusOf(this.#services, log, role, { state, authority }), note)
+    const end = this.#leaseEndOf(role, state)
+    // A lease that was reported as held stays so until it has surely expired.
+    const leaseEnd = end !== undefined && reported?.state === 'held' ? heldToTheEnd(end) : end
+    const status = withNote(statusOf(this.#services, log, role, { state, authority, leaseEnd }), note)
     const { holder, token, term } = status
     if (reported !== undefined && isSame(reported, status)) return undefined
     const highest = this.#highestTerms.get(role)
@@ -258,7 +285,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #watchExpiry(log: CoordinationLog, role: Role, state: RoleState | undefined): void {
     const { runtime, settings } = this.#services
     const lease = state?.lease
-    const expiry = lease?.kind === 'lease' ? expiryOf(lease, undefined, settings.policy.leaseMs) : undefined
+    const byReceipt = lease?.kind === 'lease' ? expiryOf(lease, undefined, settings.policy.leaseMs) : undefined
+    const expiry = byReceipt && Math.min(byReceipt, this.#leaseEndOf(role, state)?.expiredFrom ?? byReceipt)
     if (expiry === undefined || expiry <= runtime.monotonicNow()) this.#expiries.delete(role)
     else {
       this.#expiries.set(role, expiry)
@@ -308,7 +336,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       for (let failures = 0; this.#wanted.size > 0; ) {
         const roles = [...this.#wanted]
         this.#wanted.clear()
-        const missing = await this.#describeRoles(log, roles, this.#within(settings.requestTimeoutMs))
+        const { missing } = await this.#describeRoles(log, roles, this.#within(settings.requestTimeoutMs))
         for (const role of missing) this.#wanted.add(role)
         failures = missing.length > 0 ? failures + 1 : 0
         if (failures > 0) await sleep(runtime, backoffMs(runtime, failures), this.#signal)
@@ -320,12 +348,17 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     }
   }
 
-  /** One round of lookups; returns the roles that got no answer. */
-  async #describeRoles(log: CoordinationLog, roles: readonly Role[], deadline: Deadline): Promise<readonly Role[]> {
+  /** One round of lookups. `missing` are the roles that got no answer, and `described` those with a lease. */
+  async #describeRoles(
+    log: CoordinationLog,
+    roles: readonly Role[],
+    deadline: Deadline,
+  ): Promise<{ readonly missing: readonly Role[]; readonly described: readonly KnownRole[] }> {
     for (const role of roles) this.#describedAt.add(role)
     try {
       const lookups = await describeTransactions(this.#services.cluster, roles, deadline)
       const missing: Role[] = []
+      const described: KnownRole[] = []
       for (const role of roles) {
         const lookup = lookups.get(role)
         if (lookup === undefined) {
@@ -344,8 +377,9 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
         // One lookup cannot prove a deposal, because the log may have moved on. `describe` makes two.
         const shown = authority === 'superseded' ? 'unknown' : authority
         this.#authorities.set(role, { offset: state.lease.offset, authority: shown })
+        described.push({ state, authority: shown, lookup })
       }
-      return missing
+      return { missing, described }
     } finally {
       for (const role of roles) {
         this.#describedAt.delete(role)
@@ -354,6 +388,10 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       this.#news.notify()
     }
   }
+}
+
+function heldToTheEnd({ expiredFrom }: LeaseEnd): LeaseEnd {
+  return { expiresAt: expiredFrom, heldUntil: expiredFrom, expiredFrom }
 }
 
 function isSame(reported: Reported, { state, holder, token, term, note }: StatusWithNote): boolean {

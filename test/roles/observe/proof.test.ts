@@ -21,8 +21,8 @@ describe.each(['describe', 'roles'])('%s', (call) => {
     call === 'roles' ? (await client.roles(options))[0] : await client.describe('orders', options)
 
   test.each([
-    ['live', {}, 'unproven', 0],
-    ['dead', {}, 'unproven', 0],
+    ['live', {}, 'held', 0],
+    ['dead', {}, 'expired', 0],
     ['live', { waitMs: leaseMs }, 'held', leaseMs / 3],
     ['dead', { waitMs: leaseMs }, 'expired', leaseMs],
     ['dead', { waitMs: Number.POSITIVE_INFINITY, timeoutMs: 1_000 }, 'expired', leaseMs],

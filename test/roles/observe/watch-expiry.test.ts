@@ -19,11 +19,11 @@ test('an observer that was cut off takes no healthy leader for expired, and a de
   observersLink.heal()
   await clock.advance(20_000)
   expect(leadership.signal.aborted).toBe(false)
-  expect(told).toEqual(['unproven', 'held'])
+  expect(told).toEqual(['held'])
 
   leadersLink.cut()
   await clock.advance(30_100)
-  expect(told).toEqual(['unproven', 'held', 'expired'])
+  expect(told).toEqual(['held', 'expired'])
   stop.abort()
   await clock.settle(watching)
   await clock.settle(Promise.all([leader.close(), observer.close()]))

@@ -1,0 +1,206 @@
+/**
+ * Probes the clocks of transaction coordinators, so that an observer knows at once when a lease ends. `election/lease-age.ts` has the rules.
+ *
+ * It must not write, and it must not disturb a term: probes have their own channel, and a failed one only leaves the lease undated.
+ */
+import { entryOf } from '../../base/maps.js'
+import { type Instant, instantOf, longestSince } from '../../base/runtime.js'
+import {
+  allows,
+  type ClockBounds,
+  guessOf,
+  isPrecise,
+  type LeaseEnd,
+  type LeaseEvidence,
+  leaseEndOf,
+  timesToConfirm,
+  timesToSearch,
+  unbounded,
+} from '../../election/lease-age.js'
+import type { RoleState } from '../../election/role-state.js'
+import type { Role } from '../../format/names.js'
+import type { Node } from '../../kafka/requests/api-table.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
+import { transactionKey } from '../../kafka/requests/coordinator.js'
+import { type Deadline, withinTime } from '../../kafka/requests/deadline.js'
+import { dispositionOf } from '../../kafka/requests/error-table.js'
+import { isOperatingFailure, OperatingFailure } from '../../kafka/requests/failures.js'
+import type { TransactionLookup } from '../../kafka/requests/mint.js'
+import { SharedRequests } from '../../kafka/requests/shared-requests.js'
+
+/** A role whose lease is `unproven`, with a lookup that was sent after that lease was read. */
+export interface UndatedRole {
+  readonly state: RoleState
+  readonly lookup: TransactionLookup
+}
+
+interface Sample extends LeaseEvidence {
+  readonly role: Role
+  readonly producerId: bigint
+}
+
+/** One measurement of one broker's clock. */
+interface Measurement {
+  readonly node: Node
+  readonly deadline: Deadline
+  /** The id whose age the probes ask for, with its newest known start. */
+  probed: Sample
+  bounds: ClockBounds
+}
+
+/** With the response's way to the caller, probes add less than a second to a call. */
+const longestProbingMs = 900
+/** A broker's clock can be set, so a measurement serves only for a short time. */
+const measurementLastsMs = 5_000
+/** Enough to find a clock within some days. */
+const maxRounds = 10
+
+export class LeaseAges {
+  readonly #cluster: Cluster
+  readonly #requests = new Map<number, SharedRequests<ClockBounds, readonly Sample[]>>()
+  readonly #measured = new Map<number, { readonly bounds: ClockBounds; readonly at: Instant }>()
+  /** The newest precise bounds of any broker. */
+  #precise: ClockBounds | undefined
+  #search: Promise<unknown> = Promise.resolve()
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  /** The ends of those leases for which the evidence is complete in time. @throws the signal's reason */
+  async endsOf(roles: readonly UndatedRole[], deadline: Deadline): Promise<ReadonlyMap<Role, LeaseEnd>> {
+    const { coordinators, runtime } = this.#cluster
+    const byBroker = new Map<number, { readonly node: Node; readonly samples: Sample[] }>()
+    for (const undated of roles) {
+      const sample = sampleOf(undated)
+      const node = coordinators.known(transactionKey(undated.state.role))
+      if (sample !== undefined && node !== undefined)
+        entryOf(byBroker, node.id, () => ({ node, samples: [] })).samples.push(sample)
+    }
+    const now = runtime.monotonicNow()
+    // The call must still be answered within its own time if the probes are not.
+    const within = { ...deadline, expiresAt: now + Math.min(longestProbingMs, (deadline.expiresAt - now) / 2) }
+    const ends = new Map<Role, LeaseEnd>()
+    const dateAll = async (node: Node, samples: readonly Sample[]): Promise<void> => {
+      const bounds = await withinTime(runtime, this.#requestsTo(node.id).ask(within, samples), within).catch(noBounds)
+      for (const sample of samples) {
+        const end = leaseEndOf(sample, bounds, runtime.monotonicNow())
+        if (end !== undefined) ends.set(sample.role, end)
+      }
+    }
+    await Promise.all([...byBroker.values()].map(({ node, samples }) => dateAll(node, samples)))
+    deadline.signal?.throwIfAborted()
+    return ends
+  }
+
+  #requestsTo(nodeId: number): SharedRequests<ClockBounds, readonly Sample[]> {
+    const measure = (lists: readonly (readonly Sample[])[]): Promise<ClockBounds> => this.#measure(nodeId, lists.flat())
+    return entryOf(this.#requests, nodeId, () => new SharedRequests(this.#cluster.runtime, measure))
+  }
+
+  async #measure(nodeId: number, samples: readonly Sample[]): Promise<ClockBounds> {
+    const { connection, coordinators, runtime } = this.#cluster
+    const timesLeft = (bounds: ClockBounds): readonly number[] => timesToSearch(samples, bounds, runtime.monotonicNow())
+    const known = this.#measured.get(nodeId)
+    const isFresh = known !== undefined && longestSince(runtime, known.at) < measurementLastsMs
+    if (isFresh && timesLeft(known.bounds).length === 0) return known.bounds
+    // The id with the oldest start is the least likely to begin a transaction between two probes.
+    const probed = samples.reduce((a, b) => (a.startedAt < b.startedAt ? a : b))
+    const node = coordinators.known(transactionKey(probed.role))
+    if (node?.id !== nodeId) return unbounded
+    const at = instantOf(runtime)
+    const measurement = { node, deadline: { expiresAt: at.monotonic + longestProbingMs }, probed, bounds: unbounded }
+    try {
+      await withinTime(runtime, this.#narrow(measurement, timesLeft), measurement.deadline)
+    } catch (error) {
+      // A request that timed out by itself would make the client close all its idle sockets, also those for renewals.
+      connection.reset(node, 'clock')
+      throw error
+    }
+    this.#measured.set(nodeId, { bounds: measurement.bounds, at })
+    return measurement.bounds
+  }
+
+  async #narrow(measurement: Measurement, timesLeft: (bounds: ClockBounds) => readonly number[]): Promise<void> {
+    const { runtime } = this.#cluster
+    const isDone = (): boolean => timesLeft(measurement.bounds).length === 0
+    const tryGuess = async (): Promise<void> => {
+      const now = runtime.monotonicNow()
+      const guess = guessOf(runtime.wallNow() - now, this.#precise)
+      if (allows(measurement.bounds, guess))
+        await probe(this.#cluster, measurement, timesToConfirm(guess, measurement.bounds, now))
+    }
+    const search = async (): Promise<void> => {
+      await tryGuess()
+      for (let round = 0; round < maxRounds && !isDone(); round++)
+        await probe(this.#cluster, measurement, timesLeft(measurement.bounds))
+      if (isPrecise(measurement.bounds)) this.#precise = measurement.bounds
+    }
+    await tryGuess()
+    if (isDone()) return
+    // One broker is searched at a time, because its result is a good guess for the others.
+    const turn = this.#search.then(search)
+    this.#search = turn.catch(() => undefined)
+    await turn
+  }
+}
+
+function sampleOf({ state: { role, lease }, lookup }: UndatedRole): Sample | undefined {
+  const { found, producerId, startTimeMs, answeredAt } = lookup
+  if (lease?.kind !== 'lease' || lease.appendTime === undefined || !found || startTimeMs < 0n) return undefined
+  const { appendTime, lengthMs } = lease
+  return { role, producerId, startedAt: Number(startTimeMs), answeredAt, appendedAt: Number(appendTime), lengthMs }
+}
+
+function noBounds(error: unknown): ClockBounds {
+  if (!isOperatingFailure(error)) throw error
+  return unbounded
+}
+
+/**
+ * Asks in one round trip whether the broker's clock is past each of `times`, and narrows the bounds.
+ *
+ * A list also lacks an id that the broker does not coordinate, or that this client may not describe. So the id is described after the lists.
+ *
+ * @throws OperatingFailure if the responses prove nothing.
+ */
+async function probe(cluster: Cluster, measurement: Measurement, times: readonly number[]): Promise<void> {
+  const { connection, runtime, requestTimeoutMs } = cluster
+  const { node, deadline, probed } = measurement
+  const { role, producerId, startedAt: before } = probed
+  const sentAt = runtime.monotonicNow()
+  if (sentAt >= deadline.expiresAt) throw new OperatingFailure('the time for probes is over')
+  const options = { expiresAt: deadline.expiresAt + requestTimeoutMs }
+  const list = async (longerThanMs: number) => {
+    const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs } as const
+    const { errorCode, transactions } = await connection.request(node, 'clock', request, options)
+    const listed = transactions.find(({ transactionalId }) => transactionalId === role)
+    // After an epoch bump the id is Empty and has no start, so Kafka lists it for any duration.
+    if (dispositionOf('ListTransactions', errorCode) !== 'ok' || listed?.state === 'Empty') throw unusable(role)
+    return { longerThanMs, isListed: listed !== undefined }
+  }
+  const durations = new Set(times.map((time) => Math.max(0, Math.ceil(time - before))))
+  const [lists, { transactions }] = await Promise.all([
+    Promise.all([...durations].map(list)),
+    connection.request(node, 'clock', { api: 'DescribeTransactions', transactionalIds: [role] }, options),
+  ])
+  const answeredAt = runtime.monotonicNow()
+  const [described] = transactions
+  const isSameId = described?.errorCode === 0 && described.producerId === producerId
+  if (!isSameId || described.startTimeMs < before) throw unusable(role)
+  const after = Number(described.startTimeMs)
+  let { least, most } = measurement.bounds
+  if (after > before) least = Math.max(least, after - answeredAt)
+  for (const { longerThanMs, isListed } of lists) {
+    if (isListed) least = Math.max(least, before + longerThanMs - answeredAt)
+    // Kafka's clock counts whole milliseconds.
+    else most = Math.min(most, after + longerThanMs + 1 - sentAt)
+  }
+  if (least > most) throw unusable(role)
+  measurement.bounds = { least, most }
+  measurement.probed = { ...probed, startedAt: after }
+}
+
+function unusable(role: Role): OperatingFailure {
+  return new OperatingFailure(`the coordinator of role '${role}', its producer or its clock changed during a probe`)
+}

@@ -1,0 +1,254 @@
+/** A new client tells a live lease from an expired one at once, by the clock of the transaction coordinator. */
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import type { LeadershipStatus } from '../../../src/index.js'
+import type { ArrivedRequest, Fault } from '../../../src/testing/index.js'
+import { clock, cluster, durationOf, freshCluster, pause, record } from '../../support/memory.js'
+import { type ClientProcess, killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
+
+const hourMs = 3_600_000
+const leaseMs = 30_000
+const setup = { brokers: 3, topics: ['orders'] }
+useProcesses(setup)
+
+async function leader(role = 'jobs', options = {}) {
+  const process = startProcess(`leader-of-${role}`, options)
+  return { ...process, leadership: await clock.settle(process.client.acquire(role)) }
+}
+
+const observer = (wallOffsetMs = 0): ClientProcess['client'] => startProcess('observer', { wallOffsetMs }).client
+const look = (wallOffsetMs = 0): Promise<LeadershipStatus> => clock.settle(observer(wallOffsetMs).describe('jobs'))
+
+/** The requests that reach the brokers from now on, without the long polls. */
+function requests(): readonly ArrivedRequest[] {
+  const arrived: ArrivedRequest[] = []
+  const note = (one: ArrivedRequest): boolean => {
+    if (one.request.api !== 'Fetch') arrived.push(one)
+    return false
+  }
+  cluster.rule({ when: note }, { do: 'drop' })
+  return arrived
+}
+
+/** Every time is by one clock here, so the lease's own deadline is the truth. */
+function expectTruth({ state, lease }: LeadershipStatus): void {
+  const leftMs = Number(lease?.deadline) - clock.wallNow()
+  if (leftMs > 0) expect(state).toBe('held')
+  if (leftMs < -1_000) expect(state).toBe('expired')
+  expect(Math.abs(Number(lease?.expiresInMs) - Math.max(0, leftMs))).toBeLessThan(1_000)
+}
+
+describe('a new client', () => {
+  test("is right about a lease of any age and length, whatever the reader's clock says", async () => {
+    const cases = fc.record({
+      length: fc.constantFrom(2_000, leaseMs, 900_000),
+      age: fc.double({ min: 0, max: 3, noNaN: true }),
+      wallOffsetMs: fc.oneof(fc.integer({ min: -2_000, max: 2_000 }), fc.integer({ min: -hourMs, max: hourMs })),
+      call: fc.constantFrom('describe', 'roles', 'watch'),
+    })
+    const property = fc.asyncProperty(cases, async ({ length, age, wallOffsetMs, call }) => {
+      freshCluster(setup)
+      killProcess(await leader('jobs', { leaseMs: length }))
+      await clock.advance(Math.round(age * length))
+      const process = startProcess('observer', { wallOffsetMs })
+      const { client } = process
+      const ask = {
+        describe: () => client.describe('jobs'),
+        roles: async () => (await client.roles())[0],
+        watch: async () => (await client.watch('jobs').next()).value,
+      }[call]
+      expectTruth(await clock.settle(ask()))
+      killProcess(process)
+    })
+    await fc.assert(property, { numRuns: 100 })
+  })
+
+  test.each([0, hourMs, -hourMs])('sees that a leader died six days ago, with a clock off by %i ms', async (offMs) => {
+    killProcess(await leader())
+    await clock.advance(6 * 24 * hourMs)
+    expect(await look(offMs)).toMatchObject({ state: 'expired', lease: { expiresInMs: 0 } })
+  })
+
+  test.each([0, hourMs, -hourMs])(
+    'sees a leader that writes without pause, with a clock off by %i ms',
+    async (offMs) => {
+      freshCluster({ ...setup, timings: { stateWriteMs: 2, replicationMs: 1, markerMs: 3 } })
+      const { leadership } = await leader()
+      let isWriting = true
+      const writing = (async () => {
+        while (isWriting) await leadership.send(record('a'))
+      })()
+      for (let round = 0; round < 4; round++) {
+        await clock.advance(1_700)
+        const status = await look(offMs)
+        expect(status.state).toBe('held')
+        expectTruth(status)
+      }
+      isWriting = false
+      await clock.settle(writing)
+    },
+  )
+
+  test('counts a lease from its record, if that came at the end of a long transaction', async () => {
+    const led = await leader()
+    await clock.settle(
+      led.leadership.transact(async (transaction) => {
+        await transaction.send(record('a'))
+        await pause(6_000)
+      }),
+    )
+    killProcess(led)
+    await clock.advance(1_000)
+    const status = await look()
+    expect(status.lease?.expiresInMs).toBeGreaterThan(28_000)
+    expectTruth(status)
+  })
+
+  test('writes nothing, and needs one more round of requests if its clock is right', async () => {
+    await leader()
+    await clock.advance(4_000)
+    const arrived = requests()
+    await look()
+    const apis = arrived.map(({ request }) => request.api)
+    expect(apis.slice(apis.indexOf('DescribeTransactions') + 1)).toEqual([
+      ...Array(3).fill('ListTransactions'),
+      'DescribeTransactions',
+    ])
+  })
+
+  test.each([0, hourMs, -hourMs])(
+    'dates many roles by at most 40 requests, with a clock off by %i ms',
+    async (offMs) => {
+      const { client } = startProcess('leader')
+      await clock.settle(Promise.all(Array.from({ length: 60 }, (_, index) => client.acquire(`role-${index}`))))
+      await clock.advance(2_000)
+      const arrived = requests()
+      const statuses = await clock.settle(observer(offMs).roles())
+      expect(statuses.filter(({ state }) => state === 'held')).toHaveLength(60)
+      const isProbe = ({ request }: ArrivedRequest): boolean =>
+        request.api === 'ListTransactions' ||
+        (request.api === 'DescribeTransactions' && request.transactionalIds.length === 1)
+      // Each of the three new sockets also begins with an ApiVersions.
+      expect(arrived.filter(isProbe).length + 3).toBeLessThanOrEqual(40)
+    },
+  )
+
+  test('shares its probes among many calls of describe', async () => {
+    const { client } = startProcess('leader')
+    const roles = Array.from({ length: 60 }, (_, index) => `role-${index}`)
+    await clock.settle(Promise.all(roles.map((role) => client.acquire(role))))
+    await clock.advance(2_000)
+    const arrived = requests()
+    const asker = observer()
+    const statuses = await clock.settle(Promise.all(roles.slice(0, 30).map((role) => asker.describe(role))))
+    for (const role of roles.slice(30)) statuses.push(await clock.settle(asker.describe(role)))
+    expect(new Set(statuses.map(({ state }) => state))).toEqual(new Set(['held']))
+    expect(arrived.filter(({ request }) => request.api === 'ListTransactions').length).toBeLessThanOrEqual(18)
+  })
+})
+
+test('describe sends no probe for a lease that the client has seen renewed', async () => {
+  await leader()
+  const client = observer()
+  await clock.settle(client.describe('jobs'))
+  await clock.advance(11_000)
+  const arrived = requests()
+  expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+  expect(arrived.map(({ request }) => request.api).sort()).toEqual([
+    'ApiVersions',
+    'DescribeTransactions',
+    'ListOffsets',
+  ])
+})
+
+describe('without evidence', () => {
+  test.each<Fault>([
+    { do: 'drop' },
+    { do: 'cut' },
+    { do: 'delayAnswer', ms: 60_000 },
+    { do: 'answer', errorCode: 14 },
+    { do: 'answer', errorCode: 15 },
+  ])('the state is unproven within a second, and the next call probes again: %j', async (fault) => {
+    await leader()
+    await clock.advance(1_000)
+    const client = observer()
+    const rule = cluster.rule({ api: 'ListTransactions', times: 1_000 }, fault)
+    const told = client.describe('jobs')
+    expect(await durationOf(told)).toBeLessThan(1_000)
+    expect(await told).toMatchObject({ state: 'unproven' })
+    rule.remove()
+    await clock.advance(1)
+    expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+  })
+
+  test('a short timeoutMs still gives unproven, and no error', async () => {
+    await leader()
+    cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'drop' })
+    expect(await clock.settle(observer().describe('jobs', { timeoutMs: 300 }))).toMatchObject({ state: 'unproven' })
+  })
+
+  test("a probe that hangs does not delay the client's own renewals", async () => {
+    await leader()
+    const { client, leadership } = await leader('mine', { leaseMs: 2_000 })
+    cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'delay', ms: 60_000 })
+    const told = client.roles()
+    for (let write = 0; write < 20; write++) {
+      expect(await durationOf(leadership.send(record('a')))).toBeLessThan(100)
+      await clock.advance(100)
+    }
+    expect(await told).toMatchObject([{ state: expect.any(String) }, { state: expect.any(String) }])
+    await clock.advance(60_000)
+    expect(leadership.signal.aborted).toBe(false)
+  })
+})
+
+describe('with waitMs', () => {
+  test('describe waits for a renewal, also after a plain call', async () => {
+    killProcess(await leader())
+    await clock.advance(5_000)
+    const client = observer()
+    expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+    expect(await clock.settle(client.describe('jobs', { waitMs: 1 }))).toMatchObject({ state: 'unproven' })
+    const told = client.describe('jobs', { waitMs: 35_000 })
+    expect(await durationOf(told)).toBeGreaterThan(29_000)
+    expect(await told).toMatchObject({ state: 'expired' })
+  })
+
+  test('roles sends no probe', async () => {
+    killProcess(await leader())
+    await clock.advance(60_000)
+    const arrived = requests()
+    expect(await clock.settle(observer().roles({ waitMs: 1_000 }))).toMatchObject([{ state: 'unproven' }])
+    expect(arrived.filter(({ request }) => request.api === 'ListTransactions')).toEqual([])
+  })
+})
+
+describe('watch', () => {
+  test('reports the expiry when the lease ends, and not a lease after its own start', async () => {
+    killProcess(await leader())
+    await clock.advance(20_000)
+    const statuses = observer(hourMs).watch('jobs')
+    expect((await clock.settle(statuses.next())).value).toMatchObject({ state: 'held' })
+    const next = statuses.next()
+    expect(Math.abs((await durationOf(next)) - 10_000)).toBeLessThan(1_000)
+    expect((await next).value).toMatchObject({ state: 'expired' })
+  })
+
+  test('goes from held to expired, also if the leader wrote after its last renewal and the queue changes', async () => {
+    const led = await leader()
+    await clock.advance(4_000)
+    await clock.settle(led.leadership.send(record('a')))
+    killProcess(led)
+    const states: string[] = []
+    const watching = (async () => {
+      for await (const { state } of observer().watch('jobs')) if (states.push(state) === 2) break
+    })()
+    await clock.advance(28_000)
+    const standby = startProcess('standby')
+    standby.client.acquire('jobs').catch(() => undefined)
+    cluster.rule({ api: 'InitProducerId', times: 1_000 }, { do: 'drop' })
+    await clock.settle(watching)
+    expect(states).toEqual(['held', 'expired'])
+    killProcess(standby)
+  })
+})
