@@ -518,6 +518,23 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
+   * Returns whether this client leads the role and has lease left. It sends no request. Each call reads the clocks, so
+   * the result is right even after the event loop was blocked or the machine was suspended. It is false once the member
+   * has begun to resign, or the client is closed.
+   *
+   * The result fences nothing: a deposed leader gets true until it learns of that, at most until its lease expires.
+   *
+   * @example
+   * ```ts
+   * console.log(client.isLeading('controller') ? 'leader' : 'standby')
+   * ```
+   * @throws `CONFIG` for a bad role name.
+   */
+  isLeading(role: string): boolean {
+    return this.#campaigns.isLeading(parseRole(role)) && !this.#closing.signal.aborted
+  }
+
+  /**
    * Reports the health of this client in each of its roles. It sends no request, so a probe may call it often. The
    * client is unhealthy if it is closed, or if one of these holds for any role:
    *

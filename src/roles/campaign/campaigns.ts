@@ -50,7 +50,7 @@ export class Campaigns {
   readonly #taken = new Map<Role, object>()
   /** Aborted campaigns whose last requests are in flight. */
   readonly #windingUp = new Map<Role, Promise<unknown>>()
-  readonly #terms = new Set<Term>()
+  readonly #terms = new Map<Role, Term>()
   /** By role, the campaign whose term ended without a resignation. Its registration is still in the log. */
   readonly #stillRegistered = new Map<Role, Campaign>()
   readonly #inFlight = new Set<Promise<void>>()
@@ -77,9 +77,13 @@ export class Campaigns {
     return this.#run(role, options, true)
   }
 
+  isLeading(role: Role): boolean {
+    return this.#terms.get(role)?.isLeading === true
+  }
+
   /** Resigns every leadership but those of some roles. */
   async resignAllBut(roles: ReadonlySet<Role>): Promise<void> {
-    const terms = [...this.#terms].filter(({ role }) => !roles.has(role))
+    const terms = [...this.#terms.values()].filter(({ role }) => !roles.has(role))
     // `resign` rejects within `transact`. The other roles are given up all the same.
     await Promise.all(terms.map((term) => term.resign().catch(() => undefined)))
   }
@@ -93,13 +97,13 @@ export class Campaigns {
 
   /** Resolves when the resignations that have begun are over. */
   async finishResignations(): Promise<void> {
-    const others = [...this.#terms].filter(({ isResigning }) => !isResigning)
+    const others = [...this.#terms.values()].filter(({ isResigning }) => !isResigning)
     await this.resignAllBut(new Set(others.map(({ role }) => role)))
   }
 
   /** Ends every leadership that is left, without a request to the cluster. */
   abandonAll(error: CoordinationError): void {
-    for (const term of [...this.#terms]) term.abandon(error)
+    for (const term of [...this.#terms.values()]) term.abandon(error)
   }
 
   #run(role: Role, options: AcquireOptions, onePass: boolean, fleet?: string): Promise<Leadership | undefined> {
@@ -117,8 +121,8 @@ export class Campaigns {
     fleet?: string,
   ): Promise<Leadership | undefined> {
     options.signal?.throwIfAborted()
-    const resigning = this.#taken.has(role) && [...this.#terms].find((term) => term.role === role && term.isResigning)
-    if (resigning) await withSignal(Promise.allSettled([resigning.resign()]), options.signal)
+    const held = this.#taken.has(role) ? this.#terms.get(role) : undefined
+    if (held?.isResigning) await withSignal(Promise.allSettled([held.resign()]), options.signal)
     if (this.#taken.has(role)) {
       if (onePass) return undefined
       throw coordinationError(
@@ -195,7 +199,7 @@ export class Campaigns {
       }
       this.#stillRegistered.delete(role)
       const term: Term = new Term(this.#services, won, () => {
-        this.#terms.delete(term)
+        if (this.#terms.get(role) === term) this.#terms.delete(role)
         const code = term.ended?.code
         if (code !== 'RESIGNED' && code !== 'SUPERSEDED') this.#stillRegistered.set(role, campaign)
         if (term.ended === undefined || term.isResigning) health.gone()
@@ -203,7 +207,7 @@ export class Campaigns {
         onEnd()
       })
       health.led(() => term.health)
-      this.#terms.add(term)
+      this.#terms.set(role, term)
       term.begin()
       return term
     } catch (error) {

@@ -179,6 +179,11 @@ export class Term {
     return this.#resigning !== undefined
   }
 
+  /** Unlike `remainingMs`, it never starts a renewal. */
+  get isLeading(): boolean {
+    return this.#state.isUp && !this.isResigning && this.#clock.remainingMs > 0
+  }
+
   get health(): TermHealth {
     const { remainingMs, confirmedMsAgo } = this.#clock
     const { isUp, lastFailure } = this.#state

@@ -4,7 +4,7 @@ const of = (owner: string, ...names: readonly string[]): readonly string[] => na
 
 export const readOnly: readonly string[] = [
   ...of('CoordinationClient.', 'runs', 'describe', 'roles', 'history', 'watch', 'read', 'table', 'checkToken'),
-  ...of('CoordinationClient.', 'health', 'verify'),
+  ...of('CoordinationClient.', 'health', 'isLeading', 'verify'),
   ...of('Leadership.', 'remainingMs', 'table', 'lastNote'),
   ...of('LeaseStore.', 'owners', 'members', 'health'),
   ...of('Fleet.', 'messages', 'backlog', 'health', 'describe', 'history', 'entities', 'stored', 'members', 'plan'),

@@ -77,6 +77,7 @@ export const minimumsOfRoles: Minimums = {
   'jobs, called: client.forget': 400,
   'jobs, called: client.health': 400,
   'jobs, called: client.history': 400,
+  'jobs, called: client.isLeading': 400,
   'jobs, called: client.prepareTopic': 400,
   'jobs, called: client.read': 400,
   'jobs, called: client.roles': 400,

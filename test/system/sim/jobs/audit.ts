@@ -62,8 +62,10 @@ export async function audit(stage: Stage, life: MemberLife): Promise<void> {
     [],
   )
   expectSame('health', (await ask('client.health', Promise.resolve(client.health()))).isHealthy, true)
+  expectSame('isLeading', await ask('client.isLeading', Promise.resolve(client.isLeading(role))), true)
 
   await ask('leadership.resign', leadership.resign())
+  expectSame('isLeading', client.isLeading(role), false)
   expectSame('checkToken', await ask('client.checkToken', client.checkToken(role, own)), 'superseded')
   expectSame('forget', await ask('client.forget', client.forget(role)), log.kept > 0 ? 'removed' : 'nothing')
   await ask('client.close', client.close())
