@@ -7,7 +7,7 @@
 import { type WithJson, withJson } from '../format/json.js'
 import type { MemberId, Role } from '../format/names.js'
 import type { FencingToken } from '../format/token.js'
-import type { CountedLease, LeaseEntry } from './lease-entry.js'
+import { type CountedLease, type LeaseEntry, timeOf } from './lease-entry.js'
 import type { ReadRecord } from './record.js'
 import { applyRecord, emptyRoleState, forgetBelow, type RoleState } from './role-state.js'
 
@@ -38,11 +38,14 @@ export type PastTerm = WithJson<{
   /** False if `term` is an estimate: the smallest offset at which the token was seen. */
   readonly termExact: boolean
   /**
-   * When the term began, in ms since 1970: the time of its oldest lease record that the topic still has. The time is
-   * the broker's, or the leader's if the topic has no append times.
+   * When the term began, in ms since 1970: the time of its first lease record. The time is the broker's, or the
+   * leader's if the topic has no append times.
    */
   readonly beganAt: bigint
-  /** False if compaction has removed the term's first record, so that the term began before `beganAt`. */
+  /**
+   * False if the start is not known, as it may be for a leader of 0.8.0 or another port. `beganAt` is then the time of
+   * the oldest lease record that compaction has left, and the term may have begun earlier.
+   */
   readonly beganExact: boolean
   /** The time of the term's last lease record, in ms since 1970, by the same clock as `beganAt`. */
   readonly confirmedAt: bigint
@@ -95,6 +98,8 @@ export class TermHistory {
     } else if (open?.token.equals(lease.token)) {
       open.term = lease.term
       open.termExact = lease.termExact
+      open.beganAt = lease.beganAt ?? open.beganAt
+      open.beganExact = lease.beganAt !== undefined
       open.confirmedAt = timeOf(lease)
     } else {
       if (open !== undefined) end(open, 'succeeded', timeOf(lease))
@@ -105,16 +110,15 @@ export class TermHistory {
 }
 
 function begun(lease: CountedLease): Draft {
-  const { member, token, term, termExact, offset } = lease
-  const beganAt = timeOf(lease)
+  const { member, token, term, termExact, beganAt } = lease
   return {
     holder: member,
     token,
     term,
     termExact,
-    beganAt,
-    beganExact: termExact && offset === term,
-    confirmedAt: beganAt,
+    beganAt: beganAt ?? timeOf(lease),
+    beganExact: beganAt !== undefined,
+    confirmedAt: timeOf(lease),
     ending: 'open',
   }
 }
@@ -122,8 +126,4 @@ function begun(lease: CountedLease): Draft {
 function end(draft: Draft, ending: TermEnding, at: bigint | undefined): void {
   draft.ending = ending
   if (at !== undefined) draft.endedAt = at
-}
-
-function timeOf({ appendTime, grantedAt }: CountedLease): bigint {
-  return appendTime ?? grantedAt
 }

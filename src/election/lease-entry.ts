@@ -33,6 +33,8 @@ export interface CountedLease extends EntryBase, Lease {
   readonly term: bigint
   /** False where `term` is only the smallest offset at which the token was seen; the true one is not above it. */
   readonly termExact: boolean
+  /** The `timeOf` the term's first lease record, from that record or from a renewal's header. Known only for an exact term. */
+  readonly beganAt: bigint | undefined
   /** Smallest offset at which this token was seen since the floor. */
   readonly firstSeen: bigint
   /** `deadline - grantedAt`, the holder's own setting, within 0 and 15 minutes. */
@@ -70,6 +72,7 @@ export function nextEntry(previous: LeaseEntry | undefined, read: LeaseRead): Le
   const floor = run === undefined ? (previous?.offset ?? -1n) : run.floor
   const firstSeen = run?.firstSeen ?? offset
   const { term, termExact } = believedTerm(read, run, floor, firstSeen)
+  const stated = offset === term ? timeOf({ appendTime, grantedAt }) : read.beganHeader
   return {
     kind: 'lease',
     offset,
@@ -83,6 +86,7 @@ export function nextEntry(previous: LeaseEntry | undefined, read: LeaseRead): Le
     token,
     term,
     termExact,
+    beganAt: run?.beganAt ?? (termExact ? stated : undefined),
     firstSeen,
     grantedAt,
     deadline,
@@ -106,6 +110,7 @@ export function stackedOn(earlier: LeaseEntry | undefined, later: LeaseEntry): L
       firstSeen: earlier.firstSeen,
       term: known.term,
       termExact: known.termExact,
+      beganAt: earlier.beganAt ?? (later.term === known.term ? later.beganAt : undefined),
     }
   }
   const floor = higherOffset(earlier.offset, later.floor)
@@ -117,7 +122,13 @@ export function stackedOn(earlier: LeaseEntry | undefined, later: LeaseEntry): L
     firstSeen,
     term: believed ? later.term : firstSeen,
     termExact: believed && later.termExact,
+    beganAt: believed ? later.beganAt : undefined,
   }
+}
+
+/** The time of a lease record, in ms since 1970: the broker's, or the holder's if the topic has no append times. */
+export function timeOf({ appendTime, grantedAt }: Pick<CountedLease, 'appendTime' | 'grantedAt'>): bigint {
+  return appendTime ?? grantedAt
 }
 
 /** Monotonic ms at which the lease expires, as far as this process knows; undefined for a tombstone or nothing. */

@@ -6,6 +6,8 @@
  */
 import { isCoordinationError } from '../base/errors.js'
 import {
+  beganHeader,
+  decodeBegan,
   decodeIncarnation,
   decodeTerm,
   headerValue,
@@ -64,7 +66,12 @@ export type RegistrationRead = RegistrationKeyed &
 
 export type LeaseRead = LeaseKeyed &
   (
-    | { readonly kind: 'lease'; readonly lease: Lease; readonly termHeader: bigint | undefined }
+    | {
+        readonly kind: 'lease'
+        readonly lease: Lease
+        readonly termHeader: bigint | undefined
+        readonly beganHeader: bigint | undefined
+      }
     | { readonly kind: 'lease-tombstone' }
     | { readonly kind: 'unreadable-lease'; readonly reason: string }
   )
@@ -100,8 +107,16 @@ export function readRecord(record: LogRecord): ReadRecord {
   if (lease.reason !== undefined) {
     return { kind: 'unreadable-lease', role, receipt, writer, incarnation, reason: lease.reason }
   }
-  const termHeaderValue = decodeTerm(headerValue(record.headers, termHeader))
-  return { kind: 'lease', role, receipt, writer, incarnation, lease: lease.value, termHeader: termHeaderValue }
+  return {
+    kind: 'lease',
+    role,
+    receipt,
+    writer,
+    incarnation,
+    lease: lease.value,
+    termHeader: decodeTerm(headerValue(record.headers, termHeader)),
+    beganHeader: decodeBegan(headerValue(record.headers, beganHeader)),
+  }
 }
 
 function unreadableKey(offset: bigint, reason: string): ReadRecord {

@@ -72,8 +72,9 @@ export type LeadershipStatus = WithJson<{
   /** False if there is no term, or if `term` is an estimate: the smallest offset at which the token was seen. */
   readonly termExact: boolean
   /**
-   * When the holder's term began, in ms since 1970 by the holder's wall clock. It is the `grantedAt` of the term's first
-   * lease. Absent if there is no lease, or if the start is not known, as it may be for a leader of 0.8.0 or another port.
+   * When the holder's term began, in ms since 1970: the time of its first lease record, as in `history`. The time is the
+   * broker's, or the holder's if the topic has no append times. Absent if there is no lease, or if the start is not
+   * known, as it may be for a leader of 0.8.0 or another port.
    */
   readonly beganAt?: bigint
   /** Whether the holder's token was the newest when the transaction coordinator was last asked. */
@@ -142,6 +143,7 @@ export function leadershipStatus(state: RoleState | undefined, context: StatusCo
     ...atCoordinator,
     term: lease.term,
     termExact: lease.termExact,
+    ...(lease.beganAt !== undefined && { beganAt: lease.beganAt }),
     authority,
     current: authority === 'current',
     lease: isUnproven

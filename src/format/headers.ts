@@ -1,5 +1,5 @@
 /**
- * Record headers that this library adds beside the frozen format: which incarnation wrote a record, and of which term it is.
+ * Record headers that this library adds beside the frozen format: which incarnation wrote a record, of which term it is, and when that began.
  *
  * Other ports neither write nor read them, and whoever may write to the topic can forge them, so every reading here is total:
  * a header that is missing or odd is undefined, never an error. Nothing about safety may rest on one. Of a header that
@@ -13,6 +13,8 @@ export type Header = readonly [key: string, value: Uint8Array | null]
 export const incarnationHeader: string = 'mandate-incarnation'
 /** On renewals and guarded records: the term as decimal text. */
 export const termHeader: string = 'mandate-term'
+/** On renewals: the time of the term's first lease record, in ms since 1970, as decimal text. */
+export const beganHeader: string = 'mandate-began-at'
 /** On guarded records: the name of the role. */
 export const roleHeader: string = 'mandate-role'
 /** On guarded records: the token as `producerId:producerEpoch`. */
@@ -20,6 +22,8 @@ export const tokenHeader: string = 'mandate-token'
 
 const incarnationBytes = 32
 const idBytes = 16
+/** The last time that a `Date` can hold. */
+const latestTime = 8_640_000_000_000_000n
 const decimal = /^(0|[1-9]\d{0,18})$/
 
 /** One process life of a member. The three fields are the same in every record that it writes. */
@@ -92,4 +96,15 @@ export function decodeTerm(value: Uint8Array | null | undefined): bigint | undef
   if (!decimal.test(text)) return undefined
   const term = BigInt(text)
   return term <= maxInt64 ? term : undefined
+}
+
+/** The header for the start of a term. None for an unknown or a negative time, so that a wrong clock fails no renewal. */
+export function beganHeaders(beganAt: bigint | undefined): readonly (readonly [string, Uint8Array])[] {
+  return beganAt === undefined || beganAt < 0n ? [] : [[beganHeader, utf8(beganAt.toString())]]
+}
+
+/** The time that a header's value holds, or undefined where it holds none: digits as in a term, and a valid `Date`. */
+export function decodeBegan(value: Uint8Array | null | undefined): bigint | undefined {
+  const time = decodeTerm(value)
+  return time !== undefined && time <= latestTime ? time : undefined
 }

@@ -20,6 +20,8 @@ export interface TermView {
 export interface TermIdentity extends Stamp {
   readonly policy: LeasePolicy
   readonly incarnation: Incarnation
+  /** The time of the first lease record in the log, in ms since 1970. Undefined if this process could not read it. */
+  readonly beganAt: bigint | undefined
   readonly epoch: ProducerEpoch
   readonly log: CoordinationLog
 }

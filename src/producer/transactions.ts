@@ -199,9 +199,9 @@ export class Transactions {
 
   #leaseEntry(): PartitionRecords {
     const { runtime, settings } = this.#services
-    const { role, policy, incarnation, token, term } = this.#won
+    const { role, policy, incarnation, token, term, beganAt } = this.#won
     const author = { role, memberId: settings.memberId, incarnation }
-    const record = leaseRecord(author, { token, term, leaseMs: policy.leaseMs }, runtime)
+    const record = leaseRecord(author, { token, term, beganAt, leaseMs: policy.leaseMs }, runtime)
     return { topic: settings.topic, partition: this.#partition, records: [record] }
   }
 

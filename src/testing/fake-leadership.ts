@@ -123,6 +123,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
     token: fencing,
     term: BigInt(term),
     epoch: producerEpoch(role, fencing),
+    beganAt: undefined,
     leaseSentAt: instantOf(clock),
     log: logOf(services),
     split: { staggerMs: 0, detectMs: 0, mintMs: 0, firstLeaseMs: 0 },

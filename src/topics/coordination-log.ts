@@ -115,13 +115,16 @@ export class CoordinationLog {
     return newest
   }
 
-  /** The offsets of the records under the role's lease key whose markers were not read yet. */
   unmarkedLeaseOffsets(role: Role): readonly bigint[] {
+    return this.unmarkedLeases(role).map(({ offset }) => offset)
+  }
+
+  /** The records under the role's lease key whose markers were not read yet. */
+  unmarkedLeases(role: Role): readonly SettledRecord[] {
     const leaseKey = encodeKey({ kind: 'lease', role })
     return [...this.#follower.openTransactions(this.partitionOf(role)).values()]
       .flatMap((batches) => batches.flatMap(({ records }) => records))
       .filter(({ key }) => key !== null && isSameBytes(key, leaseKey))
-      .map(({ offset }) => offset)
   }
 
   partitionOf(role: Role): number {

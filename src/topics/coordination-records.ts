@@ -4,7 +4,14 @@
  * It must not decide when one is written.
  */
 import { type Runtime, wallNow } from '../base/runtime.js'
-import { encodeIncarnation, encodeTerm, type Incarnation, incarnationHeader, termHeader } from '../format/headers.js'
+import {
+  beganHeaders,
+  encodeIncarnation,
+  encodeTerm,
+  type Incarnation,
+  incarnationHeader,
+  termHeader,
+} from '../format/headers.js'
 import { encodeKey } from '../format/key.js'
 import { encodeLease } from '../format/lease.js'
 import { type MemberId, parseMemberId, parseRole, type Role } from '../format/names.js'
@@ -47,14 +54,17 @@ export function registrationTombstone(role: Role, member: MemberId, runtime: Run
   }
 }
 
-/** A lease from now. `term` is undefined in the first one, whose offset is the term. */
+interface LeaseFields {
+  readonly token: FencingToken
+  readonly term: bigint | undefined
+  readonly beganAt?: bigint | undefined
+  readonly leaseMs: number
+}
+
+/** A lease from now. The first one has no `term` and no `beganAt`, because they are its own offset and time. */
 export function leaseRecord(
   { role, memberId, incarnation }: CampaignAuthor,
-  {
-    token,
-    term,
-    leaseMs,
-  }: { readonly token: FencingToken; readonly term: bigint | undefined; readonly leaseMs: number },
+  { token, term, beganAt, leaseMs }: LeaseFields,
   runtime: Runtime,
 ): ProducedRecord {
   const grantedAt = wallNow(runtime)
@@ -64,6 +74,7 @@ export function leaseRecord(
     headers: [
       [incarnationHeader, encodeIncarnation(incarnation)],
       ...(term === undefined ? [] : [[termHeader, encodeTerm(term)] as const]),
+      ...beganHeaders(beganAt),
     ],
     timestamp: grantedAt,
   }

@@ -74,13 +74,15 @@ function written(all: typeof events extends fc.Arbitrary<infer T> ? T : never): 
       epoch++
       holder = { who, term: offset, isOurs }
       const of = isOurs ? { of: incarnation(who, offset - 1) } : {}
-      add('lease', lease(offset, { member: who, token: `100:${epoch}`, at, ...of }))
+      add('lease', lease(offset, { member: who, token: `100:${epoch}`, at, appendTime: 7 * offset, ...of }))
     } else if (what === 'unreadable lease' && epoch >= 0) {
       holder = undefined
       add('lease', unreadableLease(offset, { header: `100:${epoch}`, at }))
     } else if (holder !== undefined && what === 'renew') {
-      const of = holder.isOurs ? { of: incarnation(holder.who, holder.term - 1), term: holder.term } : {}
-      add('lease', lease(offset, { member: holder.who, token: `100:${epoch}`, at, ...of }))
+      const of = holder.isOurs
+        ? { of: incarnation(holder.who, holder.term - 1), term: holder.term, began: `${7 * holder.term}` }
+        : {}
+      add('lease', lease(offset, { member: holder.who, token: `100:${epoch}`, at, appendTime: 7 * offset, ...of }))
     } else if (holder !== undefined && what === 'resign') {
       add('lease', leaseTombstone(offset, { header: `100:${++epoch}`, at }), true)
       holder = undefined
@@ -151,6 +153,7 @@ describe('a fold of a compacted log', () => {
         if (whole.lease?.kind === 'lease' && read.lease?.kind === 'lease') {
           counts[whole.lease.termExact ? 'exact' : 'inexact']++
           expect(read.lease.termExact).toBe(whole.lease.termExact)
+          expect(read.lease.beganAt).toBe(whole.lease.termExact ? 7n * whole.lease.term : undefined)
           expect(read.lease.term).toBeGreaterThanOrEqual(whole.lease.term)
         }
         if (!hasExactHolder(whole)) return

@@ -61,6 +61,11 @@ describe('the history of a role', () => {
     expect(term).toMatchObject({ term: '3', termExact: true, beganAt: '9000', beganExact: false })
   })
 
+  test("takes the start from a renewal's header once compaction has removed the first record", () => {
+    const [term] = told([lease(50, { of: ours, appendTime: 9_000, term: 3, began: '1000' })])
+    expect(term).toMatchObject({ beganAt: '1000', beganExact: true, confirmedAt: '9000' })
+  })
+
   test("goes by the holder's clock where the topic has no append times", () => {
     const [term] = told([lease(3, { of: ours })])
     expect(term).toMatchObject({ beganAt: '1700000000000', beganExact: true })

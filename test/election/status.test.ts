@@ -38,6 +38,7 @@ describe('leadershipStatus', () => {
       token: token('4242:7'),
       term: 10n,
       termExact: true,
+      beganAt: 500n,
       authority: 'current',
       current: true,
       lease: { grantedAt: 1_700_000_000_000n, deadline: 1_700_000_030_000n, expiresInMs: 20_000 },

@@ -9,6 +9,7 @@ import { type LogRecord, type ReadRecord, readRecord } from '../../src/election/
 import { applyRecord, emptyRoleState, type RoleState } from '../../src/election/role-state.js'
 import type { Self } from '../../src/election/succession.js'
 import {
+  beganHeader,
   encodeIncarnation,
   encodeTerm,
   type Header,
@@ -87,6 +88,8 @@ export interface LeaseOptions extends ReceiptOptions {
   readonly header?: string
   readonly lengthMs?: number
   readonly term?: number
+  /** The text of the header with the term's start. */
+  readonly began?: string
   /** Absent = another port's. */
   readonly of?: Incarnation
   readonly transactional?: boolean
@@ -102,7 +105,7 @@ export function lease(offset: number, options: LeaseOptions = {}): ReadRecord {
   return read(offset, options, {
     key: encodeKey({ kind: 'lease', role }),
     value: encodeLease({ member: parseMemberId(options.member ?? 'node-1'), token: claim, grantedAt, deadline }),
-    headers: withTerm,
+    headers: options.began === undefined ? withTerm : [...withTerm, [beganHeader, Buffer.from(options.began)]],
     ...writer(options, options.token ?? '100:0'),
   })
 }

@@ -318,10 +318,8 @@ export class Challenge {
       lastErrorAt: this.#lastErrorAt(),
     })
     const author = { role, memberId: self.memberId, incarnation: self.incarnation }
-    const records = [
-      leaseRecord(author, { token, term: undefined, leaseMs: this.#policy.leaseMs }, runtime),
-      ...swept.map((member) => registrationTombstone(role, member, runtime)),
-    ]
+    const lease = leaseRecord(author, { token, term: undefined, leaseMs: this.#policy.leaseMs }, runtime)
+    const records = [lease, ...swept.map((member) => registrationTombstone(role, member, runtime))]
     const partition = this.#log.partitionOf(role)
     const epoch = producerEpoch(role, token)
     const transaction = new Transaction(cluster, epoch)
@@ -331,6 +329,9 @@ export class Challenge {
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       if (term === undefined || leaseSentAt === undefined) throw new Error('an appended lease has an offset')
       await this.#log.readTo(role, term, { ...deadline, signal: this.#signal })
+      // The time comes from the log, so that renewals state exactly what a reader of this record sees.
+      const stored = this.#log.unmarkedLeases(role).find(({ offset }) => offset === term)
+      const beganAt = stored && (stored.appendTime ?? lease.timestamp)
       const latest = this.#log.stateOf(role)
       if (latest !== undefined) this.#throwIfSuperseded(latest)
       this.#signal.throwIfAborted()
@@ -354,6 +355,7 @@ export class Challenge {
           incarnation: self.incarnation,
           token,
           term,
+          beganAt,
           epoch,
           leaseSentAt,
           log: this.#log,

@@ -26,7 +26,7 @@ import { decodeIdsRecord, decodeLayout, decodeStateHeader, parseIdsKey } from '.
 import { decodeStoreKey } from '../../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeTimers, parseTimersKey } from '../../../src/format/fleet/timers.js'
-import { decodeIncarnation } from '../../../src/format/headers.js'
+import { decodeBegan, decodeIncarnation } from '../../../src/format/headers.js'
 import { decodeKey } from '../../../src/format/key.js'
 import { decodeLease } from '../../../src/format/lease.js'
 import { decodeNotesKey } from '../../../src/format/notes/key.js'
@@ -233,6 +233,7 @@ export const decoders: readonly Decoder[] = [
     isOwnError: (error) => isCoordinationError(error, 'SCHEMA'),
   },
   { name: 'incarnation', decode: decodeIncarnation, samples: vectors('headers/incarnation-plain\t') },
+  { name: 'start of a term', decode: decodeBegan, samples: [Buffer.from('1700000000000')] },
   ...Object.entries(stamp).map(
     ([name, value]): Decoder => ({
       name,
