@@ -1,4 +1,4 @@
-/** Backups of a fleet with a feed move between release 0.7.0 and this build, on real Kafka. */
+/** Backups of a fleet with a feed move between releases 0.7.0 and 0.8.0 and this build, on real Kafka. */
 import { Readable } from 'node:stream'
 import { beforeAll, expect, test, vi } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
@@ -13,22 +13,25 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { useAdmin } from '../../support/live.js'
 import { silentLogger } from '../../support/logger.js'
 import { makeTopics } from '../../support/topics.js'
-import { batchesRelease, buildOlder, olderPath } from './older-build.js'
+import { batchesRelease, buildOlder, olderPath, reasonsRelease } from './older-build.js'
 
 const current = { CoordinationClient, Fleet, internalsOf, exportFleet, importFleet }
 type Build = typeof current
 const released = { ...current }
+const withFedTopics = { ...current }
 const timeoutMs = 120_000
 const yesterday = Date.now() - 86_400_000
 const numbers = (length: number): number[] => [...Array(length).keys()]
 
-describeWithKafka('backups beside release 0.7.0', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+describeWithKafka('backups beside earlier releases', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const admin = useAdmin(cluster)
 
   beforeAll(async () => {
-    await buildOlder(batchesRelease)
-    for (const path of ['index', 'fleet/index', 'client/internals', 'fleet/backup/export', 'fleet/backup/import'])
-      Object.assign(released, await import(compiledProgram(olderPath(batchesRelease, `src/${path}.js`))))
+    for (const [build, release] of [[released, batchesRelease] as const, [withFedTopics, reasonsRelease] as const]) {
+      await buildOlder(release)
+      for (const path of ['index', 'fleet/index', 'client/internals', 'fleet/backup/export', 'fleet/backup/import'])
+        Object.assign(build, await import(compiledProgram(olderPath(release, `src/${path}.js`))))
+    }
   })
 
   const clientOf = (build: Build) =>
@@ -107,6 +110,21 @@ describeWithKafka('backups beside release 0.7.0', { nodes: 1, transactionVersion
     expect(await feed(current, again.name, added, 2)).toMatchObject({ code: 'CONFIG' })
     await write(topic, 10, 12)
     expect(await feed(current, again.name, topic, 11)).toEqual(numbers(12))
+  })
+
+  test.each([
+    ['imports', current],
+    ['finds the import of', withFedTopics],
+  ])('this build %s a backup of release 0.8.0, and keeps its complete list of fed topics', async (_, importer) => {
+    const [source, topic, added] = [freshName('source'), await topicWith(5), await topicWith(3)]
+    await feed(withFedTopics, source, topic, 4)
+    await write(topic, 5, 10)
+    const { name } = await copy(source, withFedTopics, importer)
+    const { end } = await copy(name, current, withFedTopics)
+    expect(Object.keys(Object(end).fedTopics)).toEqual([topic])
+    expect(end).toMatchObject({ hasAllFedTopics: true })
+    expect(await feed(current, name, topic, 9)).toEqual(numbers(10))
+    expect(await feed(current, name, added, 2)).toEqual(numbers(3))
   })
 
   test('a mirrored offset is refused, the printed command skips nothing, and a new topic is fed', async () => {

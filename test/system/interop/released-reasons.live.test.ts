@@ -1,4 +1,4 @@
-/** Release 0.7.0 skips the reason of a failure, and both builds go on with each other's attempts. */
+/** Release 0.7.0 skips the reason of a failure, and 0.8.0 stores it. The builds go on with each other's attempts. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
@@ -9,7 +9,7 @@ import { Child, compiledProgram } from '../../support/child.js'
 import { eventually } from '../../support/eventually.js'
 import { freePorts } from '../../support/free-ports.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
-import { buildOlder, batchesRelease as released } from './older-build.js'
+import { buildOlder, type Release, reasonsRelease, batchesRelease as released } from './older-build.js'
 import { type Build, pathIn, prepareServices } from './service.js'
 
 const program = 'test/system/interop/programs/webhooks.js'
@@ -25,9 +25,11 @@ test('release 0.7.0 reads a load row with reasons', async () => {
   expect(decodeLoadRow(encodeLoadRow(row)).messages).toEqual({ ...counts, stuckMessages: [stuck] })
 })
 
-describeWithKafka('a failing webhook beside release 0.7.0', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-  test('keeps its attempts and its error through a backup, a rollback and a deploy', async () => {
-    await prepareServices(released, program)
+describeWithKafka('a failing webhook beside earlier releases', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+  const newClient = () => new CoordinationClient({ kafka: { brokers: cluster().bootstrap.join() } })
+
+  async function webhooks(client: CoordinationClient, release: Release) {
+    await prepareServices(release, program)
     const [brokers, name, [port]] = [cluster().bootstrap.join(), freshName('webhooks'), await freePorts(1)]
     const [error, reason] = ['fetch failed', `connect ECONNREFUSED 127.0.0.1:${port}`]
     const serve = async (build: Build): Promise<Child> => {
@@ -44,9 +46,27 @@ describeWithKafka('a failing webhook beside release 0.7.0', { nodes: 1, transact
     }
     const failedCall = (build: Build): Promise<string> =>
       fleetCommand(build, `call ${name} carol deliver -o table`).catch(({ stdout }) => stdout)
-    await using client = new CoordinationClient({ kafka: { brokers } })
     const fleet = new Fleet({ client, name })
     const pending = async (of = fleet) => (await of.messages('acme')).messages
+    return { name, error, reason, fleet, serve, fleetCommand, failedCall, pending }
+  }
+
+  test('keeps the reason that release 0.8.0 has stored', async () => {
+    await using client = newClient()
+    const { name, error, reason, serve, fleetCommand, failedCall, pending } = await webhooks(client, reasonsRelease)
+    const member = await serve(reasonsRelease)
+    await fleetCommand('current', `call ${name} carol queue`)
+    await eventually(async () => expect(await pending()).toMatchObject([{ attempts: 1, error, reason }]))
+    expect(await failedCall('current')).toBe(`TypeError: ${error} (${reason})\n`)
+    await member.kill('SIGTERM')
+
+    await serve('current')
+    expect(await pending()).toMatchObject([{ attempts: 1, error, reason }])
+  })
+
+  test('keeps its attempts and its error through a backup, a rollback to 0.7.0 and a deploy', async () => {
+    await using client = newClient()
+    const { name, error, reason, fleet, serve, fleetCommand, failedCall, pending } = await webhooks(client, released)
 
     let member = await serve('current')
     await fleetCommand('current', `call ${name} carol queue`)
