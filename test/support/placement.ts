@@ -118,19 +118,20 @@ export async function electPreferred(address: string, topic: string, partitions:
   }
 }
 
-/** Gives each partition of the topic the replicas `replicas(partition)`, the first of them the one to lead. */
+/** Gives `count` partitions of the topic, from `first` on, the replicas `replicas(partition)`, the first of them the one to lead. */
 export async function reorderReplicas(
   bootstrap: readonly string[],
   topic: string,
   count: number,
   replicas: (partition: number) => number[],
+  first: number = 0,
 ): Promise<void> {
   const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
-    const partitionAssignment = Array.from({ length: count }, (_, partition) => ({
-      partition,
-      replicas: replicas(partition),
+    const partitionAssignment = Array.from({ length: count }, (_, index) => ({
+      partition: first + index,
+      replicas: replicas(first + index),
     }))
     await admin.alterPartitionReassignments({ topics: [{ topic, partitionAssignment }] })
   } finally {

@@ -5,6 +5,7 @@
  * of Kafka differ the case says so.
  */
 import { expect, test } from 'vitest'
+import { ageCases } from './cases/ages.js'
 import type { ContractCase } from './cases/case.js'
 import { clusterCases } from './cases/clusters.js'
 import { fencingCases } from './cases/fencing.js'
@@ -25,6 +26,7 @@ const contract: readonly ContractCase[] = [
   ...mintCases,
   ...fencingCases,
   ...transactionCases,
+  ...ageCases,
   ...groupCases,
   ...sequenceCases,
   ...logCases,

@@ -69,6 +69,8 @@ export interface Target {
   run(body: () => Promise<void>): Promise<void>
   /** Another replica leads the partition when it resolves. */
   moveLeader(topic: string, partition: number, to: number): Promise<void>
+  /** Another broker leads the id's partition of the state topic when it resolves. It may still be loading it. */
+  moveCoordinator(transactionalId: string, to: number): Promise<void>
   /** A clean stop; resolves when the broker is down. Only where there are three. */
   stopBroker(nodeId: number): Promise<void>
   startBroker(nodeId: number): Promise<void>

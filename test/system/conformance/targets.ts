@@ -17,7 +17,13 @@ import type { KafkaCluster, KafkaKind } from '../../../tools/brokers/cluster.js'
 import { chosenKafkaVersion } from '../../../tools/brokers/versions.js'
 import { isLongForm } from '../../support/form.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { electPreferred, leadersOf, reorderReplicas } from '../../support/placement.js'
+import {
+  coordinatorPartition,
+  electPreferred,
+  leadersOf,
+  reorderReplicas,
+  transactionState,
+} from '../../support/placement.js'
 import { ContractClient } from './client.js'
 import { SocketClient } from './socket-client.js'
 import type { OtherApi, OtherClient, Target, TargetFacts } from './target.js'
@@ -129,7 +135,7 @@ export function kafkaTarget(facts: TargetFacts, { bootstrap, nodes }: KafkaClust
     run: (body) => body(),
     moveLeader: async (topic, partition, to) => {
       const others = [1, 2, 3].filter((id) => id !== to)
-      await reorderReplicas(bootstrap, topic, 1, () => [to, ...others])
+      await reorderReplicas(bootstrap, topic, 1, () => [to, ...others], partition)
       await client.until(
         async () => {
           await electPreferred(seed, topic, [partition])
@@ -139,6 +145,7 @@ export function kafkaTarget(facts: TargetFacts, { bootstrap, nodes }: KafkaClust
         `broker ${to} to lead '${topic}'`,
       )
     },
+    moveCoordinator: (id, to) => target.moveLeader(transactionState, coordinatorPartition(id), to),
     stopBroker: (nodeId) => nodeOf(nodes, nodeId).stop(),
     startBroker: (nodeId) => nodeOf(nodes, nodeId).start(),
     age: async (transactionalId, producerEpoch) => {
@@ -181,11 +188,14 @@ export function memoryTarget(facts: TargetFacts, cluster: MemoryCluster, runtime
   }
 }
 
-function modelMoves(cluster: MemoryCluster): Pick<Target, 'moveLeader' | 'stopBroker' | 'startBroker' | 'age'> {
+function modelMoves(
+  cluster: MemoryCluster,
+): Pick<Target, 'moveLeader' | 'moveCoordinator' | 'stopBroker' | 'startBroker' | 'age'> {
   return {
     stopBroker: (nodeId) => Promise.resolve(cluster.stopBroker(nodeId)),
     startBroker: (nodeId) => Promise.resolve(cluster.startBroker(nodeId)),
     moveLeader: (topic, partition, to) => Promise.resolve(cluster.moveLeader(topic, partition, to)),
+    moveCoordinator: (id, to) => Promise.resolve(cluster.moveCoordinator(id, to)),
     age: (transactionalId, producerEpoch) =>
       Promise.resolve(cluster.ageTransactionalId(transactionalId, producerEpoch)),
   }

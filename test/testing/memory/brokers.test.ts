@@ -216,3 +216,42 @@ test('the leader of a partition stamps records by its own clock', () => {
     { leader: 3, aheadMs: 0 },
   ])
 })
+
+test('a coordinator dates a transaction by its own clock, and the next one measures that start by its own', async () => {
+  const { clock, cluster, client } = modelOf({ brokers: 3 })
+  cluster.createTopic(topic)
+  cluster.setBrokerClock(2, -5_000)
+  cluster.moveCoordinator('id', 2)
+  const pair = await clock.settle(client.minted('id'))
+  await clock.settle(client.begin('id', pair, topic))
+  const startMs = clock.wallNow() - 5_000
+  await clock.advance(1_000)
+  for (const [nodeId, ageMs] of [
+    [2, 1_000],
+    [3, 6_000],
+  ] as const) {
+    cluster.moveCoordinator('id', nodeId)
+    const node = await client.broker(nodeId)
+    if (nodeId === 3) expect(await client.endTransaction('id', pair, true, { node })).toBe(0)
+    const listed = async (longerThanMs: number): Promise<number> =>
+      (await client.send(node, { api: 'ListTransactions', states: [], longerThanMs })).transactions.length
+    expect((await client.describe('id', { node })).startTimeMs).toBe(BigInt(startMs))
+    expect([await listed(ageMs - 1), await listed(ageMs)]).toEqual([1, 0])
+  }
+})
+
+test('a broker that loads any partition of the state topic lists no transactions: 14', async () => {
+  const { clock, cluster, client } = modelOf({ brokers: 3, timings: { loadMs: () => 100 } })
+  const home = cluster.coordinatorOf('id')
+  const other = ['a', 'b', 'c'].find((id) => cluster.coordinatorOf(id) !== home) ?? ''
+  await clock.settle(client.minted('id'))
+  const list = async (nodeId: number): Promise<unknown> =>
+    client.send(await client.broker(nodeId), { api: 'ListTransactions', states: [], longerThanMs: -1 })
+  const former = cluster.coordinatorOf(other)
+  cluster.moveCoordinator(other, home)
+  expect(await list(home)).toEqual({ errorCode: 14, transactions: [] })
+  expect(await list(former)).toEqual({ errorCode: 0, transactions: [] })
+  expect(await client.describe('id')).toMatchObject({ errorCode: 0 })
+  await clock.advance(100)
+  expect(await list(home)).toMatchObject({ errorCode: 0, transactions: [{ transactionalId: 'id' }] })
+})
