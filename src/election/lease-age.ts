@@ -35,6 +35,8 @@ export interface LeaseEnd {
 /** Leaves room for the response's way to the caller, within the second that the manual promises. */
 const precisionMs = 700
 const probesInSearch = 4
+/** A probe bounds the clock only from the time of its response, so the search goes this far beyond a lease's end. */
+const slowestProbeMs = 1_000
 /** No clock shows this time. A broker that claims to be past it ignores the duration, as Kafka does before 3.8. */
 const never = 2 ** 52
 
@@ -61,17 +63,17 @@ export function timesToConfirm(guess: ClockBounds, bounds: ClockBounds, now: num
 
 /** The broker's times to probe next, in rising order. There are none once further probes would tell nothing about these leases. */
 export function timesToSearch(leases: readonly LeaseEvidence[], bounds: ClockBounds, now: number): readonly number[] {
-  const open = leases.filter((lease) => !isSettled(lease, bounds, now))
+  const open = leases.filter((lease) => !isSettled(lease, bounds))
   if (open.length === 0) return []
   const newest = open.reduce((a, b) => (a.startedAt > b.startedAt ? a : b))
   const from = now + offsetFor(newest, bounds)
-  const to = Math.min(now + bounds.most, surelyOverAt(newest))
+  const to = now + Math.min(bounds.most, offsetIfOver(newest) + slowestProbeMs)
   return Array.from({ length: probesInSearch }, (_, index) => from + ((to - from) * (index + 1)) / probesInSearch)
 }
 
 /** Undefined unless the bounds are narrow enough for this lease. */
 export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds, now: number): LeaseEnd | undefined {
-  if (!Number.isFinite(bounds.most) || !isSettled(lease, bounds, now)) return undefined
+  if (!Number.isFinite(bounds.most) || !isSettled(lease, bounds)) return undefined
   // The lower bound makes the lease look a little younger, as the receipt of a record does.
   const endOf = (writtenAt: number): number => writtenAt + lease.lengthMs - offsetFor(lease, bounds)
   const byStart = endOf(lease.startedAt)
@@ -80,8 +82,8 @@ export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds, now: numbe
   return { expiresAt, heldUntil: Math.min(byStart, expiresAt), expiredFrom: Math.max(byStart, expiresAt) }
 }
 
-function isSettled(lease: LeaseEvidence, bounds: ClockBounds, now: number): boolean {
-  return now + bounds.least >= surelyOverAt(lease) || isPrecise({ least: offsetFor(lease, bounds), most: bounds.most })
+function isSettled(lease: LeaseEvidence, bounds: ClockBounds): boolean {
+  return bounds.least >= offsetIfOver(lease) || isPrecise({ least: offsetFor(lease, bounds), most: bounds.most })
 }
 
 /** A start bounds the clock for its own lease alone, because a former coordinator with another clock may have recorded it. */
@@ -89,8 +91,9 @@ function offsetFor({ startedAt, answeredAt }: LeaseEvidence, { least }: ClockBou
   return Math.max(least, startedAt - answeredAt)
 }
 
-function surelyOverAt({ startedAt, appendedAt, lengthMs }: LeaseEvidence): number {
-  return Math.max(startedAt, appendedAt) + lengthMs
+/** The least offset at which the lease was over when it was looked up. A status is of that instant, and not of the last probe's. */
+function offsetIfOver({ startedAt, answeredAt, appendedAt, lengthMs }: LeaseEvidence): number {
+  return Math.max(startedAt, appendedAt) + lengthMs - answeredAt
 }
 
 function contains({ least, most }: ClockBounds, offset: number): boolean {

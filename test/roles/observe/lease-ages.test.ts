@@ -45,11 +45,13 @@ describe('a new client', () => {
       age: fc.double({ min: 0, max: 3, noNaN: true }),
       wallOffsetMs: fc.oneof(fc.integer({ min: -2_000, max: 2_000 }), fc.integer({ min: -hourMs, max: hourMs })),
       call: fc.constantFrom('describe', 'roles', 'watch'),
+      probeMs: fc.integer({ min: 0, max: 5 }),
     })
-    const property = fc.asyncProperty(cases, async ({ length, age, wallOffsetMs, call }) => {
+    const property = fc.asyncProperty(cases, async ({ length, age, wallOffsetMs, call, probeMs }) => {
       freshCluster(setup)
       killProcess(await leader('jobs', { leaseMs: length }))
       await clock.advance(Math.round(age * length))
+      if (probeMs > 0) cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'delayAnswer', ms: probeMs })
       const process = startProcess('observer', { wallOffsetMs })
       const { client } = process
       const ask = {
@@ -68,6 +70,17 @@ describe('a new client', () => {
     await clock.advance(6 * 24 * hourMs)
     expect(await look(offMs)).toMatchObject({ state: 'expired', lease: { expiresInMs: 0 } })
   })
+
+  test.each([hourMs, -hourMs])(
+    'sees an expired lease if probes take time, with a clock off by %i ms',
+    async (offMs) => {
+      killProcess(await leader())
+      await clock.advance(600_000)
+      cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'delayAnswer', ms: 20 })
+      expect(await look(offMs)).toMatchObject({ state: 'expired' })
+      expect(await clock.settle(observer(offMs).roles())).toMatchObject([{ state: 'expired' }])
+    },
+  )
 
   test.each([0, hourMs, -hourMs])(
     'sees a leader that writes without pause, with a clock off by %i ms',
