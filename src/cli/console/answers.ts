@@ -151,7 +151,10 @@ export function answerTo(
     if (registry.view(role) === undefined) await observer.refreshed()
     if (registry.view(role) === undefined)
       return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}; see /api/roles for the names`)
-    const [{ terms, problem }] = await Promise.all([historyOf(role), observer.refreshed()])
+    const [{ terms, problem }] = await Promise.all([
+      historyOf(role, registry.view(role)?.changedAt),
+      observer.refreshed(),
+    ])
     const timeline = timelineOf(terms, registry.terms(role))
     const history = { startedAt, ...(problem === undefined ? {} : { problem }), terms: timeline }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))

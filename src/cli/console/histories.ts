@@ -1,8 +1,8 @@
 /**
  * Collects the past terms of a role for its page: those that the log still has, and those that the console saw.
  *
- * Reading them takes the whole log of a partition. So only two roles are read at a time, and a result is reused for 30 s. A request waits 10 s
- * at most: the reading goes on, and the next request gets its result.
+ * Reading them takes the whole log of a partition. So only two roles are read at a time, and a result is reused for 30 s or until the role
+ * changes. A request waits 10 s at most: the reading goes on, and the next request gets its result.
  */
 
 import { thrownMessage } from '../../base/errors.js'
@@ -12,10 +12,13 @@ import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
 import type { ConsoleClient } from './observer.js'
 import type { SeenTerm } from './role-registry.js'
+import { isLate } from './silence.js'
 
 /** A term in the JSON of the console: instants are ms since 1970, as text. */
 export type TermJson = Omit<JsonOf<PastTerm>, 'toJSON' | 'ending' | 'confirmedAt'> & {
   readonly ending: SeenTerm['ending']
+  /** The time of the last renewal, if the holder fell silent before the term ended. */
+  readonly silentSince?: string
 }
 
 export interface History {
@@ -28,6 +31,10 @@ interface CachedHistory {
   readonly history: Promise<History>
   /** Monotonic ms until which the result is reused; infinite while the log is being read. */
   goodUntil: number
+  /** The role's last change before the reading. */
+  readonly changedAt: number | undefined
+  /** A reading that outlasts a request is reused also after a change. Otherwise a role that changes often would never show its terms. */
+  isQuick: boolean
 }
 
 const goodForMs = 30_000
@@ -37,22 +44,30 @@ const maxKept = 100
 const maxAtOnce = 2
 
 /** Resolves with the terms of the role in the log, or with a `problem` after 10 s. Never rejects. */
-export type HistoryOf = (role: string) => Promise<History>
+export type HistoryOf = (role: string, changedAt: number | undefined) => Promise<History>
 
 export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal: AbortSignal): HistoryOf {
   const cache = new Map<string, CachedHistory>()
   let readings = 0
 
-  async function historyOf(role: string): Promise<History> {
+  async function historyOf(role: string, changedAt: number | undefined): Promise<History> {
     const known = cache.get(role)
-    if (known !== undefined && runtime.monotonicNow() < known.goodUntil) return await withinWait(known.history)
+    const askedAt = runtime.monotonicNow()
+    const isOutdated = known?.isQuick === true && known.changedAt !== changedAt
+    if (known !== undefined && askedAt < known.goodUntil && !isOutdated) return await withinWait(known.history)
     if (readings >= maxAtOnce)
       return { terms: [], problem: 'the console is busy reading the history of other roles; try again' }
-    const reading: CachedHistory = { history: readOne(role), goodUntil: Number.POSITIVE_INFINITY }
+    const reading: CachedHistory = {
+      history: readOne(role),
+      goodUntil: Number.POSITIVE_INFINITY,
+      changedAt,
+      isQuick: false,
+    }
     cache.delete(role)
     cache.set(role, reading)
     if (cache.size > maxKept) takeFirst(cache)
     void reading.history.then(({ problem }) => {
+      reading.isQuick = runtime.monotonicNow() - askedAt < longestWaitMs
       if (problem === undefined) reading.goodUntil = runtime.monotonicNow() + goodForMs
       else cache.delete(role)
     })
@@ -87,22 +102,33 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
 export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[]): readonly TermJson[] {
   // The token identifies a term. The number of the term may differ between log and console where it is not exact.
   const terms = new Map<string, TermJson>()
-  for (const { token, term, beganAt, endedAt, ...rest } of seen) {
+  for (const { token, term, beganAt, endedAt, silentSince, leaseMs: _, ...rest } of seen) {
     terms.set(token.toString(), {
       ...rest,
       token: token.toString(),
       term: term.toString(),
       beganAt: String(beganAt),
       ...(endedAt === undefined ? {} : { endedAt: String(endedAt) }),
+      ...(silentSince === undefined ? {} : { silentSince: String(silentSince) }),
     })
   }
   for (const one of read) {
-    const { confirmedAt: _, ...fields } = one.toJSON()
+    const { confirmedAt, ...fields } = one.toJSON()
     const known = terms.get(fields.token)
     const wasSeenToEnd = one.ending === 'open' && known !== undefined && known.ending !== 'open'
     const { ending, endedAt } = wasSeenToEnd ? known : fields
     const { endedAt: __, ...begun } = fields
-    terms.set(fields.token, { ...begun, ending, ...(endedAt === undefined ? {} : { endedAt }) })
+    const { leaseMs } = seen.find(({ token }) => token.equals(one.token)) ?? seen.at(-1) ?? {}
+    const silence = ending === 'expired' || fellSilent(one, leaseMs) ? { silentSince: confirmedAt } : {}
+    terms.set(fields.token, { ...begun, ending, ...(endedAt === undefined ? {} : { endedAt }), ...silence })
   }
   return [...terms.values()].sort((a, b) => (BigInt(a.term) < BigInt(b.term) ? 1 : -1))
+}
+
+/**
+ * A successor that follows without a resignation has waited for the lease. A healthy holder resigns up to one renewal interval after its last
+ * renewal, so any other end must come late. Compaction removes the oldest leases first, so a term that the log has includes its last renewal.
+ */
+function fellSilent({ ending, confirmedAt, endedAt }: PastTerm, leaseMs = Number.POSITIVE_INFINITY): boolean {
+  return endedAt !== undefined && (ending === 'succeeded' || isLate(Number(endedAt - confirmedAt), leaseMs))
 }

@@ -22,18 +22,21 @@ export interface RoleView {
   readonly isOutdated: boolean
 }
 
-/** A term that the console saw. Instants are ms since 1970 by the clock of this process. */
+/** A term that the console saw. Instants are ms since 1970, by the holder's clock if they come from its lease. */
 export interface SeenTerm {
   readonly holder: MemberId
   readonly token: FencingToken
   readonly term: bigint
   readonly termExact: boolean
   readonly beganAt: number
-  /** False if the term had begun before the console started. */
+  /** False if the term had begun before the console started, and its status does not say when. */
   readonly beganExact: boolean
   /** `expired`: its lease expired, and no other term was seen after it. */
   readonly ending: TermEnding | 'expired'
   readonly endedAt: number | undefined
+  /** The time of its last renewal, if it expired or got a successor. */
+  readonly silentSince: number | undefined
+  readonly leaseMs: number
 }
 
 interface RegisteredRole {
@@ -156,30 +159,34 @@ function leaseLeftMs({ lease }: LeadershipStatus): number {
 
 /** The terms that were seen, after `status` has come. */
 function termsAfter(terms: readonly SeenTerm[] | undefined, status: LeadershipStatus): readonly SeenTerm[] {
-  const { state, holder, token, term, termExact, observedAt } = status
+  const { state, holder, token, term, termExact, beganAt, lease, observedAt } = status
   if (state === 'unknown') return terms ?? []
   const earlier = terms?.slice(0, -1) ?? []
   const last = terms?.at(-1)
-  const begins = holder !== undefined && token !== undefined && term !== undefined
-  if (begins && last?.token.equals(token) && last.ending !== 'vacated') {
-    const ending = state === 'expired' ? 'expired' : 'open'
-    return [...earlier, { ...last, term, termExact, ending, endedAt: ending === 'open' ? undefined : observedAt }]
-  }
+  const begins = holder !== undefined && token !== undefined && term !== undefined && lease !== undefined
+  const end =
+    state === 'expired'
+      ? ({ ending: 'expired', endedAt: observedAt, silentSince: Number(lease?.grantedAt) } as const)
+      : ({ ending: 'open', endedAt: undefined, silentSince: undefined } as const)
+  if (begins && last?.token.equals(token) && last.ending !== 'vacated')
+    return [...earlier, { ...last, term, termExact, ...end }]
   const closing = begins ? 'succeeded' : state === 'unreadable' ? 'unreadable' : 'vacated'
+  // The watch reports no renewals, and may report the successor before the expiry. A successor has waited for at least one lease.
+  const silentSince = begins && last !== undefined ? Math.max(last.beganAt, observedAt - last.leaseMs) : undefined
   const closed =
     last === undefined
       ? []
-      : [last.ending === 'open' ? ({ ...last, ending: closing, endedAt: observedAt } as const) : last]
+      : [last.ending === 'open' ? ({ ...last, ending: closing, endedAt: observedAt, silentSince } as const) : last]
   if (!begins) return [...earlier, ...closed]
   const begun: SeenTerm = {
     holder,
     token,
     term,
     termExact,
-    beganAt: observedAt,
-    beganExact: terms !== undefined,
-    ending: state === 'expired' ? 'expired' : 'open',
-    endedAt: state === 'expired' ? observedAt : undefined,
+    beganAt: terms === undefined ? Number(beganAt ?? observedAt) : observedAt,
+    beganExact: beganAt !== undefined || terms !== undefined,
+    leaseMs: Number(lease.deadline - lease.grantedAt),
+    ...end,
   }
   return [...earlier, ...closed, begun].slice(-maxTerms)
 }

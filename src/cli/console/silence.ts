@@ -12,9 +12,14 @@ export interface HeardMember extends MemberStatus {
 /** The holder's clock may be this far behind the console's. */
 const clockToleranceMs = 60_000
 
-/** Whether a lease from before the console's start has expired by more than clocks usually differ. */
+/** Whether a lease whose age Kafka does not tell, as before version 3.8, has expired by more than clocks usually differ. */
 export function isLongExpired({ state, lease, observedAt }: LeadershipStatus): boolean {
   return state === 'unproven' && lease !== undefined && observedAt - Number(lease.deadline) > clockToleranceMs
+}
+
+/** By default a holder renews after a third of its lease. */
+export function isLate(silentMs: number, leaseMs: number): boolean {
+  return silentMs > leaseMs / 2
 }
 
 /** `role` is the last listed status of the member's role. */
@@ -28,8 +33,9 @@ export function heardMember(member: MemberStatus, role: LeadershipStatus | undef
   const measured = expiresInMs === undefined ? byWallClocks : leaseMs - expiresInMs
   // The console's own measure ends with the lease.
   const silentMs = expiresInMs === 0 ? Math.max(measured, byWallClocks) : measured
-  const state = member.state === 'unproven' && isLongExpired(role) ? 'expired' : member.state
-  return { ...member, state, silentMs, isLate: (state === 'live' || state === 'draining') && silentMs > leaseMs / 2 }
+  const isExpired = role.state === 'expired' || (member.state === 'unproven' && isLongExpired(role))
+  const state = isExpired && member.state !== 'gone' ? 'expired' : member.state
+  return { ...member, state, silentMs, isLate: (state === 'live' || state === 'draining') && isLate(silentMs, leaseMs) }
 }
 
 /** The watch reports an expiry at once, while `member` is from the last list. */

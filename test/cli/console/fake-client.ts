@@ -20,6 +20,7 @@ export interface RoleFields {
   readonly holder?: string
   readonly token?: string
   readonly term?: number
+  readonly beganAt?: number
   readonly authority?: LeadershipStatus['authority']
   readonly expiresInMs?: number
   readonly leaseMs?: number
@@ -50,6 +51,7 @@ export function statusOf(name: string, fields: RoleFields = {}): LeadershipStatu
     token: FencingToken.parse(token),
     term: BigInt(term),
     termExact: true,
+    ...(fields.beganAt === undefined ? {} : { beganAt: BigInt(fields.beganAt) }),
     authority,
     current: authority === 'current',
     lease: state === 'unproven' ? times : { ...times, expiresInMs: state === 'expired' ? 0 : expiresInMs },

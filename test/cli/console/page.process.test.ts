@@ -91,6 +91,7 @@ describeWithChromium('the page', () => {
         term: 900n,
         beganAt: 1_700_000_000_000n,
         beganExact: false,
+        confirmedAt: 1_700_000_595_000n,
         ending: 'vacated',
         endedAt: 1_700_000_600_000n,
       }),
@@ -171,6 +172,38 @@ describeWithChromium('the page', () => {
     client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310, roster: ['orders-3'] })
     await page.until("document.querySelectorAll('#role-terms tr').length === 3")
     expect(await page.evaluate("document.querySelector('#role-terms tr').innerText")).toContain('orders-2')
+  })
+
+  test('draws and names the time after the last renewal of a crashed leader as silent', async () => {
+    const client = new FakeClient()
+    const beganAt = Date.now() - 10_000
+    const before = (ms: number): bigint => BigInt(beganAt - ms)
+    client.set('orders', { holder: 'node-b', token: '7:1', beganAt })
+    client.histories.set('orders', [
+      pastTerm({
+        holder: 'node-a',
+        beganAt: before(44_000),
+        confirmedAt: before(30_000),
+        ending: 'succeeded',
+        endedAt: before(0),
+      }),
+      pastTerm({ holder: 'node-b', token: FencingToken.parse('7:1'), term: 10n, beganAt: before(0) }),
+    ])
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    await page.until("document.querySelectorAll('#role-terms tr').length === 2")
+    expect(await page.evaluate(text('#role-terms tr:last-child'))).toContain('14 s, then silent for 30 s')
+    expect(await page.evaluate(text('#role-terms tr'))).not.toContain('silent')
+    const widthOf = (selector: string): string =>
+      `document.querySelector('#role-strip ${selector}').width.baseVal.value`
+    expect(await page.evaluate(`${widthOf('.silent')} / ${widthOf(':last-child')}`)).toBeCloseTo(30 / 14)
+    expect(await page.evaluate(text('#role-facts'))).toContain('Term began')
+    expect(await page.evaluate(`${rowOf('orders')}.cells[7].textContent`)).toMatch(/ ago$/)
+  })
+
+  test('calls a live lease with a refused token fenced', async () => {
+    const page = await open(`${(await start(variety())).url}?role=prod.superseded`)
+    await page.until(`${text('#role-facts .state')} === 'fenced'`)
+    expect(await page.evaluate(`${rowOf('prod.superseded')}.cells[1].textContent`)).toBe('fenced')
   })
 
   test('says so of a role that nobody knows', async () => {

@@ -127,6 +127,12 @@ describe('the book of roles', () => {
     expect(book.terms('orders').map(({ beganExact }) => beganExact)).toEqual([false, true])
   })
 
+  test('takes the beginning of a term that it found from its status', () => {
+    const { book, tell } = world()
+    tell({ beganAt: 1_234 })
+    expect(book.terms('orders')).toMatchObject([{ beganAt: 1_234, beganExact: true }])
+  })
+
   test('keeps the newest hundred terms', () => {
     const { book, tell } = world()
     for (let epoch = 0; epoch < 150; epoch++) tell({ token: `7:${epoch}`, term: 100 + epoch })
@@ -139,6 +145,7 @@ describe('the timeline of a role', () => {
   const seen = (fields: object) => ({
     ...{ holder: pastTerm({ holder: 'node-a' }).holder, token: FencingToken.parse('7:0'), term: 10n, termExact: true },
     ...{ beganAt: 5_000, beganExact: false, ending: 'open' as const, endedAt: undefined },
+    ...{ silentSince: undefined, leaseMs: 30_000 },
     ...fields,
   })
 
@@ -151,6 +158,24 @@ describe('the timeline of a role', () => {
     expect(told.map(({ holder, term }) => `${holder} ${term}`)).toEqual(['node-a 9000', 'node-a 10', 'node-z 3'])
     expect(told[1], 'the log knows the beginning').toMatchObject({ beganAt: '1000', beganExact: true, ending: 'open' })
     expect(JSON.parse(JSON.stringify(told))).toEqual(told)
+  })
+
+  test.each([
+    ['succeeded', 30_000n, '2000'],
+    ['vacated', 10_500n, undefined],
+    ['vacated', 20_000n, '2000'],
+    ['unreadable', 1_000n, undefined],
+    ['unreadable', 90_000n, '2000'],
+  ] as const)('has a term that is %s %i ms after its last renewal silent since %s', (ending, gapMs, silentSince) => {
+    const term = pastTerm({ holder: 'node-a', confirmedAt: 2_000n, ending, endedAt: 2_000n + gapMs })
+    expect(timelineOf([term], [seen({})])[0]?.silentSince).toBe(silentSince)
+  })
+
+  test('calls no resignation silent without the length of a lease, and no term whose end the log lacks', () => {
+    const resigned = pastTerm({ holder: 'node-a', ending: 'vacated', endedAt: 200_000n })
+    expect(timelineOf([resigned], [])[0]).not.toHaveProperty('silentSince')
+    const ended = seen({ ending: 'succeeded', endedAt: 90_000 })
+    expect(timelineOf([pastTerm({ holder: 'node-a' })], [ended])[0]).not.toHaveProperty('silentSince')
   })
 
   test('takes from the log how a term ended, and from the watch what no record tells', () => {

@@ -5,6 +5,7 @@ import { roleJson } from '../../../src/cli/console/role-json.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { clock } from '../../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
+import { statusOf } from './fake-client.js'
 
 useProcesses()
 
@@ -44,13 +45,32 @@ test.each([0, -600_000, 600_000])('it is late after half a lease, with its clock
 
 test.each([
   [17_000, 'live', true],
-  [45_000, 'unproven', false],
+  [45_000, 'expired', false],
   [900_000, 'expired', false],
 ])('a console that starts %i ms later calls it %s', async (ms, state, isLate) => {
   const { pod, watch } = await start()
   killProcess(pod)
   await clock.advance(ms)
   expect(await watch(0)).toMatchObject({ state, isLate, silentMs: expect.closeTo(ms, -4) })
+})
+
+test('a console calls it expired at once, although its clock is ahead', async () => {
+  const { pod, registry, watch } = await start(600_000)
+  killProcess(pod)
+  await clock.advance(45_000)
+  await watch(0)
+  expect(await clock.settle(registry.known('f')?.members() ?? Promise.resolve([]))).toMatchObject([
+    { state: 'expired' },
+  ])
+})
+
+test('without an age from Kafka, a lease is expired a minute after its deadline', () => {
+  const stateAt = (expiresInMs: number): unknown => {
+    const status = statusOf('orders', { state: 'unproven', expiresInMs })
+    const view = { status, putAt: 0, changedAt: undefined, findings: [], isOutdated: false }
+    return roleJson('orders', view, new FleetRegistry(undefined, () => undefined), 0)
+  }
+  expect([stateAt(-59_000), stateAt(-61_000)]).toMatchObject([{ state: 'unproven' }, { state: 'expired' }])
 })
 
 test('the time since it was heard goes on while nothing is listed', async () => {

@@ -21,7 +21,7 @@
  * }} Member
  * @typedef {{
  *   readonly role: string, readonly state: string, readonly holder?: string, readonly token?: string, readonly term?: string,
- *   readonly termExact: boolean, readonly authority: string, readonly coordinatorToken?: string,
+ *   readonly termExact: boolean, readonly beganAt?: string, readonly authority: string, readonly coordinatorToken?: string,
  *   readonly lease?: { readonly grantedAt: string, readonly deadline: string, readonly expiresInMs?: number },
  *   readonly roster: readonly { readonly memberId: string, readonly rank: number }[],
  *   readonly observedAt: number, readonly changedAt?: number, readonly findings: readonly Finding[],
@@ -161,6 +161,11 @@ export function leaseLeft({ status, receivedAt }) {
   if (left === undefined) return undefined
   const isCounted = status.state !== 'held' || leaseLength(status) >= shortestCountedLeaseMs
   return isCounted ? Math.max(0, left - (performance.now() - receivedAt)) : left
+}
+
+/** The state for people: a live lease whose token the broker refuses has no leader. @param {RoleStatus} status */
+export function shownState({ state, authority }) {
+  return authority === 'superseded' && (state === 'held' || state === 'unproven') ? 'fenced' : state
 }
 
 /** The whole length of the lease, in ms. @param {RoleStatus} status */

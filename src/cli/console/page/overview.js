@@ -4,7 +4,7 @@
  * A row is made once and updated when its role changes. The remaining lease is updated each second for the visible rows alone, so that a thousand
  * roles cost no more than one screen of them. Names are set as text and never as HTML.
  */
-import { leaseLeft, leaseLength } from './model.js'
+import { leaseLeft, leaseLength, shownState } from './model.js'
 import { ago, clock, duration, findingTitles, linkTo, shownName } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
@@ -145,7 +145,8 @@ export class Overview {
 
   /** @param {Row} row @param {Known} known */
   #show(row, known) {
-    const { role, state, holder, term, token, termExact, roster, findings } = known.status
+    const { role, holder, term, token, termExact, roster, findings } = known.status
+    const state = shownState(known.status)
     const members = roster.map(({ memberId }) => memberId)
     setText(row.state, state)
     row.state.dataset.state = state
@@ -169,7 +170,9 @@ export class Overview {
   /** @param {Row} row @param {Known} known */
   #showTime(row, known) {
     showLease(row.meter, row.left, known)
-    const { changedAt, state } = known.status
+    const { state, beganAt } = known.status
+    const changedAt =
+      known.status.changedAt ?? (state === 'held' && beganAt !== undefined ? Number(beganAt) : undefined)
     setText(row.changed, changedAt === undefined ? '–' : ago(Date.now() - changedAt))
     row.changed.title = changedAt === undefined ? `${state} since before the console started` : clock(changedAt)
   }

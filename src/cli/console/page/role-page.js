@@ -1,6 +1,7 @@
 /**
  * The page of one role: its state, who waits, and who led when. It requests the past terms when it is opened, and after each change of the role.
  */
+import { shownState } from './model.js'
 import { byId, cell, make, setText, showLease } from './overview.js'
 import { showRuns } from './runs.js'
 import { clock, duration, endingWords, findingWords, shownName, stateMeanings } from './text.js'
@@ -10,7 +11,7 @@ import { clock, duration, endingWords, findingWords, shownName, stateMeanings } 
 /**
  * @typedef {{
  *   readonly holder: string, readonly token: string, readonly term: string, readonly termExact: boolean, readonly beganAt: string,
- *   readonly beganExact: boolean, readonly ending: string, readonly endedAt?: string,
+ *   readonly beganExact: boolean, readonly ending: string, readonly endedAt?: string, readonly silentSince?: string,
  * }} Term
  * @typedef {{ readonly startedAt: number, readonly problem?: string, readonly terms: readonly Term[] }} History
  */
@@ -68,7 +69,8 @@ export class RolePage {
     byId('role-missing').hidden = known !== undefined || !this.#model.isSettled
     byId('role-body').hidden = known === undefined
     if (known === undefined) return
-    const { state, holder, term, token, termExact, authority, changedAt, roster, findings, lease } = known.status
+    const { holder, term, token, termExact, beganAt, authority, changedAt, roster, findings, lease } = known.status
+    const state = shownState(known.status)
     const notes = findings.map(({ code, severity }) => {
       const note = make('li', findingWords[code] ?? code, 'banner')
       note.dataset.severity = severity
@@ -78,7 +80,7 @@ export class RolePage {
     const members = roster.map(({ memberId }) => make('li', shownName(memberId)))
     byId('role-queue').replaceChildren(...members)
     byId('role-queue-empty').hidden = members.length > 0
-    const since = changedAt === undefined ? 'since before the console started' : `since ${clock(changedAt)}`
+    const since = changedAt === undefined || state === 'fenced' ? '' : `, since ${clock(changedAt)}`
     const length = lease === undefined ? 0 : Number(lease.deadline) - Number(lease.grantedAt)
     const left = make('span', '', 'lease')
     left.append(this.#meter, this.#left)
@@ -87,11 +89,12 @@ export class RolePage {
     const chip = make('span', state, 'state')
     chip.dataset.state = state
     const stateFact = make('span')
-    stateFact.append(chip, ` ${stateMeanings[state] ?? ''}, ${since}`)
+    stateFact.append(chip, ` ${stateMeanings[state] ?? ''}${since}`)
     byId('role-facts').replaceChildren(
       ...fact('State', stateFact),
       ...fact('Holder', holder === undefined ? '–' : shownName(holder)),
       ...fact('Term', term === undefined ? '–' : termExact ? term : `${term} or smaller`),
+      ...(beganAt === undefined ? [] : fact('Term began', clock(Number(beganAt)))),
       ...fact('Token', token === undefined ? '–' : `${token}, ${authorityWords[authority] ?? authority}`),
       ...(coordinatorToken === undefined || coordinatorToken === token
         ? []
@@ -175,8 +178,8 @@ function fact(name, value) {
   return [make('dt', name), description]
 }
 
-/** @param {Term} term */
-function termRow(term) {
+/** @param {Term} term @param {number} index */
+function termRow(term, index) {
   const row = make('tr')
   row.setAttribute('role', 'row')
   const holder = make('th', '', 'role')
@@ -189,7 +192,7 @@ function termRow(term) {
     ['Term', term.termExact ? term.term : `≤ ${term.term}`],
     ['Token', term.token],
     ['From', term.beganExact ? clock(Number(term.beganAt)) : `before ${clock(Number(term.beganAt))}`],
-    ['Duration', lengthOf(term)],
+    ['Duration', lengthOf(term, index)],
     ['Ended by', endingWords[term.ending] ?? term.ending],
   ].map(([label = '', text = '']) => {
     const element = cell(label)
@@ -200,21 +203,32 @@ function termRow(term) {
   return row
 }
 
-/** @param {Term} term */
-function lengthOf({ beganAt, beganExact, ending, endedAt }) {
-  const end = ending === 'open' ? Date.now() : Number(endedAt)
-  if (Number.isNaN(end)) return '–'
-  return `${beganExact ? '' : 'over '}${duration(end - Number(beganAt))}`
+/**
+ * When a term began, fell silent and ended. The silence of the newest term lasts until something follows it.
+ * @param {Term} term @param {number} index 0 for the newest term
+ */
+function timesOf({ beganAt, ending, endedAt, silentSince }, index) {
+  const to = ending === 'open' || (ending === 'expired' && index === 0) ? Date.now() : Number(endedAt)
+  const from = Number(beganAt)
+  return { from, silentFrom: Math.min(to, Math.max(from, Number(silentSince ?? to))), to }
 }
 
-/** One bar for each term, from left to right, to scale. @param {readonly Term[]} terms newest first */
+/** @param {Term} term @param {number} index */
+function lengthOf(term, index) {
+  const { from, silentFrom, to } = timesOf(term, index)
+  if (Number.isNaN(to)) return '–'
+  const silence = silentFrom < to ? `, then silent for ${duration(to - silentFrom)}` : ''
+  return `${term.beganExact ? '' : 'over '}${duration(silentFrom - from)}${silence}`
+}
+
+/** One bar for each term and one for its silence, from left to right, to scale. @param {readonly Term[]} terms newest first */
 function stripOf(terms) {
   const spans = terms
-    .map(({ holder, beganAt, ending, endedAt }) => ({
-      holder,
-      from: Number(beganAt),
-      to: ending === 'open' ? Date.now() : Number(endedAt),
-    }))
+    .flatMap((term, index) => {
+      const { from, silentFrom, to } = timesOf(term, index)
+      const led = { holder: term.holder, from, to: silentFrom }
+      return silentFrom < to ? [{ holder: undefined, from: silentFrom, to }, led] : [led]
+    })
     .filter(({ from, to }) => Number.isFinite(from) && Number.isFinite(to))
   const first = Math.min(...spans.map(({ from }) => from))
   const last = Math.max(...spans.map(({ to }) => to))
@@ -224,7 +238,8 @@ function stripOf(terms) {
     rect.setAttribute('x', String((from - first) * scale))
     rect.setAttribute('width', String(Math.max(1, (to - from) * scale)))
     rect.setAttribute('height', '24')
-    rect.dataset.hue = String(hueOf(holder))
+    if (holder === undefined) rect.classList.add('silent')
+    else rect.dataset.hue = String(hueOf(holder))
     return rect
   })
 }

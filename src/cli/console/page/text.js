@@ -6,8 +6,9 @@
 export const stateMeanings = {
   vacant: 'nobody holds the role',
   held: 'the lease is live',
+  fenced: "the lease has not expired, but the broker refuses the holder's token",
   expired: 'the lease expired, and nobody took over yet',
-  unproven: 'the console has not seen a renewal of the lease yet, so it cannot tell whether the holder is alive',
+  unproven: 'the age of the lease is not known until its next renewal, so the holder may be dead',
   unreadable: 'the lease cannot be decoded',
   unknown: 'the cluster has not said who holds it',
 }
