@@ -3,9 +3,10 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { printable, printableJson, printableLines } from '../../src/cli/output/printable.js'
 import { tableText, versioned } from '../../src/cli/output/results.js'
 import { runsBlock } from '../../src/cli/output/runs-text.js'
-import { localTime, rolesTable, statusBlock, unprovenNote } from '../../src/cli/output/status-text.js'
+import { changeLine, localTime, rolesTable, statusBlock, unprovenNote } from '../../src/cli/output/status-text.js'
 import { withJson } from '../../src/format/json.js'
 import { FencingToken, type LeadershipStatus, parseMemberId, parseRole } from '../../src/index.js'
+import { statusOf } from './console/fake-client.js'
 
 /** Characters that clear the screen, ring, start a C1 sequence, reverse text, are invisible, begin a new line, and delete. */
 const hostile = 'a\u001b[2J\u0007\u009b\u202e\u200b\nb\u007f'
@@ -70,10 +71,21 @@ describe('a lease of which nobody can tell the age', () => {
 
   test('comes with the flag that waits for a renewal, and no other lease does', () => {
     const held = { ...status(observedAt), state: 'held' } as const
-    expect(unprovenNote([held, status(observedAt)])).toContain('--wait-ms')
-    expect(unprovenNote([held])).toBe('')
+    expect(unprovenNote([held, status(observedAt)], 0)).toMatch(/Kafka 3\.8 or later.*\n.*--wait-ms/)
+    expect(unprovenNote([status(observedAt)], 500)).toMatch(/did not wait long enough.*\n.*--wait-ms/)
+    expect(unprovenNote([held], 0)).toBe('')
   })
 })
+
+test.each([statusBlock, changeLine, (status: LeadershipStatus) => rolesTable([status])])(
+  'a status in text says when the term began, and that a token is refused (%#)',
+  (textOf) => {
+    const began = localTime(1_700_000_000_000)
+    expect(textOf(statusOf('orders', { beganAt: 1_700_000_000_000 }))).toContain(began)
+    expect(textOf(statusOf('orders'))).not.toMatch(/undefined|NaN|1970/)
+    expect(textOf(statusOf('orders', { authority: 'superseded' }))).toContain('held, token refused')
+  },
+)
 
 describe('a table', () => {
   test('has columns as wide as their widest cell', () => {

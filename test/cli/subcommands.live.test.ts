@@ -150,18 +150,17 @@ describeOnClusters('the verbs', (cluster) => {
   })
 
   test.each([
-    ['y', 0, 'vacant'],
-    ['n', 1, 'unproven'],
-  ])('depose asks on a terminal and takes %s for an answer', async (answer, code, state) => {
+    ['y', 0, undefined],
+    ['n', 1, 'pod-0'],
+  ])('depose asks on a terminal and takes %s for an answer', async (answer, code, holder) => {
     const role = freshName('asked')
-    // After a renewal the state would be `held`.
     await client.acquire(role, { leaseMs: 600_000 })
     const terminal = await onTerminal(['depose', role, ...flags()])
     await terminal.shows('[y/N] ')
     terminal.types(`${answer}\r`)
     expect(await terminal.ended).toBe(code)
     const { stdout } = await mandate(['describe', role, ...flags(), '-o', 'ndjson'])
-    expect(JSON.parse(stdout)).toMatchObject({ state })
+    expect(JSON.parse(stdout).holder).toBe(holder)
   })
 
   test('depose that found nobody to ask about leaves the role alone', async () => {

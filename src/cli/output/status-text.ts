@@ -18,7 +18,7 @@ export function localTime(ms: number): string {
 
 export function rolesTable(statuses: readonly LeadershipStatus[]): string {
   return tableText({
-    columns: ['ROLE', 'STATE', 'HOLDER', 'TOKEN', 'TERM', 'LEASE LEFT', 'STANDBYS'],
+    columns: ['ROLE', 'STATE', 'HOLDER', 'TOKEN', 'TERM', 'LEASE LEFT', 'STANDBYS', 'TERM BEGAN'],
     rows: statuses.map((status) => [
       status.role,
       stateOf(status),
@@ -27,6 +27,7 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
       termText(status),
       leaseLeft(status),
       String(status.roster.length),
+      beganText(status),
     ]),
   })
 }
@@ -41,6 +42,7 @@ export function statusBlock(status: LeadershipStatus): string {
       (status.token === undefined ? nothing : `${status.token} (${status.authority})`) + coordinatorText(status),
     ],
     ['term', termText(status)],
+    ['term began', beganText(status)],
     ['lease left', leaseLeft(status)],
     ['standbys', status.roster.map(({ memberId }) => printable(memberId)).join(', ') || nothing],
   ]
@@ -48,9 +50,13 @@ export function statusBlock(status: LeadershipStatus): string {
 }
 
 /** A paragraph to print below the statuses, if one of them is `unproven`. */
-export function unprovenNote(statuses: readonly LeadershipStatus[]): string {
+export function unprovenNote(statuses: readonly LeadershipStatus[], waitMs: number): string {
   if (!statuses.some(({ state }) => state === 'unproven')) return ''
-  return `\n\n"unproven" means that this command found a lease, but did not wait long enough to see it renewed.
+  const reason =
+    waitMs > 0
+      ? 'did not wait long enough to see it renewed'
+      : 'Kafka did not tell its age. That needs Kafka 3.8 or later, and LogAppendTime on the coordination topic'
+  return `\n\n"unproven" means that this command found a lease, but ${reason}.
 To wait for "held" or "expired", set --wait-ms higher than the lease, such as --wait-ms 35000.`
 }
 
@@ -59,7 +65,8 @@ export function changeLine(status: LeadershipStatus): string {
   const at = localTime(status.observedAt)
   const holder = status.holder === undefined ? '' : ` by ${printable(status.holder)}`
   const term = status.term === undefined ? '' : `, term ${termText(status)}, token ${status.token}`
-  return `${at}  ${printable(status.role)}  ${stateOf(status)}${holder}${term}`
+  const began = status.beganAt === undefined ? '' : `, began ${beganText(status)}`
+  return `${at}  ${printable(status.role)}  ${stateOf(status)}${holder}${term}${began}`
 }
 
 /**
@@ -78,6 +85,10 @@ function coordinatorText({ token, coordinatorToken }: LeadershipStatus): string 
 function termText({ term, termExact }: LeadershipStatus): string {
   if (term === undefined) return nothing
   return termExact ? term.toString() : `about ${term}`
+}
+
+function beganText({ beganAt }: LeadershipStatus): string {
+  return beganAt === undefined ? nothing : localTime(Number(beganAt))
 }
 
 function leaseLeft({ lease, observedAt }: LeadershipStatus): string {

@@ -9,8 +9,9 @@ import { linkedSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient, Leadership, RoleHealth } from '../../index.js'
 import { CommandError, exitCodes } from '../exit-codes.js'
+import { unprobedStatus } from '../unprobed-status.js'
 
-export type WaitingClient = Pick<CoordinationClient, 'acquire' | 'tryAcquire' | 'describe' | 'health'>
+export type WaitingClient = Pick<CoordinationClient, 'acquire' | 'tryAcquire' | 'health'>
 
 export interface RoleWait {
   readonly role: string
@@ -129,7 +130,7 @@ function isTroubled(client: Pick<WaitingClient, 'health'>, role: string, sinceCh
 
 async function obstacleOf(client: WaitingClient, role: string, signal: AbortSignal): Promise<WaitReason> {
   try {
-    const { state, holder } = await client.describe(role, { timeoutMs: describeTimeoutMs, signal })
+    const { state, holder } = await unprobedStatus(client, role, { timeoutMs: describeTimeoutMs, signal })
     if (state === 'held' || state === 'unproven') return { kind: 'held', holder: holder ?? 'another member' }
     if (state === 'unreadable') return { kind: 'held', holder: 'a member whose lease cannot be read' }
   } catch (error) {

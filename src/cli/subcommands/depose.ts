@@ -6,6 +6,7 @@ import { openOutput } from '../output/results.js'
 import { errorIsTerminal } from '../output/standard-error.js'
 import { statusBlock } from '../output/status-text.js'
 import { type ResultFlags, withSession } from '../session.js'
+import { unprobedStatus } from '../unprobed-status.js'
 
 export interface DeposeFlags extends ResultFlags {
   readonly yes?: boolean
@@ -20,7 +21,7 @@ export async function depose(role: string, flags: DeposeFlags): Promise<number> 
   }
   return await withSession(flags, { client: { createTopic: false }, roles: [role] }, async ({ client }) => {
     const ask = { timeoutMs: flags.timeoutMs }
-    const shown = flags.yes === true ? undefined : await client.describe(role, ask)
+    const shown = flags.yes === true ? undefined : await unprobedStatus(client, role, ask)
     const isVacant = shown?.state === 'vacant'
     if (shown !== undefined && !isVacant) await confirm(`${statusBlock(shown)}\nEnd this term? [y/N] `)
     // Another member may have taken over while the question was open. Its term was not shown, so it must not be ended.
@@ -29,7 +30,7 @@ export async function depose(role: string, flags: DeposeFlags): Promise<number> 
     const holder = before.holder ?? 'an unknown holder'
     const isAnother = token !== undefined && before.token !== undefined && !before.token.equals(token)
     const isDeposed = before.state !== 'vacant' && !isAnother
-    const text = isAnother ? `${holder} leads now; nothing was changed.` : `The term of ${holder} was ended.`
+    const text = isAnother ? `${holder} has the lease now; nothing was changed.` : `The term of ${holder} was ended.`
     output.print({
       document: { deposed: isDeposed, before },
       text: before.state === 'vacant' ? 'Nobody held the role.' : printableLines(text),

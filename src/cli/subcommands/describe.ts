@@ -12,6 +12,7 @@ import { runsBlock } from '../output/runs-text.js'
 import { rolesTable, statusBlock, unprovenNote } from '../output/status-text.js'
 import { readableRuns } from '../readable-runs.js'
 import { type WaitFlags, withSession } from '../session.js'
+import { unprobedStatus, unprobedStatuses } from '../unprobed-status.js'
 
 type StatusWithRuns = LeadershipStatus & { readonly runs?: readonly PastRun[] }
 
@@ -20,10 +21,12 @@ export async function describe(roles: readonly string[], flags: WaitFlags): Prom
   const { waitMs = 0, timeoutMs } = flags
   const output = openOutput(flags.output, 'json')
   return await withSession(flags, { client: { createTopic: false }, roles }, async ({ client }) => {
-    const ask = async (): Promise<readonly LeadershipStatus[]> =>
-      roles.length === 0
-        ? await client.roles({ timeoutMs })
-        : await Promise.all(roles.map((role) => client.describe(role, { timeoutMs })))
+    const options = { timeoutMs }
+    const askAll = () => (waitMs > 0 ? unprobedStatuses(client, options) : client.roles(options))
+    const askOne = (role: string) =>
+      waitMs > 0 ? unprobedStatus(client, role, options) : client.describe(role, options)
+    const ask = (): Promise<readonly LeadershipStatus[]> =>
+      roles.length === 0 ? askAll() : Promise.all(roles.map(askOne))
     const statuses: readonly StatusWithRuns[] = await withProgress('reading the coordination topic', async (show) => {
       const proven = await untilProven(systemRuntime, waitMs, async () => {
         const response = await ask()
@@ -37,7 +40,7 @@ export async function describe(roles: readonly string[], flags: WaitFlags): Prom
         ? rolesTable(statuses)
         : statuses.map((status) => statusBlock(status) + runsBlock(status.runs)).join('\n')
     const lines: readonly LeadershipStatus[] = statuses
-    output.print({ document: { roles: lines }, lines, text: text + unprovenNote(statuses) })
+    output.print({ document: { roles: lines }, lines, text: text + unprovenNote(statuses, waitMs) })
     const areHeld = statuses.every((status) => isHeld(status) && (waitMs === 0 || isProven(status)))
     return roles.length === 0 || areHeld ? exitCodes.ok : exitCodes.notHeld
   })

@@ -10,6 +10,7 @@ import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { openOutput, tableText } from '../output/results.js'
 import { fleetSession, type ResultFlags, withSession } from '../session.js'
+import { unprobedStatuses } from '../unprobed-status.js'
 
 export async function listFleets(flags: ResultFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
@@ -17,7 +18,7 @@ export async function listFleets(flags: ResultFlags): Promise<number> {
   return await withSession(flags, fleetSession, async ({ client }) => {
     const [durable, roles] = await Promise.all([
       durableFleets(internalsOf(client), ask),
-      client.roles(ask).catch(noneIfMissing),
+      unprobedStatuses(client, ask).catch(noneIfMissing),
     ])
     if (durable === undefined)
       printMessage('Kafka did not list its topics, so fleets without a live member may be missing; try again')

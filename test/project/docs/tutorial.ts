@@ -117,7 +117,7 @@ class Desk {
       if (!known.has(number)) known.set(number, found)
       return known.get(number) ?? found
     })
-    const varying = /(?<=token +)\d+:\d+|(?<=lease left +)[\d.]+/
+    const varying = /(?<=token +)\d+:\d+|(?<=lease left +)[\d.]+|(?<=term began +)\d{4}-\S+/g
     expect(printed.replace(varying, 'N')).toBe(expected.replace(varying, 'N'))
   }
 }
