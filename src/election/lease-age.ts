@@ -74,8 +74,11 @@ export function timesToSearch(leases: readonly LeaseEvidence[], bounds: ClockBou
 /** Undefined unless the bounds are narrow enough for this lease. */
 export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds, now: number): LeaseEnd | undefined {
   if (!Number.isFinite(bounds.most) || !isSettled(lease, bounds)) return undefined
+  const offset = offsetFor(lease, bounds)
+  // The start lies in the coordinator's future, so its clock was set back, or another broker recorded the start.
+  if (offset > bounds.most) return undefined
   // The lower bound makes the lease look a little younger, as the receipt of a record does.
-  const endOf = (writtenAt: number): number => writtenAt + lease.lengthMs - offsetFor(lease, bounds)
+  const endOf = (writtenAt: number): number => writtenAt + lease.lengthMs - offset
   const byStart = endOf(lease.startedAt)
   // An append time in the coordinator's future comes from a clock that is ahead.
   const expiresAt = lease.appendedAt <= now + bounds.most ? endOf(lease.appendedAt) : byStart

@@ -137,11 +137,15 @@ export class LeaseAges {
       if (isPrecise(measurement.bounds)) this.#precise = measurement.bounds
     }
     await tryGuess()
-    if (isDone()) return
-    // One broker is searched at a time, because its result is a good guess for the others.
-    const turn = this.#search.then(search)
-    this.#search = turn.catch(() => undefined)
-    await turn
+    if (!isDone()) {
+      // One broker is searched at a time, because its result is a good guess for the others.
+      const turn = this.#search.then(search)
+      this.#search = turn.catch(() => undefined)
+      await turn
+    }
+    // No probe was listed, so the start may lie in the broker's future. Time has passed since the lookup, so one more probe shows that.
+    if (!Number.isFinite(measurement.bounds.least))
+      await probe(this.#cluster, measurement, [measurement.probed.startedAt])
   }
 }
 

@@ -5,6 +5,7 @@ import type { LeadershipStatus } from '../../../src/index.js'
 import type { ArrivedRequest, Fault } from '../../../src/testing/index.js'
 import { clock, cluster, durationOf, freshCluster, pause, record } from '../../support/memory.js'
 import { type ClientProcess, killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const hourMs = 3_600_000
 const leaseMs = 30_000
@@ -192,6 +193,23 @@ describe('without evidence', () => {
     rule.remove()
     await clock.advance(1)
     expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+  })
+
+  test("a dead leader is not held after the brokers' clock was set back", async () => {
+    let brokers: SimulatedProcess | undefined
+    freshCluster({
+      ...setup,
+      runtimeOf: (base) => {
+        brokers = new SimulatedProcess('brokers', base, { seed: 1, wallOffsetMs: hourMs })
+        return brokers
+      },
+    })
+    killProcess(await leader())
+    await clock.advance(600_000)
+    brokers?.stepWall(-hourMs)
+    cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'delay', ms: 1 })
+    cluster.rule({ api: 'DescribeTransactions', times: 1_000 }, { do: 'delay', ms: 1 })
+    expect(await look()).toMatchObject({ state: 'unproven' })
   })
 
   test('a short timeoutMs still gives unproven, and no error', async () => {
