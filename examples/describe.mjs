@@ -16,10 +16,11 @@ const interrupted = new AbortController()
 process.once('SIGINT', () => interrupted.abort())
 
 try {
-  // Only a renewal, or a whole lease without one, tells a new process whether the leader is alive.
-  const { state, holder, current, roster } = await client.describe(role, { waitMs: 30_000, signal: interrupted.signal })
-  if (state === 'held') console.log(`${role} is led by ${holder}${current ? ', as the broker confirms' : ''}`)
-  else console.log(`${role} has no live leader: ${state}`)
+  const { state, authority, holder, beganAt, roster } = await client.describe(role, { signal: interrupted.signal })
+  const since = beganAt === undefined ? '' : ` since ${new Date(Number(beganAt)).toISOString()}`
+  // A lease stays held after the broker has fenced its holder.
+  if (state === 'held' && authority !== 'superseded') console.log(`${role} is led by ${holder}${since}`)
+  else console.log(`${role} has no known leader: ${state}, token ${authority}`)
   console.log(`waiting: ${roster.map(({ memberId }) => memberId).join(', ') || 'nobody'}`)
   for await (const status of client.watch(role, { signal: interrupted.signal })) {
     console.log(`${status.state}: ${status.holder ?? '-'}, term ${status.term ?? '-'}`)

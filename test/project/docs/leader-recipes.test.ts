@@ -74,6 +74,15 @@ describe('a leader', () => {
     expect(await leads()).toBe(false)
   })
 
+  test('publishes an address, which is not given out once the broker has fenced it', async () => {
+    const ask = (given: Pick<Leadership, 'note'>) =>
+      clock.settle(example('roles.md', 'Send requests to the leader', { leadership: given }))
+    await ask(await clock.settle(watchedClient().client.acquire('orders')))
+    await clock.settle(cluster.mint('orders'))
+    await ask({ note: vi.fn() })
+    expect(printed).toEqual(['the leader is at http://10.0.0.7:3000'])
+  })
+
   test('removes its label when it stops', async () => {
     const label = { takeOver: vi.fn(), removeIfOurs: vi.fn() }
     const running = example('effects.md', "Undo a former leader's setup", { label })

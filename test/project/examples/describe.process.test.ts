@@ -12,7 +12,7 @@ test('tells who leads, and that it has ended', async () => {
     const [, term = ''] = await leader.line(/^leading: term (\d+),/)
     const program = new Program('examples/describe.mjs', broker.bootstrap, ['greeter'])
     programs.push(program)
-    await program.line(new RegExp(`^greeter is led by ${memberId}, as the broker confirms$`))
+    await program.line(new RegExp(`^greeter is led by ${memberId} since \\d{4}-.+Z$`))
     await program.line(/^waiting: nobody$/)
     await program.line(new RegExp(`^held: ${memberId}, term ${term}$`))
     leader.signal('SIGINT')

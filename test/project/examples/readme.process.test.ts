@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import ts from 'typescript'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { Program } from '../../support/program.js'
 import { projectRoot } from '../../support/project-root.js'
@@ -109,7 +110,11 @@ test('the shards bill an order, on a dev broker with the flags that the README g
   expect(await biller.ended, biller.output).toBe(0)
 })
 
-test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
+test.each([
+  ['live', 'held', 'current'],
+  ['dead', 'expired', 'current'],
+  ['fenced', 'held', 'superseded'],
+])('describes a %s leader', async (fate, state, authority) => {
   const isLive = fate === 'live'
   await using broker = await startDevBroker()
   const brokers = broker.bootstrap.join()
@@ -123,10 +128,15 @@ test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
     )
   const leader = withClient(
     'pod-1',
-    `console.log(String((await client.acquire('greeter', { leaseMs: ${isLive ? 30_000 : 2_000} })).term))`,
+    `console.log(String((await client.acquire('greeter', { leaseMs: ${fate === 'dead' ? 2_000 : 300_000} })).term))`,
   )
   const [term] = await leader.line(/^\d+$/)
   if (!isLive) await leader.end()
+  if (fate === 'fenced') await broker.cluster.mint('greeter')
+  if (fate === 'dead') {
+    await using observer = new CoordinationClient({ kafka: { brokers } })
+    for await (const status of observer.watch('greeter')) if (status.state === 'expired') break
+  }
 
   const readme = sectionOf('README.md', '## Ask who leads')
   const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
@@ -141,11 +151,12 @@ test.each(['live', 'dead'])('describes a %s leader', async (fate) => {
     blockOf(readme, 'sh').replace('localhost:9092', brokers),
   ])
   expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
-  expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state: isLive ? 'held' : 'expired' }])
-  const told = isLive ? `pod-1 leads in term ${term}` : 'no live leader: expired'
+  expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state, authority }])
+  const nobody = `no known leader: ${state}, token ${authority}`
+  const told = isLive ? `pod-1 leads in term ${term}` : nobody
   for (const asker of askers) expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
-  const [line] = await example.line(/^greeter [^,]+/)
-  expect(line).toBe(isLive ? 'greeter is led by pod-1' : 'greeter has no live leader: expired')
+  const [line] = await example.line(/^greeter .+?(?= since|$)/)
+  expect(line).toBe(isLive ? 'greeter is led by pod-1' : `greeter has ${nobody}`)
 })
 
 test('checks the vectors, of this library and of a port', async () => {
