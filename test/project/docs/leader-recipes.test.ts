@@ -7,9 +7,10 @@ import type { CoordinationClient, DueRun, Leadership } from '../../../src/index.
 import { LeaseStore } from '../../../src/leases/index.js'
 import { numbers, recordOf, write } from '../../support/input-topic.js'
 import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
-import { textOf } from './pages.js'
+import { sectionOf, textOf } from './pages.js'
 import { recipeOf } from './recipe-trial.js'
 import { run } from './run-in-memory.js'
+import { snippetsOf } from './snippets.js'
 
 useCluster({ topics: ['archive', 'audit', 'commands', 'editions', 'measurements', 'refunds', 'reports'] })
 
@@ -74,11 +75,25 @@ describe('a leader', () => {
     expect(await leads()).toBe(false)
   })
 
+  test.each([
+    ['README.md', '## Ask who leads'],
+    ['docs/guides/roles.md', '## Find out who leads'],
+  ])('is named by the sample of %s until the broker fences it', async (page, heading) => {
+    const code = snippetsOf(page, sectionOf(page, heading))[0]?.code.replace('greeter', 'controller') ?? ''
+    const ask = () => clock.settle(run(code, client, { console: { log: (line: string) => printed.push(line) } }))
+    await ask()
+    await clock.settle(cluster.mint('controller'))
+    await ask()
+    expect(printed).toEqual([`a leads in term ${leadership.term}`, 'no known leader: held, token superseded'])
+  })
+
   test('publishes an address, which is not given out once the broker has fenced it', async () => {
     const ask = (given: Pick<Leadership, 'note'>) =>
       clock.settle(example('roles.md', 'Send requests to the leader', { leadership: given }))
     await ask(await clock.settle(watchedClient().client.acquire('orders')))
+    await clock.advance(15_000)
     await clock.settle(cluster.mint('orders'))
+    expect(await clock.settle(client.describe('orders'))).toMatchObject({ state: 'held' })
     await ask({ note: vi.fn() })
     expect(printed).toEqual(['the leader is at http://10.0.0.7:3000'])
   })
