@@ -82,6 +82,7 @@ describe('a leader', () => {
     const code = snippetsOf(page, sectionOf(page, heading))[0]?.code.replace('greeter', 'controller') ?? ''
     const ask = () => clock.settle(run(code, client, { console: { log: (line: string) => printed.push(line) } }))
     await ask()
+    await clock.advance(15_000)
     await clock.settle(cluster.mint('controller'))
     await ask()
     expect(printed).toEqual([`a leads in term ${leadership.term}`, 'no known leader: held, token superseded'])

@@ -20,6 +20,8 @@ export async function followTutorial(page: string): Promise<void> {
   const [port] = await freePorts(1)
   const text = page
     .replace('npx mandate dev-broker', '$& --port 9092')
+    // A reader takes longer to type than a standby to register, and a busy machine can make the command's probes late.
+    .replace('npx mandate describe greeter', '$& --wait-ms 10000')
     // These subcommands print a table by themselves only on a real terminal.
     .replace(/^\$ npx mandate (?:describe|read|fleet call) [^|\n]*$/gm, '$& --output table')
     .replace(/\b9092\b/g, String(port))

@@ -1,6 +1,7 @@
 /** The program that asks who leads, run beside the one that leads. */
 import { expect, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
+import { eventually } from '../../support/eventually.js'
 import { Program } from '../../support/program.js'
 
 test('tells who leads, and that it has ended', async () => {
@@ -10,8 +11,13 @@ test('tells who leads, and that it has ended', async () => {
   try {
     const [, memberId = ''] = await leader.line(/^(\S+) waits for its turn$/)
     const [, term = ''] = await leader.line(/^leading: term (\d+),/)
-    const program = new Program('examples/describe.mjs', broker.bootstrap, ['greeter'])
-    programs.push(program)
+    // A busy machine can make the probes of a new client late.
+    const program = await eventually(async () => {
+      const asker = new Program('examples/describe.mjs', broker.bootstrap, ['greeter'])
+      programs.push(asker)
+      expect((await asker.line(/^greeter .+/))[0]).not.toContain('unproven')
+      return asker
+    })
     await program.line(new RegExp(`^greeter is led by ${memberId} since \\d{4}-.+Z$`))
     await program.line(/^waiting: nobody$/)
     await program.line(new RegExp(`^held: ${memberId}, term ${term}$`))

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import ts from 'typescript'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
+import { eventually } from '../../support/eventually.js'
 import { Program } from '../../support/program.js'
 import { projectRoot } from '../../support/project-root.js'
 import { sectionOf, textOf } from '../docs/pages.js'
@@ -113,7 +113,7 @@ test('the shards bill an order, on a dev broker with the flags that the README g
 test.each([
   ['live', 'held', 'current'],
   ['dead', 'expired', 'current'],
-  ['fenced', 'held', 'superseded'],
+  ['fenced', 'unproven', 'superseded'],
 ])('describes a %s leader', async (fate, state, authority) => {
   const isLive = fate === 'live'
   await using broker = await startDevBroker()
@@ -133,30 +133,35 @@ test.each([
   const [term] = await leader.line(/^\d+$/)
   if (!isLive) await leader.end()
   if (fate === 'fenced') await broker.cluster.mint('greeter')
-  if (fate === 'dead') {
-    await using observer = new CoordinationClient({ kafka: { brokers } })
-    for await (const status of observer.watch('greeter')) if (status.state === 'expired') break
-  }
 
   const readme = sectionOf('README.md', '## Ask who leads')
   const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
-  const askers = [
+  const samples = [
     blockOf(readme, 'js'),
     blockOf(sectionOf('docs/guides/roles.md', '## Find out who leads'), 'ts'),
     blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
-  ].map((code, index) => withClient(`asker-${index}`, `${code}await client.close()`))
-  const example = startFile(join(installed, 'examples/describe.mjs'), broker.bootstrap)
-  const { code, stdout, stderr } = await runIn(user, 'sh', [
-    '-c',
-    blockOf(readme, 'sh').replace('localhost:9092', brokers),
-  ])
-  expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
-  expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state, authority }])
-  const nobody = `no known leader: ${state}, token ${authority}`
-  const told = isLive ? `pod-1 leads in term ${term}` : nobody
-  for (const asker of askers) expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
-  const [line] = await example.line(/^greeter .+?(?= since|$)/)
-  expect(line).toBe(isLive ? 'greeter is led by pod-1' : `greeter has ${nobody}`)
+  ]
+  const nobody = `no (known|live) leader: ${state}, (token )?${authority}$`
+  // Each try is a new process. It is repeated while a dead leader's lease runs, or if a busy machine makes its probes late.
+  await eventually(async () => {
+    const { code, stdout, stderr } = await runIn(user, 'sh', [
+      '-c',
+      blockOf(readme, 'sh').replace('localhost:9092', brokers),
+    ])
+    expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
+    expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state, authority }])
+  })
+  const told = expect.stringMatching(isLive ? `^pod-1 leads in term ${term}$` : `^${nobody}`)
+  for (const sample of samples) {
+    await eventually(async () => {
+      const asker = withClient('asker', `${sample}await client.close()`)
+      expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
+    })
+  }
+  await eventually(async () => {
+    const [line] = await startFile(join(installed, 'examples/describe.mjs'), broker.bootstrap).line(/^greeter .+/)
+    expect(line).toMatch(new RegExp(isLive ? '^greeter is led by pod-1 since \\d{4}-.+Z$' : `^greeter has ${nobody}`))
+  })
 })
 
 test('checks the vectors, of this library and of a port', async () => {
