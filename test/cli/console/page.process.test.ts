@@ -200,6 +200,15 @@ describeWithChromium('the page', () => {
     expect(await page.evaluate(`${rowOf('orders')}.cells[7].textContent`)).toMatch(/ ago$/)
   })
 
+  test('counts the silence of an expired lease on while the page is open', async () => {
+    const client = new FakeClient()
+    client.set('orders', { state: 'expired', expiresInMs: 0, leaseMs: 1_000 })
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    const length = text('#role-terms [data-label="Duration"]')
+    const first = await page.until(`${length}?.includes('then silent for') && ${length}`)
+    expect(await page.until(`${length} !== ${JSON.stringify(first)} && ${length}`)).toContain('then silent for')
+  })
+
   test('calls a live lease with a refused token fenced', async () => {
     const page = await open(`${(await start(variety())).url}?role=prod.superseded`)
     await page.until(`${text('#role-facts .state')} === 'fenced'`)

@@ -114,6 +114,10 @@ export class RolePage {
     const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
     if (known === undefined || document.hidden) return
     showLease(this.#meter, this.#left, known)
+    const terms = this.#history?.terms.slice(0, maxTermsShown) ?? []
+    const length = byId('role-terms').querySelector('[data-label="Duration"]')
+    if (terms[0] !== undefined && length !== null) setText(length, lengthOf(terms[0], 0))
+    byId('role-strip').replaceChildren(...stripOf(terms))
   }
 
   async #ask() {
