@@ -52,6 +52,7 @@ export const onNewestKafka: readonly string[] = ['test/system/terms/leaderless.l
 export const onOldestKafka: readonly string[] = [
   ...promises.filter((path) => path.endsWith('.live.test.ts')),
   'test/system/terms/late-writes.live.test.ts',
+  'test/roles/observe/lease-ages.live.test.ts',
 ]
 
 /** Each keeps one core busy, and would starve a test that waits on a real clock. */

@@ -174,7 +174,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       for (let renewal = 0; renewal < 10; renewal++) await leadership.renew()
       const next = watch.next()
       await leadership.resign()
-      // The lease was `unproven` until a renewal came.
+      // If the probes did not date the lease, it was `unproven` until a renewal came.
       let told = (await next).value
       if (told?.state === 'held') told = (await watch.next()).value
       expect(told?.state).toBe('vacant')

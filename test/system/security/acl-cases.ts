@@ -1,5 +1,6 @@
 /** Each documented user with exactly its rights, and without each of them in turn. Only the long form also takes inherited rights away. */
 import { Readable } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
 import { defineEntity } from '../../../src/entities/index.js'
@@ -11,6 +12,7 @@ import { eventually } from '../../support/eventually.js'
 import { isLongForm } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freshName } from '../../support/kafka-suites.js'
+import { kafkaHas } from '../../support/kinds.js'
 import { Audit, serve } from './audit.js'
 import { documentedUsers, grantOf, type Right, rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
@@ -96,6 +98,41 @@ export function aclCases(broker: () => SecuredBroker): void {
     await proxy.close()
     expect(await write(audit.client(await audit.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
   })
+
+  if (kafkaHas('the age of a lease', '3.8')) {
+    test('the rights of an observer are enough to tell a live lease from an expired one at once', async () => {
+      const audit = new Audit(broker())
+      const { role } = audit.names
+      const observer = await audit.userWith(rightsOf('observer'))
+      const proxy = await startFrameProxy(broker().bootstrap)
+      onTestFinished(() => proxy.close())
+      async function expectFirstStates(wanted: string): Promise<void> {
+        const calls = [
+          (client: CoordinationClient) => client.describe(role),
+          async (client: CoordinationClient) => (await client.roles()).find((status) => status.role === role),
+          async (client: CoordinationClient) => (await client.watch(role).next()).value,
+        ]
+        for (const ask of calls) {
+          // Probes give up within a second, so on a slow machine another client is asked.
+          const state = await eventually(async () => {
+            await using client = audit.client(observer)
+            const status = await ask(client)
+            return status?.state !== 'unproven' && status?.state
+          })
+          expect(state).toBe(wanted)
+        }
+      }
+      const healthy = await audit.client().acquire(role, { leaseMs: 900_000 })
+      await expectFirstStates('held')
+      await healthy.resign()
+      const leaseMs = 10_000
+      await audit.client({ brokers: [...proxy.bootstrap] }).acquire(role, { leaseMs })
+      await proxy.close()
+      await delay(leaseMs + 2_000)
+      await expectFirstStates('expired')
+      expect(placesOf(['AUTHORIZATION_FAILED'], audit.emitted)).toEqual([])
+    })
+  }
 
   test('the documented rights are enough to serve, to call and to feed', async () => {
     const fleet = freshName('fleet')

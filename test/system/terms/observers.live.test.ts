@@ -24,16 +24,16 @@ const strangerStandsMs = 1_000
 
 describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('an observer', kind, (cluster) => {
-    test('that comes late cannot tell how old a lease is until it is renewed, and knows its holder all the same', async () => {
+    test('that comes late and passes waitMs calls a lease unproven until it is renewed, and knows its holder', async () => {
       await using clients = new LiveClients(cluster().bootstrap, longLease)
       const topic = await makeTopic(clients.kafka)
       const role = freshName('role')
       const leadership = await clients.watched('leader', { topic }).client.acquire(role)
       const { client } = clients.watched('late', { topic })
-      const first = await client.describe(role)
+      const first = await client.describe(role, { waitMs: 1 })
       expect(first).toMatchObject({ state: 'unproven', holder: 'leader', authority: 'current' })
       await leadership.renew()
-      const second = await client.describe(role)
+      const second = await client.describe(role, { waitMs: 1 })
       expect(second).toMatchObject({ state: 'held', term: leadership.term, authority: 'current' })
     })
 

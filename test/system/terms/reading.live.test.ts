@@ -223,7 +223,8 @@ describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
             authority: 'current',
           })
           // Before the read reached the ghosts' abort marker, a reader would say that a ghost holds it for 15 minutes.
-          expect(['unproven', 'expired']).toContain(status.state)
+          expect(status.lease && status.lease.deadline - status.lease.grantedAt).toBe(1_000n)
+          expect(['held', 'unproven', 'expired']).toContain(status.state)
         }
         expect(describedMs).toBeLessThan(longestAnswerMs)
 

@@ -258,7 +258,9 @@ describe.each(kinds())('$name', ({ kind }) => {
           const marker = { ...pair, producerEpoch: pair.producerEpoch + above }
           expect(await producer.writeMarker(marker, topic, true)).toBe(0)
           const { state, holder } = await client.describe(role)
-          expect({ state, holder }).toEqual({ state: 'unproven', holder: 'hand' })
+          expect(holder).toBe('hand')
+          // Before Kafka 3.8, or if the probes are slow, the lease is not dated.
+          expect(['held', 'unproven']).toContain(state)
         } finally {
           producer.close()
           await client.close()
