@@ -8,10 +8,11 @@ import { encodeLease } from '../../../src/format/lease.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
 import { code } from '../../../src/testing/memory/codes.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { ServedRequest } from '../../../src/testing/memory/served.js'
 import { isUnfinished } from '../../../src/testing/memory/transactional-id.js'
 import type { MemberLife } from './member-life.js'
-import { coordinationTopic, guardedTopic } from './names.js'
+import { coordinationTopic, guardedTopic, newcomerId } from './names.js'
 import type { World } from './world.js'
 
 /** Begins a fault that lasts about `ms`; returns how it ends. */
@@ -243,6 +244,11 @@ function isOf(role: string, request: ServedRequest): boolean {
   return 'transactionalId' in request && request.transactionalId === role
 }
 
+/** A new observer must not use up a fault that is meant for the members. */
+function isOfMember({ clientId }: ArrivedRequest): boolean {
+  return clientId !== newcomerId
+}
+
 /** It is never sent again: after a lookup there may be another, with the same bytes. */
 function isPlainMint(request: ServedRequest): boolean {
   return request.api === 'InitProducerId' && request.producerId < 0n
@@ -262,7 +268,7 @@ const unanswered: Fault = (world) => {
   ] as const)
   if (fault === undefined) return undefined
   world.tell(`the next ${api} meets ${fault.do}`)
-  const rule = world.cluster.rule({ api, times: 1 + Math.floor(world.random() * 2) }, fault)
+  const rule = world.cluster.rule({ api, when: isOfMember, times: 1 + Math.floor(world.random() * 2) }, fault)
   return () => {
     if (rule.treated.length > 0) world.counts.note(`fault: ${api} ${fault.do}`)
     rule.remove()
@@ -283,7 +289,10 @@ const refusal: Fault = (world) => {
     ['ListOffsets', code.leaderNotAvailable],
     ['DescribeTransactions', code.coordinatorLoadInProgress],
   ] as const) ?? ['Fetch', code.notLeaderOrFollower]
-  const rule = world.cluster.rule({ api, times: 1 + Math.floor(world.random() * 4) }, { do: 'answer', errorCode })
+  const rule = world.cluster.rule(
+    { api, when: isOfMember, times: 1 + Math.floor(world.random() * 4) },
+    { do: 'answer', errorCode },
+  )
   return () => {
     if (rule.treated.length > 0) world.counts.note(`fault: ${api} ${errorCode}`)
     rule.remove()

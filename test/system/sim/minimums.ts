@@ -7,6 +7,16 @@ import type { Counts } from './counts.js'
 export type Minimums = Readonly<Record<string, number>>
 
 export const minimumsOfRoles: Minimums = {
+  'newcomer: held': 1_500,
+  "newcomer: held, brokers' clocks differ": 1_200,
+  'newcomer: held by describe': 800,
+  'newcomer: held by roles': 800,
+  'newcomer: held by watch': 800,
+  'newcomer: expired': 100,
+  "newcomer: expired, brokers' clocks differ": 10,
+  'newcomer: expired by describe': 30,
+  'newcomer: expired by roles': 30,
+  'newcomer: expired by watch': 30,
   'fault: process stopped': 100,
   'fault: machine suspended': 40,
   'fault: machine suspended at a request': 60,

@@ -7,6 +7,7 @@ import type { StoredBatch } from '../../../src/testing/memory/served.js'
 export interface CommittedLease {
   readonly role: string
   readonly offset: bigint
+  readonly markerOffset: bigint
   /** The pair that the lease claims; of a tombstone the one that wrote it. */
   readonly token: string
   /** Undefined for a tombstone. */
@@ -56,6 +57,7 @@ export function committedLeases(
         ...lease,
         token,
         offset,
+        markerOffset: marker.baseOffset,
         appendedAt: Number(batch.maxTimestamp),
         decidedAt: Number(marker.maxTimestamp),
       })

@@ -8,6 +8,8 @@ import type { Counts } from './counts.js'
 import { scheduleFaults } from './faults.js'
 import { runJobStory } from './jobs/story.js'
 import { coordinationTopic, groupId } from './names.js'
+import { falseSightings } from './newcomer-checkers.js'
+import { Newcomers } from './newcomers.js'
 import { stepMs, World } from './world.js'
 
 export interface Verdict {
@@ -40,6 +42,7 @@ async function runLeadStory(seed: number): Promise<Verdict> {
   const watcher = world.bear('watcher', [])
   void watcher.watch()
   const observer = world.bear('observer', [])
+  const newcomers = new Newcomers(world)
 
   const endings = scheduleFaults(world)
   await world.advance(setting.faultMs)
@@ -64,6 +67,7 @@ async function runLeadStory(seed: number): Promise<Verdict> {
   } else {
     counts.note('rest: came to rest')
   }
+  newcomers.end()
   await checkWatch(world)
   for (const role of setting.roles) void observer.describe(role)
   await world.advance(stepMs)
@@ -74,6 +78,7 @@ async function runLeadStory(seed: number): Promise<Verdict> {
   })
   for (let waited = 0; !isClosed && waited < restMs; waited += stepMs) await world.advance(stepMs)
   if (!isClosed) history.violations.push(`the clients are not closed after ${restMs} ms`)
+  for (let waited = 0; newcomers.unsettled.length > 0 && waited < restMs; waited += stepMs) await world.advance(stepMs)
   // The last transactions get their markers.
   await world.advance(2_000)
   for (const { process, unsettled } of world.living) {
@@ -86,7 +91,7 @@ async function runLeadStory(seed: number): Promise<Verdict> {
       world.logs.clockChangesIn(coordinationTopic, world.partitionOf(role)),
     )
   }
-  const violations = violationsOf(world)
+  const violations = [...violationsOf(world), ...falseSightings(world, newcomers)]
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const life of world.lives) life.process.kill()
   return { seed, violations, counts, story: history.story }
