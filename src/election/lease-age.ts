@@ -34,7 +34,6 @@ export interface LeaseEnd {
 
 /** Leaves room for the response's way to the caller, within the second that the manual promises. */
 const precisionMs = 700
-const probesInSearch = 4
 /** A probe bounds the clock only from the time of its response, so the search goes this far beyond a lease's end. */
 const slowestProbeMs = 1_000
 /** No clock shows this time. A broker that claims to be past it ignores the duration, as Kafka does before 3.8. */
@@ -65,14 +64,15 @@ export function timesToConfirm(guess: ClockBounds, bounds: ClockBounds, now: num
 export function timesToSearch(leases: readonly LeaseEvidence[], bounds: ClockBounds, now: number): readonly number[] {
   const open = leases.filter((lease) => !isSettled(lease, bounds))
   if (open.length === 0) return []
-  const newest = open.reduce((a, b) => (a.startedAt > b.startedAt ? a : b))
-  const from = now + offsetFor(newest, bounds)
-  const to = now + Math.min(bounds.most, offsetIfOver(newest) + slowestProbeMs)
-  return Array.from({ length: probesInSearch }, (_, index) => from + ((to - from) * (index + 1)) / probesInSearch)
+  const from = open.reduce((most, lease) => Math.max(most, offsetFor(lease, bounds)), bounds.least)
+  const over = open.reduce((most, lease) => Math.max(most, offsetIfOver(lease)), from) + slowestProbeMs
+  // Until a probe bounds the clock among the leases' lifetimes, it most likely is just past the newest start.
+  const shares = over < bounds.most ? [1 / 64, 1 / 16, 1 / 4, 1] : [1 / 4, 1 / 2, 3 / 4]
+  return shares.map((share) => now + from + share * (Math.min(over, bounds.most) - from))
 }
 
 /** Undefined unless the bounds are narrow enough for this lease. */
-export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds, now: number): LeaseEnd | undefined {
+export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds): LeaseEnd | undefined {
   if (!Number.isFinite(bounds.most) || !isSettled(lease, bounds)) return undefined
   const offset = offsetFor(lease, bounds)
   // The start lies in the coordinator's future, so its clock was set back, or another broker recorded the start.
@@ -81,7 +81,7 @@ export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds, now: numbe
   const endOf = (writtenAt: number): number => writtenAt + lease.lengthMs - offset
   const byStart = endOf(lease.startedAt)
   // An append time in the coordinator's future comes from a clock that is ahead.
-  const expiresAt = lease.appendedAt <= now + bounds.most ? endOf(lease.appendedAt) : byStart
+  const expiresAt = lease.appendedAt <= lease.answeredAt + bounds.most ? endOf(lease.appendedAt) : byStart
   return { expiresAt, heldUntil: Math.min(byStart, expiresAt), expiredFrom: Math.max(byStart, expiresAt) }
 }
 

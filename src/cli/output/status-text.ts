@@ -55,7 +55,7 @@ export function unprovenNote(statuses: readonly LeadershipStatus[], waitMs: numb
   const reason =
     waitMs > 0
       ? 'did not wait long enough to see it renewed'
-      : 'Kafka did not tell its age. That needs Kafka 3.8 or later, and LogAppendTime on the coordination topic'
+      : 'Kafka did not tell its age. That needs Kafka 3.8 or later, LogAppendTime on the coordination topic, and a response within a second'
   return `\n\n"unproven" means that this command found a lease, but ${reason}.
 To wait for "held" or "expired", set --wait-ms higher than the lease, such as --wait-ms 35000.`
 }

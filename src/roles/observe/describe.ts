@@ -51,8 +51,8 @@ export async function describeRole(
 ): Promise<LeadershipStatus> {
   const observed = await observe(services, role, deadline, tokenOf)
   const known = { ...observed, at: instantOf(services.runtime) }
-  const ends = await ages?.endsOf(undatedOf(services, observed.log, [known]), deadline)
-  return statusOf(services, observed.log, role, { ...known, leaseEnd: ends?.get(role) })
+  const endOf = await ages?.date(undatedOf(services, observed.log, [known]), deadline)
+  return statusOf(services, observed.log, role, { ...known, leaseEnd: endOf?.(known.state) })
 }
 
 /** As `describeRole`. `isExplained`: the log accounts for everything that the coordinator shows; no mint without a record is left over. */
@@ -74,8 +74,8 @@ export async function describeAll(
   try {
     const log = await services.log(deadline)
     const known = await observeAll(services, log, deadline)
-    const ends = await ages?.endsOf(undatedOf(services, log, known.values()), deadline)
-    return [...known].map(([role, one]) => statusOf(services, log, role, { ...one, leaseEnd: ends?.get(role) }))
+    const endOf = await ages?.date(undatedOf(services, log, known.values()), deadline)
+    return [...known].map(([role, one]) => statusOf(services, log, role, { ...one, leaseEnd: endOf?.(one.state) }))
   } catch (error) {
     if (deadline.signal?.aborted) throw deadline.signal.reason
     throw transportError(error)

@@ -34,9 +34,12 @@ export interface UndatedRole {
   readonly lookup: TransactionLookup
 }
 
+/** Gives the end of a role's lease, if the evidence is complete. That lease may be one whose commit marker came after the probes. */
+export type LeaseEndOf = (state: RoleState | undefined) => LeaseEnd | undefined
+
 interface Sample extends LeaseEvidence {
   readonly role: Role
-  readonly producerId: bigint
+  readonly lookup: TransactionLookup
 }
 
 /** One measurement of one broker's clock. */
@@ -67,30 +70,31 @@ export class LeaseAges {
     this.#cluster = cluster
   }
 
-  /** The ends of those leases for which the evidence is complete in time. @throws the signal's reason */
-  async endsOf(roles: readonly UndatedRole[], deadline: Deadline): Promise<ReadonlyMap<Role, LeaseEnd>> {
+  /** @throws the signal's reason */
+  async date(roles: readonly UndatedRole[], deadline: Deadline): Promise<LeaseEndOf> {
     const { coordinators, runtime } = this.#cluster
     const byBroker = new Map<number, { readonly node: Node; readonly samples: Sample[] }>()
-    for (const undated of roles) {
-      const sample = sampleOf(undated)
-      const node = coordinators.known(transactionKey(undated.state.role))
+    for (const { state, lookup } of roles) {
+      const sample = sampleOf(state, lookup)
+      const node = coordinators.known(transactionKey(state.role))
       if (sample !== undefined && node !== undefined)
         entryOf(byBroker, node.id, () => ({ node, samples: [] })).samples.push(sample)
     }
     const now = runtime.monotonicNow()
     // The call must still be answered within its own time if the probes are not.
     const within = { ...deadline, expiresAt: now + Math.min(longestProbingMs, (deadline.expiresAt - now) / 2) }
-    const ends = new Map<Role, LeaseEnd>()
+    const measured = new Map<Role, { readonly lookup: TransactionLookup; readonly bounds: ClockBounds }>()
     const dateAll = async (node: Node, samples: readonly Sample[]): Promise<void> => {
       const bounds = await withinTime(runtime, this.#requestsTo(node.id).ask(within, samples), within).catch(noBounds)
-      for (const sample of samples) {
-        const end = leaseEndOf(sample, bounds, runtime.monotonicNow())
-        if (end !== undefined) ends.set(sample.role, end)
-      }
+      for (const { role, lookup } of samples) measured.set(role, { lookup, bounds })
     }
     await Promise.all([...byBroker.values()].map(({ node, samples }) => dateAll(node, samples)))
     deadline.signal?.throwIfAborted()
-    return ends
+    return (state) => {
+      const known = state && measured.get(state.role)
+      const sample = state && known && sampleOf(state, known.lookup)
+      return sample && leaseEndOf(sample, known.bounds)
+    }
   }
 
   #requestsTo(nodeId: number): SharedRequests<ClockBounds, readonly Sample[]> {
@@ -149,11 +153,12 @@ export class LeaseAges {
   }
 }
 
-function sampleOf({ state: { role, lease }, lookup }: UndatedRole): Sample | undefined {
-  const { found, producerId, startTimeMs, answeredAt } = lookup
-  if (lease?.kind !== 'lease' || lease.appendTime === undefined || !found || startTimeMs < 0n) return undefined
-  const { appendTime, lengthMs } = lease
-  return { role, producerId, startedAt: Number(startTimeMs), answeredAt, appendedAt: Number(appendTime), lengthMs }
+function sampleOf({ role, lease }: RoleState, lookup: TransactionLookup): Sample | undefined {
+  const { found, startTimeMs, answeredAt } = lookup
+  if (lease?.kind !== 'lease' || !found || startTimeMs < 0n) return undefined
+  const { appendTime, lengthMs, receivedAt } = lease
+  if (appendTime === undefined || receivedAt > answeredAt) return undefined
+  return { role, lookup, startedAt: Number(startTimeMs), answeredAt, appendedAt: Number(appendTime), lengthMs }
 }
 
 function noBounds(error: unknown): ClockBounds {
@@ -171,7 +176,8 @@ function noBounds(error: unknown): ClockBounds {
 async function probe(cluster: Cluster, measurement: Measurement, times: readonly number[]): Promise<void> {
   const { connection, runtime, requestTimeoutMs } = cluster
   const { node, deadline, probed } = measurement
-  const { role, producerId, startedAt: before } = probed
+  const { role, lookup, startedAt: before } = probed
+  const { producerId } = lookup
   const sentAt = runtime.monotonicNow()
   if (sentAt >= deadline.expiresAt) throw new OperatingFailure('the time for probes is over')
   const options = { expiresAt: deadline.expiresAt + requestTimeoutMs }

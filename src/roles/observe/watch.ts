@@ -24,7 +24,7 @@ import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { type RoleNote, type StatusWithNote, withNote } from '../../topics/notes-view.js'
 import { type KnownRole, statusOf, undatedOf } from './describe.js'
-import type { LeaseAges } from './lease-ages.js'
+import type { LeaseAges, LeaseEndOf } from './lease-ages.js'
 
 /** The parts of a status whose change is reported. */
 interface Reported {
@@ -61,8 +61,6 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #highestTerms = new Map<Role, bigint>()
   /** What the last lookup at a role showed, and the offset of the lease that it was about. */
   readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
-  /** The ends of the leases that the first pass has dated, with their offsets. */
-  readonly #leaseEnds = new Map<Role, { readonly offset: bigint | undefined; readonly end: LeaseEnd }>()
   readonly #wanted = new Set<Role>()
   /** Roles whose lookup is in flight. */
   readonly #describedAt = new Set<Role>()
@@ -73,6 +71,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #opened: Promise<CoordinationLog> | undefined
   #signal: AbortSignal = this.#own.signal
   #transactionVersion = 0
+  #leaseEndOf: LeaseEndOf | undefined
   #isDescribing = false
   readonly #news = new Notifier()
   #turn: Promise<unknown> = Promise.resolve()
@@ -174,25 +173,10 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       return state !== undefined && (state.lease?.kind === 'lease' || needsLookup(state))
     })
     const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline))
-    await this.#dateLeases(log, described)
+    this.#leaseEndOf = await this.#ages?.date(undatedOf(this.#services, log, described), untilAborted(signal))
     if (this.#withNotes) await this.#followNotes(log)
     for (const role of roles) this.#note(log, role)
     return log
-  }
-
-  async #dateLeases(log: CoordinationLog, described: readonly KnownRole[]): Promise<void> {
-    if (this.#ages === undefined) return
-    const undated = undatedOf(this.#services, log, described)
-    const ends = await this.#ages.endsOf(undated, { expiresAt: Number.POSITIVE_INFINITY, signal: this.#signal })
-    for (const { state } of undated) {
-      const end = ends.get(state.role)
-      if (end !== undefined) this.#leaseEnds.set(state.role, { offset: state.lease?.offset, end })
-    }
-  }
-
-  #leaseEndOf(role: Role, state: RoleState | undefined): LeaseEnd | undefined {
-    const dated = this.#leaseEnds.get(role)
-    return dated?.offset === state?.lease?.offset ? dated?.end : undefined
   }
 
   async #followNotes(log: CoordinationLog): Promise<void> {
@@ -244,7 +228,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   /** A caller that has not taken the role's last change yet must still get it, so that role stays. */
   #forget(role: Role): void {
     if (this.#roles !== undefined || this.#changed.has(role)) return
-    for (const byRole of [this.#reported, this.#highestTerms, this.#authorities, this.#leaseEnds]) byRole.delete(role)
+    for (const byRole of [this.#reported, this.#highestTerms, this.#authorities]) byRole.delete(role)
   }
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
@@ -266,7 +250,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const known = this.#authorities.get(role)
     const authority = known !== undefined && known.offset === state?.lease?.offset ? known.authority : 'unknown'
     const note = this.#withNotes ? this.#services.notes.rowsOf(role).note : undefined
-    const end = this.#leaseEndOf(role, state)
+    const end = this.#leaseEndOf?.(state)
     // A lease that was reported as held stays so until it has surely expired.
     const leaseEnd = end !== undefined && reported?.state === 'held' ? heldToTheEnd(end) : end
     const status = withNote(statusOf(this.#services, log, role, { state, authority, leaseEnd }), note)
@@ -286,7 +270,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const { runtime, settings } = this.#services
     const lease = state?.lease
     const byReceipt = lease?.kind === 'lease' ? expiryOf(lease, undefined, settings.policy.leaseMs) : undefined
-    const expiry = byReceipt && Math.min(byReceipt, this.#leaseEndOf(role, state)?.expiredFrom ?? byReceipt)
+    const expiry = byReceipt && Math.min(byReceipt, this.#leaseEndOf?.(state)?.expiredFrom ?? byReceipt)
     if (expiry === undefined || expiry <= runtime.monotonicNow()) this.#expiries.delete(role)
     else {
       this.#expiries.set(role, expiry)

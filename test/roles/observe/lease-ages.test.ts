@@ -130,10 +130,10 @@ describe('a new client', () => {
     ])
   })
 
-  test.each([0, hourMs, -hourMs])(
-    'dates many roles by at most 40 requests, with a clock off by %i ms',
-    async (offMs) => {
-      const { client } = startProcess('leader')
+  test.each([0, hourMs, -hourMs].flatMap((offMs) => [leaseMs, 900_000].map((length) => [offMs, length] as const)))(
+    'dates many roles by at most 40 requests, with a clock off by %i ms and leases of %i ms',
+    async (offMs, length) => {
+      const { client } = startProcess('leader', { leaseMs: length })
       await clock.settle(Promise.all(Array.from({ length: 60 }, (_, index) => client.acquire(`role-${index}`))))
       await clock.advance(2_000)
       const arrived = requests()
@@ -255,6 +255,23 @@ describe('with waitMs', () => {
 })
 
 describe('watch', () => {
+  test('dates a renewal whose commit marker comes after the first status', async () => {
+    freshCluster({ ...setup, timings: { markerMs: 200 } })
+    const { leadership } = await leader()
+    await clock.advance(1_000)
+    const renewed = leadership.renew()
+    await clock.advance(10)
+    const states: string[] = []
+    const watching = (async () => {
+      for await (const { state } of observer().watch('jobs')) if (states.push(state) === 2) break
+    })()
+    await clock.settle(renewed)
+    await clock.advance(1_000)
+    await clock.settle(leadership.resign())
+    await clock.settle(watching)
+    expect(states).toEqual(['held', 'vacant'])
+  })
+
   test('reports the expiry when the lease ends, and not a lease after its own start', async () => {
     killProcess(await leader())
     await clock.advance(20_000)
