@@ -111,6 +111,7 @@ function truthOf(world: World, sighting: Sighting, lease: CommittedLease, entrie
     'the id has no start': during.some(({ startedAt }) => startedAt < 0),
     'the producer id has changed': during.some(({ producerId }) => !lease.token.startsWith(`${producerId}:`)),
     'the coordinator has changed': new Set(during.map(({ coordinator }) => coordinator)).size > 1,
+    "the start lies in the coordinator's future": starts.some((start) => start > to),
     "brokers' clocks differ":
       !isYoung &&
       !isOld &&
