@@ -355,7 +355,7 @@ export class CoordinationClient implements AsyncDisposable {
    * ```ts
    * const { state, holder, term, authority } = await client.describe('controller')
    * const leads = state === 'held' && authority !== 'superseded'
-   * console.log(leads ? `${holder} leads in term ${term}` : `no live leader: ${state}, ${authority}`)
+   * console.log(leads ? `${holder} leads in term ${term}` : `no known leader: ${state}, token ${authority}`)
    * ```
    * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` if the cluster is
    * unreachable.
