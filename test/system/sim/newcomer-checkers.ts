@@ -98,9 +98,12 @@ function truthOf(world: World, sighting: Sighting, lease: CommittedLease, entrie
   const begunAt =
     entries.findLast(({ startedAt }) => startedAt >= 0 && startedAt <= appendedAt)?.startedAt ?? appendedAt
 
-  // `held` needs both times to be young, and takes the older one. `expired` rests on the start alone.
+  // `expired` needs an old start. `expiresInMs` counts from the append, because a lease may come late in its transaction.
   const earliest = Math.min(begunAt, ...starts, ...(sighting.status.state === 'held' ? appends : []))
-  const latest = Math.max(appendedAt, Math.min(Math.max(...starts), Math.max(...appends)))
+  const latest = Math.max(
+    appendedAt,
+    ...appends.map((append) => (append > to + precisionMs ? Math.max(...starts) : append)),
+  )
   // An observer dates a lease that arrives while it reads by that arrival.
   const isWatchedLive = lease.markerOffset >= readableBelow
 
