@@ -9,12 +9,13 @@ import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
-import { expiryOf, isLiveByWallClocks } from '../../election/lease-entry.js'
+import { expiryOf } from '../../election/lease-entry.js'
 import { isBeingFinished } from '../../election/lookup.js'
+import { type Caller, isHeldByAnother, isTaken, mayBeginAgain, mayWaitOut } from '../../election/one-pass.js'
 import type { LeasePolicy } from '../../election/policy.js'
-import { ageIsProven, type Receipt } from '../../election/receipt.js'
-import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
-import { type Evaluation, evaluate, hasStandbyAhead, type Self } from '../../election/succession.js'
+import type { Receipt } from '../../election/receipt.js'
+import { needsLookup, registrationOf } from '../../election/role-state.js'
+import { type Evaluation, evaluate, type Self } from '../../election/succession.js'
 import { maxInt64 } from '../../format/bytes.js'
 import { compareIncarnations } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
@@ -171,11 +172,11 @@ export class Campaign {
       case 'superseded':
         throw supersededError(this.#role, this.#services.settings.memberId, evaluation.by)
       case 'register':
-        if (this.#isOnePass && state !== undefined && this.#heldByAnother(state)) return undefined
+        if (this.#isOnePass && state !== undefined && isHeldByAnother(state, this.#caller())) return undefined
         return await this.#watched(this.#join())
       case 'hold':
       case 'wait': {
-        if (this.#isOnePass && state !== undefined && this.#isTaken(state)) return undefined
+        if (this.#isOnePass && state !== undefined && isTaken(state, this.#caller())) return undefined
         if (state === undefined) this.#throwIfOverdue('the coordination topic is being reloaded')
         else this.#health.waits()
         if (this.#isLeaseLive()) {
@@ -270,17 +271,15 @@ export class Campaign {
     }
   }
 
-  /** `tryAcquire` gives a coordinator one request timeout to load, because healthy brokers do that after their start. */
   #mayWaitOut(failure: unknown): boolean {
     if (!isCoordinatorLoading(failure)) return false
     const { runtime, settings } = this.#services
     this.#loadingSince ??= this.#stepBeganAt
-    return runtime.monotonicNow() - this.#loadingSince < settings.requestTimeoutMs
+    return mayWaitOut(this.#loadingSince, runtime.monotonicNow(), settings.requestTimeoutMs)
   }
 
-  /** `tryAcquire` begins again for one lease at most, so that it ends whatever its rivals do. */
   #throwIfOverdue(reason: string): void {
-    if (!this.#isOnePass || this.#stepBeganAt - this.#beganAt < this.#policy.leaseMs) return
+    if (!this.#isOnePass || mayBeginAgain(this.#beganAt, this.#stepBeganAt, this.#policy.leaseMs)) return
     throw retriableError(`Role '${this.#role}' has no known leader, but could not be acquired: ${reason}; try again`)
   }
 
@@ -304,29 +303,10 @@ export class Campaign {
     return this.#self
   }
 
-  #heldByAnother(state: RoleState): boolean {
-    const { lease } = state
-    const { settings, runtime, memory } = this.#services
-    if (lease === undefined || lease.kind === 'tombstone') return false
-    if (lease.kind === 'lease') {
-      if (lease.member === settings.memberId) return false
-      if ((memory.endedTokens.get(this.#role) ?? []).some((token) => token.equals(lease.token))) return false
-    }
-    const expiry = expiryOf(lease, undefined, this.#policy.leaseMs)
-    if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
-    // A lease that expired by the wall clocks may be long dead. Register, because only that can date it.
-    return isLiveByWallClocks(lease, this.#policy.leaseMs, wallNow(runtime))
-  }
-
-  /**
-   * Whether another member leads, or is next. A lease that is unreadable, or from before a change of the partition's leader,
-   * looks new to each new process. If it has expired by the wall clocks, only a renewal proves that the holder lives.
-   */
-  #isTaken(state: RoleState): boolean {
-    const [{ lease }, own] = [state, this.#me().ownRegistration]
-    if (lease === undefined || lease.kind === 'tombstone' || !this.#isLeaseLive()) return hasStandbyAhead(state, own)
-    if (isLiveByWallClocks(lease, this.#policy.leaseMs, wallNow(this.#services.runtime))) return true
-    return (lease.kind === 'lease' && ageIsProven(lease, own)) || (own !== undefined && lease.offset > own.offset)
+  #caller(): Caller {
+    const { runtime, memory } = this.#services
+    const [endedTokens, { leaseMs }] = [memory.endedTokens.get(this.#role) ?? [], this.#policy]
+    return { ...this.#me(), endedTokens, leaseMs, now: runtime.monotonicNow(), wallNow: wallNow(runtime) }
   }
 
   /** Called in the tick in which records of the role were folded. */
