@@ -45,6 +45,14 @@ const maxAttemptOfFormerLeader = 3
 /** After a lost race, `tryAcquire` waits this long for the winner's lease before it challenges again. */
 const rivalsLeaseMs = 250
 
+/** The wait for a coordinator that is finishing a transaction. */
+interface BusyWait {
+  readonly since: number
+  readonly warning: WarningLimit
+  lookups: number
+  wedgedIn: string | undefined
+}
+
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
   readonly #services: ClientServices
@@ -61,11 +69,8 @@ export class Campaign {
   #beganAt = 0
   #stepBeganAt = 0
   #failures = 0
-  #busyLookups = 0
-  #busySince: number | undefined
-  #wedgedState: string | undefined
+  #busy: BusyWait | undefined
   #loadingSince: number | undefined
-  readonly #wedgeWarning = new WarningLimit()
   #saidAt: number
 
   constructor(
@@ -181,7 +186,7 @@ export class Campaign {
         else this.#health.waits()
         if (this.#isLeaseLive()) {
           this.#outage.clear()
-          this.#busySince = undefined
+          this.#busy = undefined
         }
         if (evaluation.reregister) await this.#register().catch((error) => this.#backOffOrThrow(error))
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
@@ -206,7 +211,7 @@ export class Campaign {
   }
 
   #watched<T>(step: Promise<T>): Promise<T> {
-    return this.#services.removedBrokers.during(step, this.#busySince)
+    return this.#services.removedBrokers.during(step, this.#busy?.since)
   }
 
   #isLeaseLive(): boolean {
@@ -245,7 +250,7 @@ export class Campaign {
   }
 
   async #after(outcome: ChallengeOutcome): Promise<WonTerm | undefined | 'again'> {
-    if (outcome.kind !== 'busy') this.#busySince = undefined
+    if (outcome.kind !== 'busy') this.#busy = undefined
     if (outcome.kind !== 'failed') this.#failures = 0
     if (outcome.kind !== 'failed' && outcome.kind !== 'busy') this.#health.succeeded()
     switch (outcome.kind) {
@@ -358,25 +363,23 @@ export class Campaign {
   /** The pause before the next lookup: as after CONCURRENT_TRANSACTIONS, or a second once the role is wedged. */
   async #waitWhileBusy(lookup: TransactionLookup): Promise<void> {
     const { runtime } = this.#services
-    const now = runtime.monotonicNow()
     // A wedged transaction keeps its state, so another state shows that the coordinator works again.
-    if (this.#busySince === undefined || (this.#wedgedState ?? lookup.state) !== lookup.state) {
-      this.#busySince = now
-      this.#busyLookups = 0
-      this.#wedgeWarning.reset()
+    if (this.#busy === undefined || (this.#busy.wedgedIn ?? lookup.state) !== lookup.state) {
+      this.#busy = { since: runtime.monotonicNow(), warning: new WarningLimit(), lookups: 0, wedgedIn: undefined }
     }
-    this.#outage.noteStep(this.#busySince)
-    const error = stuckError(this.#services, this.#role, isBeingFinished(lookup) ? lookup : undefined, this.#busySince)
+    const busy = this.#busy
+    this.#outage.noteStep(busy.since)
+    const error = stuckError(this.#services, this.#role, isBeingFinished(lookup) ? lookup : undefined, busy.since)
     if (error !== undefined && this.#isOnePass) throw error
     const isWedged = error?.code === 'WEDGED'
-    this.#wedgedState = isWedged ? lookup.state : undefined
+    busy.wedgedIn = isWedged ? lookup.state : undefined
     if (isWedged) {
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
-      if (this.#wedgeWarning.allows()) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
+      if (busy.warning.allows()) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
       this.#say('wedged', error.message)
     }
     if (error !== undefined) this.#health.failed(error)
-    const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(this.#busyLookups++)
+    const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(busy.lookups++)
     await pause(runtime, delayMs, untilAborted(this.#signal))
   }
 
