@@ -138,6 +138,24 @@ test('a campaign warns once of a wedge, goes on, and mints when it has passed', 
   expect(await outcome).toBeInstanceOf(Error)
 })
 
+test('a campaign retries quickly again once the wedged transaction has another state', async () => {
+  const state = { current: 'PrepareEpochFence' }
+  const { runtime, connection, warnings, campaign, abort, close } = await campaignOf(state)
+  connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
+  const outcome = campaign.run(false).catch((error: unknown) => error)
+  const lookups = (): number => connection.of('DescribeTransactions').length
+  await runtime.advance(8_000)
+  expect(wedgeWarnings(warnings)).toHaveLength(1)
+
+  const whileWedged = lookups()
+  state.current = 'PrepareAbort'
+  await runtime.advance(1_500)
+  expect(lookups() - whileWedged).toBeGreaterThan(10)
+  abort.abort()
+  await runtime.settle(outcome)
+  close()
+})
+
 test('a single attempt rejects with WEDGED, naming the partitions', async () => {
   const { runtime, campaign, close } = await campaignOf({ current: 'PrepareCommit' })
   const outcome = campaign.run(true).catch((error: unknown) => error)
