@@ -11,6 +11,8 @@ test('a campaign that waits for a busy coordinator gives up the requests to a fr
   cluster.moveCoordinator('busy', 1)
   cluster.moveCoordinator('other', 3)
   await clock.settle(client.describe('other'))
+  // Each step takes a little time, as over a network.
+  cluster.rule({ api: 'DescribeTransactions', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 2 })
   const busy = cluster.rule({ api: 'InitProducerId', times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 51 })
   void client.acquire('busy').catch(() => undefined)
   await clock.settle(busy.hit())
