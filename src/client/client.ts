@@ -184,7 +184,7 @@ export class CoordinationClient implements AsyncDisposable {
    * if (leadership === undefined) console.log('Another process runs the migration.')
    * else await leadership.resign()
    * ```
-   * @throws the errors of `acquire`; `WEDGED`; `TRANSPORT` if the cluster is unreachable.
+   * @throws the errors of `acquire`; `WEDGED`; `TRANSPORT` if a request times out, or Kafka keeps failing.
    */
   async tryAcquire(role: string, options: AcquireOptions = {}): Promise<Leadership | undefined> {
     this.#throwIfClosed()

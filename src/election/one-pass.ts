@@ -33,12 +33,15 @@ export function isTaken(state: RoleState, { ownRegistration: own, leaseMs, now, 
   return (lease.kind === 'lease' && ageIsProven(lease, own)) || (own !== undefined && lease.offset > own.offset)
 }
 
-/** A coordinator gets one request timeout to load, because healthy brokers do that after their start. */
-export function mayWaitOut(loadingSince: number, now: number, requestTimeoutMs: number): boolean {
-  return now - loadingSince < requestTimeoutMs
+/**
+ * Failures get one request timeout to pass, because coordinators of healthy brokers load and move. Both times count from a
+ * first failure. Progress starts the wait anew, but only during the two leases that the call may take, so that it ends.
+ */
+export function mayWaitOut(msSinceProgress: number, msInAll: number, leaseMs: number, timeoutMs: number): boolean {
+  return msSinceProgress < timeoutMs && msInAll < 2 * leaseMs + timeoutMs
 }
 
-/** The call begins again for one lease at most, so that it ends whatever its rivals do. */
+/** After a lost race the call begins again for one lease at most, so that it ends whatever its rivals do. */
 export function mayBeginAgain(firstBeganAt: number, lastBeganAt: number, leaseMs: number): boolean {
   return lastBeganAt - firstBeganAt < leaseMs
 }

@@ -61,8 +61,11 @@ test.each([
 })
 
 test.each([
-  [5_999, true],
-  [6_000, false],
-])('a coordinator that loads since 1000 is waited for at %d: %s', (now, expected) => {
-  expect(mayWaitOut(1_000, now, 5_000)).toBe(expected)
+  [0, 0, true],
+  [4_999, 4_999, true],
+  [5_000, 5_000, false],
+  [0, 64_999, true],
+  [0, 65_000, false],
+])('failures for %d ms since progress, and %d ms in all, are waited out: %s', (sinceProgress, inAll, expected) => {
+  expect(mayWaitOut(sinceProgress, inAll, 30_000, 5_000)).toBe(expected)
 })

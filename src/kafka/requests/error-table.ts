@@ -295,7 +295,7 @@ export function isTopicForbidden(code: number): boolean {
   return code === 29
 }
 
-/** The error a caller sees for an answer that no repetition helps. */
+/** The error a caller sees for an answer that refuses a request. */
 export function refusalError(api: ApiName, code: number, attempted: Attempted): CoordinationError {
   const answer = `${api} answered ${kafkaErrorName(code)}`
   if (authorizationCodes.has(code)) {
@@ -310,14 +310,20 @@ export function refusalError(api: ApiName, code: number, attempted: Attempted): 
     const message = `transactionTimeoutMs of ${attempted.resource} is above the broker's transaction.max.timeout.ms: ${answer}; lower transactionTimeoutMs or leaseMs`
     return coordinationError('CONFIG', message, { option: 'transactionTimeoutMs' })
   }
-  const message = `${attempted.operation} on ${attempted.resource} failed: ${answer}; check the broker's log and settings for why it refuses that, because a retry is unlikely to help`
-  return coordinationError('TRANSPORT', message, { retriable: false, kafkaCode: code })
+  const retriable = coordinatorCodes.has(code)
+  const advice = retriable
+    ? 'the coordinator is starting or has moved, so try again'
+    : "check the broker's log and settings for why it refuses that, because a retry is unlikely to help"
+  const message = `${attempted.operation} on ${attempted.resource} failed: ${answer}; ${advice}`
+  return coordinationError('TRANSPORT', message, { retriable, kafkaCode: code })
 }
 
-/** COORDINATOR_LOAD_IN_PROGRESS. A healthy broker also answers so to the first mint after its start, while it fetches producer ids. */
-export function isCoordinatorLoading(error: unknown): boolean {
+/** Healthy brokers give these while a coordinator loads or moves, and to the first mint after their start. */
+const coordinatorCodes: ReadonlySet<unknown> = new Set([14, 15, 16])
+
+export function isCoordinatorUnready(error: unknown): boolean {
   if (!(error instanceof Error)) return false
-  return ('kafkaCode' in error && error.kafkaCode === 14) || isCoordinatorLoading(error.cause)
+  return ('kafkaCode' in error && coordinatorCodes.has(error.kafkaCode)) || isCoordinatorUnready(error.cause)
 }
 
 /** The code that stands for a response which has one code for the whole request. */

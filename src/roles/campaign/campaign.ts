@@ -4,7 +4,7 @@
  * The rules are in `election/`, and the steps of a challenge in `challenge.ts`. `roles/term/` takes over the won term.
  */
 
-import { retriableError, thrownMessage } from '../../base/errors.js'
+import { isRetriableTransport, retriableError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
@@ -19,9 +19,10 @@ import { type Evaluation, evaluate, type Self } from '../../election/succession.
 import { maxInt64 } from '../../format/bytes.js'
 import { compareIncarnations } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
+import { RequestFailure } from '../../kafka/requests/connection.js'
 import { type Deadline, pause } from '../../kafka/requests/deadline.js'
-import { isCoordinatorLoading } from '../../kafka/requests/error-table.js'
-import { transportError } from '../../kafka/requests/failures.js'
+import { isCoordinatorUnready } from '../../kafka/requests/error-table.js'
+import { transportError, Unanswered } from '../../kafka/requests/failures.js'
 import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
@@ -45,14 +46,6 @@ const maxAttemptOfFormerLeader = 3
 /** After a lost race, `tryAcquire` waits this long for the winner's lease before it challenges again. */
 const rivalsLeaseMs = 250
 
-/** The wait for a coordinator that is finishing a transaction. */
-interface BusyWait {
-  readonly since: number
-  readonly warning: WarningLimit
-  lookups: number
-  wedgedIn: string | undefined
-}
-
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
   readonly #services: ClientServices
@@ -66,11 +59,12 @@ export class Campaign {
   readonly #news = new Notifier()
   #self: Self | undefined
   #isOnePass = false
-  #beganAt = 0
+  #firstRepeatedAt: number | undefined
   #stepBeganAt = 0
   #failures = 0
-  #busy: BusyWait | undefined
-  #loadingSince: number | undefined
+  /** The wait for a coordinator that is finishing a transaction. */
+  #busy: { since: number; warning: WarningLimit; lookups: number; wedgedIn: string | undefined } | undefined
+  #failing: { readonly since: number; readonly firstAt: number } | undefined
   #saidAt: number
 
   constructor(
@@ -103,7 +97,7 @@ export class Campaign {
    * Campaigns until the role is won. With `onePass`, gives undefined as soon as another member is known to lead or be next. Whoever
    * else is in its way may be dead, so it waits for them as any campaign does.
    *
-   * @throws the signal's reason; a permanent error; with `onePass` any failure of the cluster.
+   * @throws the signal's reason; a permanent error; with `onePass` a timeout, or a failure of the cluster that lasts.
    */
   async run(onePass: boolean): Promise<WonTerm | undefined> {
     this.#isOnePass = onePass
@@ -114,7 +108,6 @@ export class Campaign {
     const unlink = whenAborted(this.#signal, () => this.#news.notify())
     try {
       await this.#begin()
-      this.#beganAt = this.#services.runtime.monotonicNow()
       for (;;) {
         this.#stepBeganAt = this.#services.runtime.monotonicNow()
         this.#signal.throwIfAborted()
@@ -153,6 +146,7 @@ export class Campaign {
   async #begin(): Promise<void> {
     this.#services.minting.prepare(this.#role, this.#stepDeadline())
     for (;;) {
+      this.#stepBeganAt = this.#services.runtime.monotonicNow()
       try {
         const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#stepDeadline()))
         if (this.#isOnePass) await readLateMarkers(this.#services, this.#log, [this.#role], this.#stepDeadline())
@@ -270,29 +264,31 @@ export class Campaign {
         await this.#waitWhileBusy(outcome.lookup)
         return 'again'
       case 'failed':
-        if (this.#isOnePass && !this.#mayWaitOut(outcome.cause)) throw transportError(outcome.cause)
-        await this.#backOff(outcome.cause)
+        await this.#backOffOrThrow(outcome.cause)
         return 'again'
     }
   }
 
   #mayWaitOut(failure: unknown): boolean {
-    if (!isCoordinatorLoading(failure)) return false
+    if (isTimeout(failure) || !isRetriableTransport(transportError(failure))) return false
     const { runtime, settings } = this.#services
-    this.#loadingSince ??= this.#stepBeganAt
-    return mayWaitOut(this.#loadingSince, runtime.monotonicNow(), settings.requestTimeoutMs)
+    const now = runtime.monotonicNow()
+    // Any other failure may be the end of a long wait, so the time of its step counts.
+    const since = isCoordinatorUnready(failure) ? now : this.#stepBeganAt
+    if (!this.#failing || this.#failures === 0) this.#failing = { since, firstAt: this.#failing?.firstAt ?? since }
+    const failing = this.#failing
+    return mayWaitOut(now - failing.since, now - failing.firstAt, this.#policy.leaseMs, settings.requestTimeoutMs)
   }
 
   #throwIfOverdue(reason: string): void {
-    if (!this.#isOnePass || mayBeginAgain(this.#beganAt, this.#stepBeganAt, this.#policy.leaseMs)) return
+    this.#firstRepeatedAt ??= this.#stepBeganAt
+    if (!this.#isOnePass || mayBeginAgain(this.#firstRepeatedAt, this.#stepBeganAt, this.#policy.leaseMs)) return
     throw retriableError(`Role '${this.#role}' has no known leader, but could not be acquired: ${reason}; try again`)
   }
 
   #evaluate(): Evaluation {
-    const { runtime, memory } = this.#services
-    const endedTokens = memory.endedTokens.get(this.#role) ?? []
-    const self: Self = { ...this.#me(), endedTokens, outageAt: this.#outage.at }
-    return evaluate(this.#log.stateOf(this.#role), self, runtime.monotonicNow(), this.#policy)
+    const caller = this.#caller()
+    return evaluate(this.#log.stateOf(this.#role), { ...caller, outageAt: this.#outage.at }, caller.now, this.#policy)
   }
 
   /** Whether the rules would let this member challenge at once if its registration were the next record of the log. */
@@ -308,7 +304,7 @@ export class Campaign {
     return this.#self
   }
 
-  #caller(): Caller {
+  #caller(): Caller & Self {
     const { runtime, memory } = this.#services
     const [endedTokens, { leaseMs }] = [memory.endedTokens.get(this.#role) ?? [], this.#policy]
     return { ...this.#me(), endedTokens, leaseMs, now: runtime.monotonicNow(), wallNow: wallNow(runtime) }
@@ -356,6 +352,8 @@ export class Campaign {
       )
       this.#failures = 0
     } catch (error) {
+      // The lookup has waited out its failures already, for two request timeouts.
+      if (this.#isOnePass) throw transportError(error)
       await this.#backOffOrThrow(error)
     }
   }
@@ -384,11 +382,7 @@ export class Campaign {
   }
 
   async #backOffOrThrow(error: unknown): Promise<void> {
-    if (this.#isOnePass) throw transportError(error)
-    await this.#backOff(error)
-  }
-
-  async #backOff(error: unknown): Promise<void> {
+    if (this.#isOnePass && !this.#mayWaitOut(error)) throw transportError(error)
     const { runtime } = this.#services
     const outcome = failedOrThrow(error, this.#signal)
     this.#health.failed(outcome.cause)
@@ -427,4 +421,9 @@ export class Campaign {
     const { firstReads, settings } = this.#services
     return firstReads.deadline(2 * settings.requestTimeoutMs, { signal: this.#signal })
   }
+}
+
+function isTimeout(error: unknown): boolean {
+  if (error instanceof RequestFailure) return error.kind === 'timeout'
+  return error instanceof Unanswered || (error instanceof Error && isTimeout(error.cause))
 }

@@ -128,4 +128,16 @@ describe('the error table', () => {
     expect(error.message).toContain('orders')
     expect(error.message).toContain(`(${code})`)
   })
+
+  test.each(['FindCoordinator', 'DescribeTransactions', 'InitProducerId', 'EndTxn', 'OffsetFetch'] as const)(
+    'calls only the errors of a coordinator that loads or moves retriable, and says so: %s',
+    (api) => {
+      for (const code of [-1, 7, 13, 14, 15, 16, 17, 42]) {
+        const error = refusalError(api, code, { operation: 'Write', resource: "transactional id 'orders'" })
+        const retriable = code >= 14 && code <= 16
+        expect(error).toMatchObject({ code: 'TRANSPORT', retriable, kafkaCode: code })
+        expect(error.message).toMatch(retriable ? /so try again$/ : /a retry is unlikely to help$/)
+      }
+    },
+  )
 })
