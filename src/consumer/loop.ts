@@ -98,7 +98,11 @@ export class Loop {
 
   /** Begins to read. Call it once, before `next`. */
   async open(): Promise<void> {
-    for (const chosen of await (this.#chosen ?? this.#choose())) this.#open(chosen)
+    const undecided: Promise<void>[] = []
+    for (const chosen of await (this.#chosen ?? this.#choose())) {
+      const opening = this.#open(chosen)
+      if (this.#exceedsShards(this.#counts.get(chosen.source.topic) ?? 0)) undecided.push(opening)
+    }
     const { topics } = this.#plan
     const group = this.#group
     const consumersCame = (): void => {
@@ -110,6 +114,8 @@ export class Loop {
     const topicChecked = (topic: string, partitions: number | undefined): void => this.#noteTopic(topic, partitions)
     this.#atEnd(this.#reading.watch({ group, topics, consumersCame, topicChecked }))
     if (group !== undefined) this.#refresh().catch(() => undefined)
+    // Such a topic may still be refused, and the loop must not have committed anything by then.
+    if (undecided.length > 0) await withSignal(Promise.all(undecided), this.#signal)
   }
 
   /** The next records of any partition. Undefined when all partitions have reached their ends. */
@@ -192,13 +198,18 @@ export class Loop {
     // A cached partition count is used only if it is at least the number given, so Infinity forces a fresh lookup.
     const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
     const count = await withSignal(counting, this.#signal).catch(throwAsReader)
-    this.#owner.counted?.(topic, count, true)
+    if (!this.#exceedsShards(count)) this.#owner.counted?.(topic, count, true)
     const missing = this.#plan.partitions?.find((partition) => partition >= count)
     if (missing !== undefined) {
       const message = `Topic '${topic}' has ${count} partitions, so there is no partition ${missing}; partitions are numbered from 0`
       throw coordinationError('CONFIG', message, { option: 'partitions' })
     }
     this.#counts.set(topic, count)
+  }
+
+  /** If so, only the group's stored start can tell whether partitions were added, or the number of shards is wrong. */
+  #exceedsShards(partitions: number): boolean {
+    return this.#group !== undefined && partitions > (this.#owner.shards ?? partitions)
   }
 
   #chosenOf(topic: string, partition: number, start: Start): Chosen {
@@ -214,9 +225,9 @@ export class Loop {
     return { source, start, latest, end }
   }
 
-  #open(chosen: Chosen): void {
+  #open(chosen: Chosen): Promise<void> {
     this.#unfinished.add(chosen.source)
-    this.#openBuffer(chosen).catch((error: unknown) => this.end(error))
+    return this.#openBuffer(chosen).catch((error: unknown) => this.end(error))
   }
 
   async #openBuffer({ source, start, latest, end }: Chosen): Promise<void> {
@@ -232,6 +243,9 @@ export class Loop {
       positionsTopic = await writer?.positionsTopic()
       stored = await storedStart(context, source, group, positionsTopic)
       if (stored === undefined) group.noteFirstStart(source)
+    }
+    if (this.#exceedsShards(count)) {
+      this.#owner.counted?.(source.topic, count, this.#exceedsShards(stored?.firstPartitions ?? count))
     }
     if (start === 'none' && stored === undefined) throw noOffsetError(source, group?.id ?? '')
     let position: StoredStart =
@@ -288,7 +302,7 @@ export class Loop {
     const opened = this.#grownCounts.get(topic) ?? this.#counts.get(topic) ?? 0
     for (let partition = opened; partition < partitions; partition++) {
       this.#grownCounts.set(topic, partition + 1)
-      this.#open(this.#chosenOf(topic, partition, 'earliest'))
+      void this.#open(this.#chosenOf(topic, partition, 'earliest'))
     }
   }
 

@@ -2,13 +2,14 @@
 
 import { coordinationError } from '../../base/errors.js'
 import { type Services, Stalls, warnOnce } from '../../client/internals.js'
+import type { Ownership } from '../serving/handle.js'
 
 export class ShardReading {
   readonly services: Services
   readonly fleet: string
   readonly stalls: Stalls
   readonly warn: (text: string) => void
-  /** By topic: why its partitions no longer fit the shards that read it. */
+  /** By shard and topic: why the topic's partitions no longer fit the shards that read it. */
   readonly #mismatches = new Map<string, { readonly text: string; readonly signal: AbortSignal }>()
 
   constructor(services: Services, fleet: string) {
@@ -22,15 +23,15 @@ export class ShardReading {
     return this.stalls.problem ?? [...this.#mismatches.values()].find(({ signal }) => !signal.aborted)?.text
   }
 
-  /** `signal` aborts when the shard stops reading. @throws `CONFIG` if a loop begins on a topic that does not fit. */
-  noteCount(topic: string, partitions: number, shards: number, isFirst: boolean, signal: AbortSignal): void {
+  /** A mismatch is reported while this member owns the shard. @throws `CONFIG` instead, with `mustFit`. */
+  noteCount({ name, signal }: Ownership, topic: string, partitions: number, shards: number, mustFit: boolean): void {
     if (partitions === shards) {
-      this.#mismatches.delete(topic)
+      this.#mismatches.delete(`${name} ${topic}`)
       return
     }
     const text = `The topic '${topic}' has ${partitions} partitions, and is read by ${shards} shards; give lead() as many shards as there are partitions`
-    if (isFirst) throw coordinationError('CONFIG', text, { option: 'shards' })
-    this.#mismatches.set(topic, { text, signal })
+    if (mustFit) throw coordinationError('CONFIG', text, { option: 'shards' })
+    this.#mismatches.set(`${name} ${topic}`, { text, signal })
     this.warn(text)
   }
 }

@@ -93,8 +93,9 @@ export function openShard(term: ShardTerm): OpenShard {
     trackStalls: (topic) => reading.stalls.track(name, topic),
     warn: reading.warn,
     sendsSettled: () => commits.settled(),
-    counted: (topic, partitions, isFirst) => {
-      if (!term.followsTopic) reading.noteCount(topic, partitions, shards, isFirst, signal)
+    shards: term.followsTopic ? undefined : shards,
+    counted: (topic, partitions, mustFit) => {
+      if (!term.followsTopic) reading.noteCount(ownership, topic, partitions, shards, mustFit)
     },
     writer: {
       name,

@@ -404,10 +404,6 @@ test('added partitions are reported with both numbers, and later read from their
   write(0, ['500'])
   await until(() => offsetOf(0) === 501n)
   await clock.settle(a.client.close())
-  expect(await failure(lead('b', 2, copy).led)).toMatchObject({
-    code: 'CONFIG',
-    message: expect.stringContaining(words),
-  })
   lead('c', 6, copy)
   await until(() => offsetOf(5) === 1n)
   expect(copied()).toEqual(numbers(502))
