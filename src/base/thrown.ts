@@ -12,8 +12,16 @@ const maxErrors = 10
 /** Hiding a shorter credential would garble ordinary words, and so give it away. */
 const minCredentialLength = 6
 const maxCredentialsOfKind = 200
-/** A password may hold `@` or `/`. Digits that end the host are a port. */
-const urlPassword = /(:\/\/[^\s/:[]*:)(?:[^\s/"]*|(?!\d+[/?#"])[^\s@]{0,999})@/g
+const host = String.raw`(?:localhost|[\w-]+(?:\.[\w-]+)+)`
+const port = String.raw`(?::\d{1,5})?`
+const parameter = String.raw`[?#][\w.%&/[\]-]+=`
+/** `a:1?b@c` may hold a port or a password. A port needs two of three signs: a web scheme, a host name, a parameter. */
+const hostAndQuery = String.raw`${host}${port}${parameter}|(?<=(?:http|ws)s?://)(?:${host}${port}[?#]|[\w-]+${port}${parameter})`
+/** A port or a path after the `@` shows that the host is there. */
+const user = String.raw`://(?!(?![^\s@]{0,999}@[\w.-]+(?:/|:\d))(?:${hostAndQuery}))[^\s/:[]*:`
+/** A password may hold `@`, `?`, `#` or `/`. Digits before a path are a port. */
+const password = String.raw`(?:(?!@${host}${port}${parameter})[^\s/"])*|(?!\d{1,5}[/?#"])[^\s@]{0,999}(?:@[^\s/"?#]*)?`
+const urlPassword = new RegExp(`(${user})(?:${password})@`, 'g')
 const passwordParameter = /([?&;]password=)[^\s&;"]+/gi
 const privateKey = /(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?=-----END|$)/gs
 

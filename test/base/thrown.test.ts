@@ -69,12 +69,41 @@ describe('describeThrown', () => {
     ['https://app:1234@host', 'https://app:***@host'],
     ['http://host:8080/users/a@b.c http://[::1]:80/a@b', 'http://host:8080/users/a@b.c http://[::1]:80/a@b'],
     ['{"url":"http://host:80","to":"a@b"}', '{"url":"http://host:80","to":"a@b"}'],
+    ['https://app:pw@api.example?to=a@b.c', 'https://app:***@api.example?to=a@b.c'],
+    ['https://api.example:8443?next=https://app:pw@host/x', 'https://api.example:8443?next=https://app:***@host/x'],
+    ['https://john.doe:1234#pw@host/x', 'https://john.doe:***@host/x'],
+    ['https://app:1234?p=w@host:8443', 'https://app:***@host:8443'],
+    ['postgres://app:1234?p=w@db', 'postgres://app:***@db'],
     ['-----BEGIN EC PRIVATE KEY-----\nMIIE\n-----END', '-----BEGIN EC PRIVATE KEY-----***-----END'],
   ])('shows %j as %j', (text, shown) => {
     expect(thrownText(new Error(text))).toBe(shown)
     expect(thrownText(new Error('!', { cause: text }))).toBe(`! (${shown})`)
     expect(thrownStack(new Error(text))).toContain(`Error: ${shown}\n`)
   })
+
+  it.each([
+    'https://api.example:8443?to=a@b.c',
+    'https://api.example:8443?a@b.c',
+    'https://api.example:8443#a@b.c',
+    'https://api.example:8443/a@b.c?to=a@b.c#a@b.c',
+    'https://api.example?at=12:30&to=a@b.c',
+    'http://localhost:3000#a@b.c',
+    'http://api:8080?all&to=a@b.c',
+    'ws://10.0.0.7:80?to=a@b.c',
+    'http://[::1]:80?to=a@b.c',
+    'postgres://db.example:5432?user=a@b.c',
+  ])('leaves %s as it is', (url) => {
+    expect(thrownText(`GET ${url} failed`)).toBe(`GET ${url} failed`)
+  })
+
+  it.each(['p@w', 'p?w', 'p#w', 'p/w', 'p/w@d', 'p@w?x=y', 'p@w.d#x', '1234?w', '1234#w', '1234@w', '123456/w'])(
+    'hides the password %s',
+    (password) => {
+      for (const user of ['https://app', 'postgres://john.doe', 'redis://'])
+        for (const rest of ['host', 'db.example:5432/x', 'db.example?to=a@b.c'])
+          expect(thrownText(`${user}:${password}@${rest}`)).toBe(`${user}:***@${rest}`)
+    },
+  )
 
   it('hides a credential in its usual encodings and at the cut, however many tokens follow it', () => {
     const password = 'pa"ss word/1'
