@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import type { CoordinationClient, DueRun, Leadership } from '../../../src/index.js'
+import { CoordinationClient, type DueRun, type Leadership } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { numbers, recordOf, write } from '../../support/input-topic.js'
 import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
@@ -121,10 +121,6 @@ describe('a leader', () => {
 })
 
 describe('a job', () => {
-  beforeEach(async () => {
-    await example('testing.md', 'Test a job')
-  })
-
   test('counts its runs in its note', async () => {
     const eachMinute = (code: string) => code.replace("'0 * ", "'* * ")
     const running = example('jobs.md', 'Keep data between runs', {}, eachMinute)
@@ -139,10 +135,16 @@ describe('a job', () => {
     type Report = (leadership: Leadership, run: DueRun) => Promise<void>
     beforeEach(() => clock.stepWall(night - 10_000 - clock.wallNow()))
 
+    class ClientOnClock extends CoordinationClient {
+      constructor(options: ConstructorParameters<typeof CoordinationClient>[0]) {
+        super({ ...options, runtime: clock })
+      }
+    }
+
     function start(heading: string, memberId: string, report: Report) {
       const { client } = watchedClient({ memberId })
       const code = recipeOf('jobs.md', '## Run a job by hand') + recipeOf('jobs.md', `### ${heading}`)
-      return { client, ended: run(code, client, { report }) }
+      return { client, ended: run(code, client, { report, kafka: cluster, CoordinationClient: ClientOnClock }) }
     }
     const outcomes = async () => (await clock.settle(client.runs('nightly-report'))).map(({ outcome }) => outcome)
 
@@ -174,6 +176,22 @@ describe('a job', () => {
         `${second} ends`,
       ])
       expect(await outcomes()).toEqual(['due', 'done', 'failed'])
+    })
+
+    test('takes turns with another job that is due at the same time on the same replica', async () => {
+      const monday = night + 72 * hour
+      clock.stepWall(monday - 10_000 - clock.wallNow())
+      const steps: string[] = []
+      const service = start('Schedule the shared function', 'service', async () => {
+        steps.push('begins')
+        await pause(20_000)
+        steps.push('ends')
+      })
+      await clock.advance(60_000)
+      expect(steps).toEqual(['begins', 'ends', 'begins', 'ends'])
+      for (const job of ['nightly-report', 'weekly-report'])
+        expect(await clock.settle(client.runs(job))).toMatchObject([{}, { dueAt: monday, outcome: 'done' }])
+      await clock.settle(Promise.all([service.client.close(), service.ended, client.close()]))
     })
 
     test.each(['close', 'depose'])('is retried by the next leader after a %s during a run', async (how) => {
