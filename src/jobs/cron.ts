@@ -1,4 +1,4 @@
-/** Turns a cron expression into due times. The only file that knows croner, whose timers are not used. */
+/** Turns a cron expression into due times. The only file that calls croner, whose timers are not used. */
 
 import type * as Croner from 'croner'
 import { badValueError } from '../base/config-errors.js'
@@ -14,8 +14,13 @@ export type NextDue = (after: number) => number
 const longNames =
   /\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|august|(?:septem|octo|novem|decem)ber)\b/gi
 
-/** Kept, because a ManualClock runs on during an `import()`. */
+/** Loaded at its first use, so that the main entry stays light. */
 let croner: typeof Croner | undefined
+
+/** Spares `parseCron` its `import()`. */
+export function provideCroner(loaded: typeof Croner): void {
+  croner = loaded
+}
 
 /** @throws `CONFIG` for an expression that cannot be read or is never due, and for an unknown time zone. */
 export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue> {

@@ -5,10 +5,15 @@
  * Moving the clock calls each timer that falls due, in order, and lets the promises that depend on it run before the next timer.
  * Random numbers come from a seed, so a test that moves the clock in the same way sees the same run.
  */
+import * as croner from 'croner'
 import { optionChecker, toleratesAllButNull } from '../base/option-checks.js'
 import { aLooseNumber, aNumber, tolerated } from '../base/option-rules.js'
 import { nextTurn, type Runtime, type Timer } from '../base/runtime.js'
+import { provideCroner } from '../jobs/cron.js'
 import { seededRandom } from './seeded-random.js'
+
+// The clock would race past a job's due times during an `import()`. Bundlers may drop a statement in `index.ts`.
+provideCroner(croner)
 
 interface Due {
   readonly at: number

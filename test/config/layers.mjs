@@ -97,7 +97,7 @@ const layers = {
   'testing/memory/': `${seam} base/ format/ format/fleet/{key-kind,message,names}.ts`,
   'testing/dev-broker/codecs/': `${seam} base/maps.ts kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
-  'testing/': `${allOfClient} entities/** fleet/durable/** fleet/messages/ fleet/internals.ts fleet/serving/handle.ts fleet/shards/shard-set.ts testing/** ${recordBuffer}`,
+  'testing/': `${allOfClient} entities/** fleet/durable/** fleet/messages/ fleet/internals.ts fleet/serving/handle.ts fleet/shards/shard-set.ts testing/** ${recordBuffer} npm:croner`,
   'cli/console/page/': '',
   'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
   'cli/vectors/library/': `${sendsRequests} fleet/** testing/index.ts node:assert`,

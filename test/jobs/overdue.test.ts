@@ -1,15 +1,13 @@
 /** A run that holds up later runs is reported while it lasts. */
 import { Registry } from 'prom-client'
-import { beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { longestTimeoutMs, type Runtime } from '../../src/base/runtime.js'
-import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { clock, failure, pause, until, useCluster, watchedClient } from '../support/memory.js'
 
 const [second, minute, hour] = [1_000, 60_000, 3_600_000]
 const never = (): Promise<void> => new Promise(() => {})
 
-beforeAll(async () => void (await parseCron('@daily')))
 useCluster()
 beforeEach(() => clock.stepWall(Date.parse('2027-03-31T23:59:50Z') - clock.wallNow()))
 

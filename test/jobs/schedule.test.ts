@@ -1,7 +1,7 @@
 /** What goes wrong in other schedulers, tried on whole clients and a cluster in memory. Long waits are steps of all wall clocks. */
 import { once } from 'node:events'
 import { Registry } from 'prom-client'
-import { beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
 import type { Leadership, ScheduleOptions } from '../../src/index.js'
 import { rolePartition } from '../../src/index.js'
@@ -45,8 +45,6 @@ function start(by: string, cron: string, { wallOffsetMs = 0, job, ...options }: 
   )
   return member
 }
-
-beforeAll(async () => void (await parseCron(eachMinute)))
 
 useProcesses()
 beforeEach(() => {

@@ -1,5 +1,5 @@
 /** What a job's author is told when it would run at other times than meant: dialects, zones, and a clock that was ahead. */
-import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import type { ScheduleOptions } from '../../src/index.js'
 import { parseCron } from '../../src/jobs/cron.js'
 import { TimeZone } from '../../src/jobs/time-zone.js'
@@ -26,8 +26,6 @@ async function start(cron: string, options: ScheduleOptions = {}, id = 'a') {
   await clock.advance(5_000)
   return client
 }
-
-beforeAll(async () => void (await parseCron('@daily')))
 
 useProcesses()
 beforeEach(() => {

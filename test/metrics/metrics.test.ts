@@ -2,7 +2,6 @@
 import { Gauge, type OpenMetricsContentType, Registry, register } from 'prom-client'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, CoordinationClient } from '../../src/index.js'
-import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/wallets.js'
 import { join, open } from '../fleet/members.js'
@@ -103,7 +102,6 @@ describe('a role', () => {
 test('a standby shows each series at 0 that it raises as a leader, so that `increase` sees the first event', async () => {
   const schedule = (client: CoordinationClient) =>
     void client.schedule('job', '* * * * * *', async () => undefined, { missed: 'skip' })
-  await parseCron('@daily')
   const link = cluster.link()
   const first = member('a', { registry: new Registry() }, link)
   schedule(first)

@@ -1,15 +1,12 @@
 /** What `gracefulShutdown` reports of the work that it cuts off, on virtual time. */
-import { beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
 import { Fleet } from '../../src/fleet/index.js'
 import { type CoordinationClient, gracefulShutdown } from '../../src/index.js'
-import { parseCron } from '../../src/jobs/cron.js'
 import type { Leadership } from '../../src/roles/term/leadership.js'
 import { clock, cluster, pause, record, until, useCluster, watchedClient, withOrders } from '../support/memory.js'
 
 useCluster(withOrders)
-// The parser is imported at its first use, which takes real time.
-beforeAll(() => parseCron('* * * * * *').then(() => undefined))
 
 type Work = (given: { readonly signal: AbortSignal }) => Promise<void>
 type Begin = (client: CoordinationClient, work: Work) => Promise<unknown>

@@ -10,6 +10,7 @@ useCluster(withDelays)
 
 test.each([
   ['entities.md', '## Test'],
+  ['testing.md', '## Test a job'],
   ['testing.md', '## Test entities'],
   ['testing.md', "## Test a leader's program"],
 ])('the test in %s passes', async (guide, heading) => {

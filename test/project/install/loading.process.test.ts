@@ -6,6 +6,7 @@ import { basename, dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { entries, optionalPackages, requiredPackages } from '../../support/entries.js'
 import { projectPath } from '../../support/project-root.js'
+import { recipeOf } from '../docs/recipe-trial.js'
 import { packed } from './packed.js'
 
 const project = mkdtempSync(join(tmpdir(), 'mandate-package-'))
@@ -84,11 +85,14 @@ test('the main entry loads a few files, with no other entry and no optional pack
   expect(optional.filter((path) => `${loaded}${sources}`.includes(path))).toEqual([])
 })
 
-test('is loaded from a bundle', () => {
-  writeFileSync(
-    join(project, 'entry.mjs'),
-    `import { CoordinationClient } from 'mandate'; import { MemoryCluster } from 'mandate/testing'; ${use}`,
-  )
+const jobTest = recipeOf('testing.md', '## Test a job')
+
+test("passes the guide's test of a job in a new process", () => {
+  expect(run('job.mjs', `${jobTest}console.log(runs.length)`)).toBe('1\n')
+})
+
+test('is loaded from a bundle, where a job runs on a ManualClock', () => {
+  writeFileSync(join(project, 'entry.mjs'), `${jobTest}{${use}}`)
   const options = {
     configFile: false,
     logLevel: 'error',

@@ -265,6 +265,8 @@ describe('Jest runs a test of the documentation', () => {
     const start = await world.of(Clock).get('a').now()
     await world.advance(1e9)
     expect(await world.of(Clock).get('a').now()).toBe(start + 1e9)
+    const job = world.client.schedule('report', '0 3 * * *', async () => {}, { signal: AbortSignal.abort() })
+    await expect(job).resolves.toBeUndefined()
   }, 60000)`
 
   test('with import', async () => {
