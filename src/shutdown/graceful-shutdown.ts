@@ -103,7 +103,7 @@ async function shutDown(
       )
   }
   if (cutWork !== undefined) {
-    const message = `The shutdown cut off ${cutWork}; stop such work when its signal aborts, or give it more time: see docs/reference/shutdown.md#work-during-a-shutdown`
+    const message = `The shutdown cut off ${cutWork}; stop such work when its signal aborts, or give it more time: see docs/guides/shutdown.md#work-during-a-shutdown`
     diagnostics.alert({}, message)
   }
 

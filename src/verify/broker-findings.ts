@@ -53,7 +53,7 @@ export function judgeServer(clusterId: string | null): readonly Judgement[] {
         'the server is Redpanda, whose clusters clear the transactional bit by default if they were created with 26.1.1 or later',
       wanted: 'log_compaction_tx_batch_removal_enabled = false',
       remedy:
-        'check it with `rpk cluster config get`, or processes stop after the first compaction; see docs/operations/servers.md#cleared-transactional-bits',
+        'check it with `rpk cluster config get`, or processes stop after the first compaction; see docs/operations/cluster.md#cleared-transactional-bits',
     },
   ]
 }

@@ -30,7 +30,7 @@ export async function depose(role: string, flags: DeposeFlags): Promise<number> 
     const holder = before.holder ?? 'an unknown holder'
     const isAnother = token !== undefined && before.token !== undefined && !before.token.equals(token)
     const isDeposed = before.state !== 'vacant' && !isAnother
-    const text = isAnother ? `${holder} has the lease now; nothing was changed.` : `The term of ${holder} was ended.`
+    const text = isAnother ? `${holder} has the lease now; nothing was changed.` : `Deposed the leader (${holder}).`
     output.print({
       document: { deposed: isDeposed, before },
       text: before.state === 'vacant' ? 'Nobody held the role.' : printableLines(text),

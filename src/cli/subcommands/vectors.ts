@@ -75,12 +75,12 @@ async function checkLibrary({ fleet }: VectorsFlags): Promise<number> {
     const { right, improved, faults } = await checkSet(set, vectors)
     const counts = [`${right} right`]
     if (faults.length > 0) counts.push(`${faults.length} differ`)
-    if (improved > 0) counts.push(`${improved} do not apply`)
+    if (improved > 0) counts.push(`${improved} differ on purpose`)
     writeOutput([...faults, `${set}: ${vectors.length} vectors: ${counts.join(', ')}\n`].join('\n'))
     if (faults.length > 0) code = exitCodes.failed
     else if (improved > 0)
       writeOutput(`  All byte vectors match. The other ${improved} test election rules, such as when a standby takes over, in which
-  this library differs from the other ports on purpose. docs/reference/port-rules.md lists the differences.\n`)
+  this library differs from the other ports on purpose. golden-vectors/port-rules.md lists the differences.\n`)
   }
   return code
 }

@@ -51,7 +51,7 @@ const banner =
 
 function remedyFor(why: string): string {
   if (/Dynamic require of|require is not defined|expose the `require`/.test(why)) {
-    return `an ES module bundle has no \`require\`; give esbuild --banner:js="${banner}" (docs/guides/bundling.md)`
+    return `an ES module bundle has no \`require\`; give esbuild --banner:js="${banner}" (docs/guides/service.md#bundle-your-service)`
   }
-  return 'pass a `Kafka` instance of kafkajs 2.2.4 as the option `kafka`; for a bundle see docs/guides/bundling.md; under Jest set NODE_OPTIONS=--experimental-vm-modules'
+  return 'pass a `Kafka` instance of kafkajs 2.2.4 as the option `kafka`; for a bundle see docs/guides/service.md#bundle-your-service; under Jest set NODE_OPTIONS=--experimental-vm-modules'
 }

@@ -65,11 +65,11 @@ export class Leads {
           thrown = error
           health.workThrew(error, leaseMs)
           if (!retriesWork) return
-          const message = `The work of role '${role}' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
+          const message = `The leader's function for role '${role}' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
           diagnostics.alert({ role, err: error }, message)
         },
         workThrewLate: (error) => {
-          const message = `The work of role '${role}' threw after its signal had aborted; the error is only logged`
+          const message = `The leader's function for role '${role}' threw after its signal had aborted; the error is only logged`
           diagnostics.warn({ role, err: error }, message)
         },
       },

@@ -70,7 +70,7 @@ export class MemoryChannel {
 
   request(request: ServedRequest, { expiresAt, onlyIfIdle }: RequestOptions): Promise<ServedResponse> {
     const { runtime } = this.#options
-    const label = `${request.api} to broker ${this.nodeId} on channel ${this.#name}`
+    const label = `${request.api} to broker ${this.nodeId} (connection '${this.#name}')`
     const isIdle = this.#wire instanceof Wire && this.#inFlight.size === 0 && this.#waiting.length === 0
     if (onlyIfIdle === true && !isIdle) {
       return Promise.reject(

@@ -109,7 +109,7 @@ export class MemoryConnection implements ClusterConnection {
   reset(node: Node, channel: ChannelName): void {
     this.#channels
       .get(`node ${node.id} ${channel}`)
-      ?.reset('closed', `channel ${channel} to broker ${node.id} was reset`)
+      ?.reset('closed', `the client closed its connection '${channel}' to broker ${node.id}`)
   }
 
   close(): void {

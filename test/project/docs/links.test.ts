@@ -163,7 +163,7 @@ test('the path in the errors of released versions leads to their runbooks', () =
   )
 })
 
-test('messages, comments and alerts name only pages and headings that exist', () => {
+test('messages, comments and alerts name only pages and headings that exist, and no forwarder', () => {
   const named = ['src', 'examples', 'golden-vectors'].flatMap(filesBelow).flatMap((file) =>
     [...textOf(file).matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\w-]+))?/g)].map(([, path = '', anchor]) => ({
       file,
@@ -174,7 +174,7 @@ test('messages, comments and alerts name only pages and headings that exist', ()
   expect(named.map(({ anchor }) => anchor)).toContain('wedged')
   const broken = named.filter(
     ({ path, anchor }) =>
-      path === forwardingPage || !pages.includes(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
+      forwarders.includes(path) || !pages.includes(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
   )
   expect(broken).toEqual([])
 })

@@ -175,7 +175,7 @@ test('checks the vectors, of this library and of a port', async () => {
   expect(await runIn(user, 'sh', ['-ec', commands])).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(
-      /^v0: 672 vectors: 611 right, 61 do not apply\n {2}All byte vectors match.*\n.*port-rules.md.*\n(\S+: (\d+) vectors: \2 right\n){10}672 vectors: 672 right\n$/,
+      /^v0: 672 vectors: 611 right, 61 differ on purpose\n {2}All byte vectors match.*\n.*port-rules.md.*\n(\S+: (\d+) vectors: \2 right\n){10}672 vectors: 672 right\n$/,
     ),
   })
   const check = ['node_modules/.bin/mandate', 'vectors', 'check']

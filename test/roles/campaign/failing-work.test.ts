@@ -96,7 +96,7 @@ test('a program without a logger hears of each throw that is tried again', async
   await clock.advance(50)
   expect(warnings).toEqual([
     [
-      "The work of role 'pump' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats",
+      "The leader's function for role 'pump' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats",
       { type: 'MandateWarning', detail: expect.stringContaining('the database is away') },
     ],
   ])
