@@ -244,9 +244,8 @@ export class Loop {
       stored = await storedStart(context, source, group, positionsTopic)
       if (stored === undefined) group.noteFirstStart(source)
     }
-    if (this.#exceedsShards(count)) {
-      this.#owner.counted?.(source.topic, count, this.#exceedsShards(stored?.firstPartitions ?? count))
-    }
+    const neverFitted = this.#exceedsShards(stored?.firstPartitions ?? count)
+    if (this.#exceedsShards(count)) this.#owner.counted?.(source.topic, count, neverFitted)
     if (start === 'none' && stored === undefined) throw noOffsetError(source, group?.id ?? '')
     let position: StoredStart =
       stored ?? (await (latest ?? chosenStart(cluster, source, start === 'none' ? undefined : start)))
