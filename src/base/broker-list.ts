@@ -31,6 +31,13 @@ export function addressOf({ host, port }: { readonly host: string; readonly port
   return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`
 }
 
+/** A broker's name in messages. A negative id stands for an address of the user's list. */
+export function brokerName(node: { readonly id: number; readonly host: string; readonly port: number }): string {
+  return node.id < 0 ? `bootstrap broker ${addressOf(node)}` : `broker ${node.id} (${addressOf(node)})`
+}
+
+export const advertisedHint = '; the broker advertises this address; check that it runs, and its advertised.listeners'
+
 /** @throws what `refusal` makes of the rest of a sentence about the list. */
 export function brokerListOf(text: string, refusal: (predicate: string) => Error): BrokerList {
   // A password may stand before the last @ of a URL, or behind the first = of a connection string, and may hold commas.

@@ -88,7 +88,6 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     return used
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error
-
     const message = `${unanswered(reachTimeoutMs)}. Check that Kafka runs, and the connection settings`
     throw new CommandError(exitCodes.unreachable, message, { cause: error })
   } finally {

@@ -657,6 +657,7 @@ export class CoordinationClient implements AsyncDisposable {
     try {
       return await withSignal(question(deadline), signal)
     } catch (error) {
+      this.#services.failures.explain(error)
       throw withCallerLines(error, options.signal?.reason)
     } finally {
       timer.cancel()

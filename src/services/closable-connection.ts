@@ -12,7 +12,7 @@ export interface RequestObserver {
   /** A broker that gets the requests for a seed, on the channel `probe`. */
   inPlaceOfSeed(): Node | undefined
   sent(to: Node | 'seed', channel: ChannelName, api: string): void
-  answered(by: Node | 'seed'): void
+  answered(by: Node | 'seed', clusterId: string | null): void
   /** The broker cannot be reached or did not answer in time. */
   silent(broker: Node | 'seed', failure: RequestFailure): void
 }
@@ -25,18 +25,20 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; create a new one', {}))
       const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
       const channel = node === given ? givenChannel : 'probe'
-      observer.sent(node, channel, request.api)
+      // A listed address may be dead or in another cluster, so it must not count as a broker.
+      const watcher = node === 'seed' || node.id >= 0 ? observer : undefined
+      watcher?.sent(node, channel, request.api)
       return cluster.request(node, channel, request, options).then(
         (answer) => {
           hasAnswer = true
-          observer.answered(node)
+          observer.answered(watcher ? node : 'seed', 'clusterId' in answer ? answer.clusterId : null)
           return answer
         },
         (error: unknown) => {
           if (!(error instanceof RequestFailure)) throw error
           // A listener that requires SASL accepts the connection of a client without it, and closes it at the first request.
           const isShutOut = error.kind === 'closed' && !hasAnswer && !isClosed
-          if (isShutOut || error.kind === 'timeout' || error.kind === 'unreachable') observer.silent(node, error)
+          if (isShutOut || error.kind === 'timeout' || error.kind === 'unreachable') watcher?.silent(node, error)
           throw error
         },
       )
@@ -46,6 +48,7 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
     hurry: (node, channel) => cluster.hurry?.(node, channel),
     resting: (endRest) => cluster.resting?.(endRest),
     missingCodec: async (compressionType) => await cluster.missingCodec?.(compressionType),
+    listed: async () => (await cluster.listed?.()) ?? [],
     reset: (node, channel) => cluster.reset(node, channel),
     leaveSeed: () => cluster.leaveSeed(),
     close() {

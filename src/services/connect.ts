@@ -66,8 +66,7 @@ export function quotaWarning(runtime: Runtime, diagnostics: Pick<Diagnostics, 'w
 }
 
 function isConnectable(kafka: unknown): kafka is ConnectableCluster {
-  if (typeof kafka !== 'object' || kafka === null || !('connectCluster' in kafka)) return false
-  return typeof kafka.connectCluster === 'function'
+  return typeof kafka === 'object' && typeof Reflect.get(kafka ?? {}, 'connectCluster') === 'function'
 }
 
 const optionalApis: ReadonlySet<string> = new Set([

@@ -2,6 +2,8 @@
  * Remembers why requests to the cluster fail: as the cause of calls that get no answer in time, and to alert a program that has waited for some
  * seconds.
  */
+import { advertisedHint, brokerName } from '../base/broker-list.js'
+import { isCoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
@@ -15,6 +17,8 @@ export class RequestFailures {
   #failingSince: number | undefined
   #hasAlerted = false
   #waitingSince: number | undefined
+  /** The first advertised address that was asked; null once any has answered. */
+  #unreached: Node | null | undefined
 
   constructor(runtime: Runtime, diagnostics: Diagnostics) {
     this.#runtime = runtime
@@ -31,6 +35,12 @@ export class RequestFailures {
     return this.#last !== undefined && this.#last.at >= instant ? this.#last.error : undefined
   }
 
+  /** Adds to a call's error that no advertised address has responded. A call can time out before its request fails. */
+  explain(error: unknown): void {
+    if (!this.#unreached || !isCoordinationError(error, 'TRANSPORT') || error.message.includes(advertisedHint)) return
+    error.message += `; ${brokerName(this.#unreached)} has not responded${advertisedHint}`
+  }
+
   /** No broker has answered for some seconds, and the program was alerted. */
   get isClusterSilent(): boolean {
     return this.#hasAlerted
@@ -42,7 +52,8 @@ export class RequestFailures {
   }
 
   /** A Fetch does not count, because a healthy broker may hold it. */
-  noteSent(api: string): void {
+  noteSent(api: string, to: Node | 'seed'): void {
+    if (to !== 'seed' && this.#unreached === undefined) this.#unreached = to
     if (api !== 'Fetch') this.#waitingSince ??= this.#runtime.monotonicNow()
   }
 
@@ -54,13 +65,14 @@ export class RequestFailures {
     if (now - this.#failingSince < silentForMs || this.#hasAlerted) return
     this.#hasAlerted = true
     const seconds = Math.round((now - this.#failingSince) / 1_000)
-    const message = `No Kafka broker has answered for ${seconds} s: ${error.message}; trying again. Check the brokers and the network`
+    const message = `No Kafka broker has answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
     this.#diagnostics.alert({}, message)
   }
 
   /** A broker answered. An answer to the address in the user's list does not count: the addresses that brokers advertise may still be wrong. */
   noteAnswer(from: Node | 'seed'): void {
     if (from === 'seed') return
+    this.#unreached = null
     this.#waitingSince = undefined
     this.#failingSince = undefined
     this.#hasAlerted = false

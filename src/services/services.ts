@@ -88,15 +88,19 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     coordinators.forgetNode(id)
   }
   const removedBrokers = new RemovedBrokers({ runtime, cluster: () => cluster, removed: forget })
+  const clusterIds = new Set<string>()
   const connection: ClusterConnection = closableConnection(opened, {
     inPlaceOfSeed: () => removedBrokers.answering,
     sent: (to, channel, api) => {
-      failures.noteSent(api)
+      failures.noteSent(api, to)
       if (to !== 'seed') removedBrokers.noteRequest(to, channel)
     },
-    answered: (by) => {
+    answered: (by, clusterId) => {
       failures.noteAnswer(by)
       if (by !== 'seed') removedBrokers.noteAnswer(by)
+      if (clusterId === null || clusterIds.size > 1 || clusterIds.add(clusterId).size < 2) return
+      const message = `This client has reached two Kafka clusters, with the ids ${[...clusterIds].join(' and ')}. If the first was replaced, as when a dev broker restarts, restart this process. If both are running, a role can have a leader in each: run \`mandate doctor\`, and correct the list of brokers or advertised.listeners`
+      diagnostics.alert({}, message)
     },
     silent: (broker, failure) => {
       failures.note(failure)

@@ -1,5 +1,5 @@
 /** Judges the brokers by their request versions, features and settings. Pure. */
-import { addressOf } from '../base/broker-list.js'
+import { addressOf, brokerName } from '../base/broker-list.js'
 import type { ApiRange, ApiResponse, Node } from '../kafka/requests/api-table.js'
 import type { Asked } from '../kafka/requests/survey.js'
 import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../kafka/requests/versions.js'
@@ -58,13 +58,27 @@ export function judgeServer(clusterId: string | null): readonly Judgement[] {
   ]
 }
 
+/** Compares the cluster ids. An advertised address without a response has the finding `broker-unreachable` instead. */
+export function judgeIds(answers: ReadonlyMap<Node, Asked<string | null>>): readonly Judgement[] {
+  const places = new Map<string | null, readonly string[]>()
+  const unchecked: Judgement[] = []
+  for (const [node, asked] of answers) {
+    if (asked.kind === 'answered') places.set(asked.value, [...(places.get(asked.value) ?? []), brokerName(node)])
+    else if (node.id < 0) unchecked.push(notChecked(`the cluster id of ${brokerName(node)}`, asked))
+  }
+  const found = [...places].flatMap(([id, names]) => (id === null ? [] : `cluster ${id} at ${names.join(', ')}`))
+  if (found.length < 2) return unchecked
+  const remedy = 'list the brokers of one cluster only, and make their advertised.listeners lead to that cluster'
+  return [{ code: 'cluster-id', severity: 'error', found: found.join('; '), wanted: 'one id', remedy }, ...unchecked]
+}
+
 function unreachable(node: Node, reason: string): Judgement {
   return {
     code: 'broker-unreachable',
     severity: 'error',
     found: `no answer from ${addressOf(node)}: ${reason}`,
     wanted: "a response from every broker in the cluster's metadata",
-    remedy: 'check that the broker is running, and that this process can reach the address that it advertises',
+    remedy: 'check that the broker is running, and that this process can reach the address in its advertised.listeners',
     broker: node.id,
   }
 }
@@ -167,9 +181,7 @@ export function reachableBroker(facts: readonly BrokerFacts[]): Node | undefined
 
 /** The greatest value of a setting among the brokers that answered. */
 export function settingOf(facts: readonly BrokerFacts[], name: string): number | undefined {
-  const values = facts.flatMap(({ settings }) => {
-    const value = settings.kind === 'answered' ? numberOf(settings.value, name) : undefined
-    return value === undefined ? [] : [value]
-  })
+  const answered = facts.flatMap(({ settings }) => (settings.kind === 'answered' ? [settings.value] : []))
+  const values = answered.flatMap((settings) => numberOf(settings, name) ?? [])
   return values.length === 0 ? undefined : Math.max(...values)
 }

@@ -10,6 +10,7 @@ import type { Asked } from '../kafka/requests/survey.js'
 /** The kind of a finding. docs/operations/doctor.md explains each. */
 export type VerifyCode =
   | 'broker-unreachable'
+  | 'cluster-id'
   | 'api-unsupported'
   | 'transaction-version'
   | 'transaction-log'
@@ -108,6 +109,7 @@ export type Judgement = Omit<VerifyFinding, 'why'> & { readonly why?: string }
 
 const whys: Readonly<Record<VerifyCode, string>> = {
   'broker-unreachable': 'this process cannot lead roles whose coordinator or partition is on that broker',
+  'cluster-id': 'clusters do not fence each other, so a role can have a leader in each',
   'api-unsupported': 'leader election, or one of these checks, needs that API',
   'transaction-version': 'a late write can leave a transaction open, which blocks read_committed consumers',
   'transaction-log': 'it stores the producer epochs that fence a former leader',

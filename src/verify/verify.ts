@@ -7,10 +7,10 @@ import { fleetTopic } from '../format/fleet/topic.js'
 import { notesTopic } from '../format/notes/topic.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import { type Asked, Survey } from '../kafka/requests/survey.js'
+import { Survey } from '../kafka/requests/survey.js'
 import { sentVersions } from '../services/connect.js'
 import type { Services } from '../services/services.js'
-import { type BrokerFacts, judgeBrokers, judgeServer, reachableBroker, settingOf } from './broker-findings.js'
+import { type BrokerFacts, judgeBrokers, judgeIds, judgeServer, reachableBroker, settingOf } from './broker-findings.js'
 import { orderedFindings, type VerifyFinding } from './finding.js'
 import { type GrowthFacts, judgeGrowth } from './growth-findings.js'
 import { fleetFindings, readLog, roleFacts } from './log-checks.js'
@@ -34,8 +34,11 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const fleets = fleetTopic(topic)
   const notes = notesTopic(topic)
   const metadata = await survey.metadata([topic, transactionLog, fleets, notes], within(0.9))
+  if (metadata.kind === 'forbidden') {
+    const { operation, resource, reason } = metadata
+    throw coordinationError('UNAUTHORIZED', `${operation} on ${resource}: ${reason}`, { operation, resource })
+  }
   if (metadata.kind !== 'answered') {
-    if (metadata.kind === 'forbidden') throw unauthorized(metadata)
     throw retriableError(`Cannot fetch metadata from any broker: ${metadata.reason}; check the brokers' addresses`)
   }
   const { brokers } = metadata.value
@@ -60,9 +63,10 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const own = new Set<string>(log.reading.roles)
   const hanging = await hangingTransactions(services, survey, unfinished.ids, own, within(0.9))
   // Side by side, because an old fleet topic can use up its time.
-  const [ofFleets, ofState] = await Promise.all([
+  const [ofFleets, ofState, clusterIds] = await Promise.all([
     fleetFindings(services, topicIn(metadata.value, fleets), brokers, own, within(0.9)),
     stateFindings(services, survey, names, brokers, facts, within(0.95)),
+    survey.clusterIds(brokers, within(0.97)),
   ])
   const broker = reachableBroker(facts)
   const growth: readonly GrowthFacts[] = [
@@ -71,6 +75,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     { kind: 'notes', check: notesCheck, partitions: sizes[2], broker },
   ]
   return orderedFindings([
+    ...judgeIds(clusterIds),
     ...judgeServer(metadata.value.clusterId),
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
@@ -94,11 +99,6 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     ...growth.flatMap(judgeGrowth),
     ...ofState,
   ])
-}
-
-function unauthorized(asked: Extract<Asked<unknown>, { kind: 'forbidden' }>): Error {
-  const { operation, resource, reason } = asked
-  return coordinationError('UNAUTHORIZED', `${operation} on ${resource}: ${reason}`, { operation, resource })
 }
 
 async function brokerFacts(

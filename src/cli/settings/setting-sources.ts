@@ -141,6 +141,11 @@ export function gatherSettings(
   return { settings, warnings: [...slipsIn(environment), ...blanksIn(settings)] }
 }
 
+/** Properties files and Docker's env files keep quotes as part of the value. Credentials may have them on purpose. */
+function withQuotesHint(source: string, value: string): string {
+  return /^\s*["']/.test(value) && !/^\S*(username|password)/i.test(source) ? `${source} (remove the quotes)` : source
+}
+
 /** A blank at the end of a password may belong to it, so it is kept. Like an empty value it is mostly a mistake, which the broker only calls a wrong password. */
 function blanksIn(settings: SourcedSettings): readonly string[] {
   return (['username', 'password'] as const).flatMap((name) => {
@@ -181,7 +186,7 @@ function fromEnvironment(environment: Environment, files: Files): SourcedSetting
     const text = isFile ? withoutLineEnd(decodeText(readFileOf(files, value, variable))) : value
     if (text === '') throw usageError(`${variable} names an empty file; check the path`)
     checkAlone(variable, text, variable)
-    settings.set(setting, { value: text, source: variable })
+    settings.set(setting, { value: text, source: withQuotesHint(variable, text) })
   }
   return settings
 }
@@ -215,7 +220,7 @@ function fromFile(text: string, path: string): SourcedSettings {
   const given = parseProperties(text, path)
   for (const [property, value] of given) {
     const names = Object.hasOwn(properties, property) ? properties[property] : undefined
-    const source = `${property} in ${path}`
+    const source = withQuotesHint(`${property} in ${path}`, value)
     if (names !== undefined || property.endsWith('store.type')) checkAlone(property, value, source)
     // Java's clients trim values too.
     for (const name of names ?? []) setOnce(settings, name, { value: value.trim(), source })
@@ -225,12 +230,13 @@ function fromFile(text: string, path: string): SourcedSettings {
   for (const store of ['truststore', 'keystore'] as const) {
     const type = given.get(`ssl.${store}.type`) ?? 'JKS'
     if (!given.has(`ssl.${store}.location`) || type.trim().toUpperCase() === 'PEM') continue
+    if (/["']PEM/i.test(type)) throw usageError(`ssl.${store}.type in ${path} is ${type}; remove the quotes`)
     throw usageError(
       `ssl.${store}.location in ${path} is a ${store} of type ${type}, but only PEM is supported; convert it with \`${toPem[store]}\`, use the new file, and set ssl.${store}.type=PEM`,
     )
   }
   const jaas = given.get('sasl.jaas.config')
-  if (jaas !== undefined) addJaas(settings, jaas, `sasl.jaas.config in ${path}`)
+  if (jaas !== undefined) addJaas(settings, jaas, withQuotesHint(`sasl.jaas.config in ${path}`, jaas))
   return settings
 }
 

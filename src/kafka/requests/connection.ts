@@ -128,6 +128,8 @@ export interface ClusterConnection {
   resting?(endRest: () => void): void
   /** Undefined if this process can read a topic with this `compression.type`. Sends nothing. */
   missingCodec?(compressionType: string): Promise<MissingCodec | undefined>
+  /** The addresses of the user's list, as nodes with the id -1, which no broker has. Sends nothing. */
+  listed?(): Promise<readonly Node[]>
   /** Closes the channel; requests in flight reject with `closed` in this tick. The next request dials afresh. */
   reset(node: Node, channel: ChannelName): void
   /** The next request to `seed` goes to the next broker of the list, unless the present one is still being dialled. Requests in flight still get their answers. */

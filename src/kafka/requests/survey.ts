@@ -73,6 +73,15 @@ export class Survey {
     return mapAnswer(asked, ({ topics }) => topics.map(({ topic }) => topic))
   }
 
+  /** Asks each listed address and each of `advertised`. If a `brokers` function throws or hangs, nothing counts as listed. */
+  async clusterIds(advertised: readonly Node[], deadline: Deadline): Promise<ReadonlyMap<Node, Asked<string | null>>> {
+    const { connection, runtime } = this.#cluster
+    const listed = await withinTime(runtime, Promise.resolve(connection.listed?.()), deadline).catch(() => undefined)
+    const ask = (node: Node) => this.#ask(node, { api: 'Metadata', topics: [] }, () => 0, describeCluster, deadline)
+    const idAt = async (node: Node) => [node, mapAnswer(await ask(node), ({ clusterId }) => clusterId)] as const
+    return new Map(await Promise.all([...(listed ?? []), ...advertised].map(idAt)))
+  }
+
   apiVersions(node: Node, deadline: Deadline): Promise<Asked<ApiResponse<'ApiVersions'>>> {
     const attempted = { operation: 'Describe', resource: `broker ${node.id}` }
     return this.#ask(node, { api: 'ApiVersions' }, ownCode, attempted, deadline)

@@ -5,7 +5,7 @@
  * credentials, and refuses `onlyIfIdle` requests that would have to wait (I10). Nothing is repeated: after a failure the next request opens
  * a new link. Every rejection is a `RequestFailure`; its `written` is false only while no byte was handed to the socket (I9).
  */
-import { addressOf } from '../../base/broker-list.js'
+import { advertisedHint, brokerName } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../requests/api-table.js'
@@ -55,8 +55,8 @@ export type OnThrottled = (broker: string, pauseMs: number, api: string | undefi
 
 /** What all channels of one client know of its credentials. */
 export interface LogIns {
-  /** Whether a broker ever accepted them. A later refusal may pass, as while a password is changed. */
-  accepted: boolean
+  /** The names of the brokers that ever accepted them. A later refusal may pass, as while a password is changed. */
+  readonly accepted: Set<string>
   /** Whether a broker ever responded to a request. From then on a lost connection is an outage, and no setting is blamed. */
   answered: boolean
 }
@@ -161,9 +161,13 @@ export class Channel {
 
   #target(): string {
     const { destination } = this.#options
-    if (this.#link !== undefined) return this.#link.address
-    if (destination === 'seed') return 'a bootstrap broker'
-    return `broker ${destination.id} (${addressOf(destination)})`
+    return this.#link?.address ?? (destination === 'seed' ? 'a bootstrap broker' : brokerName(destination))
+  }
+
+  /** The user never typed an advertised address. Once it has worked, a failure is an outage, and no setting is blamed. */
+  #hint(): string {
+    const { destination, logIns } = this.#options
+    return destination === 'seed' || destination.id < 0 || logIns.accepted.has(this.#target()) ? '' : advertisedHint
   }
 
   /** Why a request may not be sent in this very tick on a socket where nothing is in its way (I10). */
@@ -205,22 +209,20 @@ export class Channel {
   }
 
   #dial(): void {
-    const link: Link = new Link(this.#options.brokers, this.#runtime, this.#options.destination, {
-      isFirstContact: () => !this.#options.logIns.answered,
+    const { brokers, destination, logIns } = this.#options
+    const link: Link = new Link(brokers, this.#runtime, destination, {
+      isFirstContact: () => !logIns.answered,
       onDown: (cause) => this.#onDown(link, cause),
       onThrottle: (throttleMs) => this.#throttle(throttleMs),
     })
     this.#link = link
     this.#prepare(link, 'dialling', link.open(), (error) => {
-      const { logIns } = this.#options
-      if (!(error instanceof RequestFailure))
-        this.reset('unreachable', `cannot connect to ${link.address}: ${error}`, error)
-      else if (error.kind === 'authentication' && logIns.accepted) {
+      if (error.kind === 'authentication' && logIns.accepted.size > 0) {
         const message = `${error.message}; the client keeps retrying, because it has authenticated successfully before`
         this.reset('unreachable', message, error.cause)
       } else {
         // Settings that have worked may work again, as while a tunnel or a certificate is replaced.
-        const fault = logIns.accepted ? undefined : link.localFault
+        const fault = logIns.accepted.size > 0 ? undefined : link.localFault
         this.reset(error.kind, error.message, fault ?? error.cause)
       }
     })
@@ -241,17 +243,17 @@ export class Channel {
     link: Link,
     state: 'dialling' | 'authenticating',
     preparation: Promise<void>,
-    onFailure: (error: unknown) => void,
+    onFailure: (error: RequestFailure) => void,
   ): void {
     this.#state = state
     preparation.then(
       () => {
         if (this.#link !== link) return
-        this.#options.logIns.accepted = true
+        this.#options.logIns.accepted.add(link.address)
         this.#state = 'sendable'
         this.#advance()
       },
-      (error: unknown) => {
+      (error: RequestFailure) => {
         if (this.#link === link) onFailure(error)
       },
     )
@@ -260,7 +262,7 @@ export class Channel {
   #onDown(link: Link, cause: Error): void {
     if (this.#link !== link) return
     if (this.#state === 'dialling')
-      this.reset('unreachable', `cannot connect to ${link.address}: ${cause.message}`, cause)
+      this.reset('unreachable', `cannot connect to ${link.address}: ${cause.message}${this.#hint()}`, cause)
     else this.reset('closed', `the connection to ${link.address} was lost: ${cause.message}`, cause)
   }
 
@@ -348,7 +350,7 @@ export class Channel {
     if (isWaiting >= 0) this.#waiting.splice(isWaiting, 1)
     else if (!this.#inFlight.has(exchange)) return
     const outcome = exchange.written ? 'got no response' : 'could not be sent'
-    const message = `${exchange.label} ${outcome} within ${waitedMs} ms`
+    const message = `${exchange.label} ${outcome} within ${waitedMs} ms${this.#hint()}`
     if (exchange.written) this.#options.onSilence()
     // Keep it in flight: the broker still has to answer it.
     if (resetCostsAnother(exchange, this.#inFlight, this.#runtime.monotonicNow())) {

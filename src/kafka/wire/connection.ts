@@ -23,7 +23,7 @@ import type { Destination } from './link.js'
 import { type DebugLog, ownBrokerPool } from './own-kafkajs.js'
 import type { ApiCodec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
-import { withEscapedIPv6 } from './seed-broker.js'
+import { nextSeedBroker, withEscapedIPv6 } from './seed-broker.js'
 
 /** For the channels that are used rarely. */
 const idleCloseMs = 60_000
@@ -58,7 +58,7 @@ class KafkaConnection implements ClusterConnection {
   readonly #channels = new Map<string, Channel>()
   /** Channels that `leaveSeed` replaced and that still have requests in flight. */
   readonly #left = new Set<Channel>()
-  readonly #logIns: LogIns = { accepted: false, answered: false }
+  readonly #logIns: LogIns = { accepted: new Set(), answered: false }
   #closed = false
   #lastTrafficAt: Instant | undefined
 
@@ -106,6 +106,16 @@ class KafkaConnection implements ClusterConnection {
   async compressedBytes(batch: ProducedBatch): Promise<number> {
     await compressBatches([batch])
     return bytesOfBatch(batch).length
+  }
+
+  /** kafkajs hides its list, and hands out the entries in a circle. Going round twice gets past repeated entries. */
+  async listed(): Promise<readonly Node[]> {
+    const found = new Map<string, Node>()
+    for (let turn = 0; turn < Math.min(2 * found.size + 4, 200); turn++) {
+      const { host, port } = await nextSeedBroker(this.#brokers)
+      found.set(`${host} ${port}`, { id: -1, host, port })
+    }
+    return [...found.values()]
   }
 
   reset(node: Node, channel: ChannelName): void {

@@ -24,9 +24,9 @@ export function socketHint(error: Error, { stage, ssl, sasl }: Attempt): string 
   if (stage === 'open') return sasl ? undefined : `${restarting} requires SASL, set kafka.sasl`
   if (!ssl) return stage === 'greeting' ? `${restarting} uses TLS, set kafka.ssl` : undefined
   if (stage === 'connecting' && !/ALERT.*(CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/.test(code)) {
-    return /ECONNRESET|WRONG_VERSION|PACKET_LENGTH/.test(code)
-      ? `${restarting} does not use TLS, remove kafka.ssl`
-      : undefined
+    // A broker without TLS closes the connection, and sends nothing.
+    if (/WRONG_VERSION|PACKET_LENGTH/.test(code)) return 'this port speaks another protocol, such as HTTP; check it'
+    return code === 'ECONNRESET' ? `${restarting} does not use TLS, remove kafka.ssl` : undefined
   }
   const remedy = cert || pfx ? 'check that the broker trusts kafka.ssl.cert' : 'set kafka.ssl.cert and kafka.ssl.key'
   return `${code.startsWith('ERR_SSL') ? 'if this listener' : restarting} requires a client certificate, ${remedy}`
@@ -35,7 +35,9 @@ export function socketHint(error: Error, { stage, ssl, sasl }: Attempt): string 
 function caHint(ca: unknown): string {
   const texts = [ca || []].flat().map((entry) => Buffer.from(entry as string).toString())
   const unread = texts.find((text) => !/^\ufeff?-----BEGIN [A-Z0-9 ]*CERTIFICATE-----\s*$/m.test(text))
-  if (unread === undefined) return "set kafka.ssl.ca to the certificate of the CA that signed the broker's certificate"
+  if (texts.length === 0) return "set kafka.ssl.ca to the certificate of the CA that signed the broker's certificate"
+  if (unread === undefined)
+    return "no CA in kafka.ssl.ca has signed this certificate; check that it holds the broker's CA, and that no ingress or proxy presents its own certificate instead of passing TLS through"
   if (!unread.includes('CERTIFICATE-----')) {
     return `kafka.ssl.ca ${binaryFormatOf(unread) ?? "holds no PEM certificate: pass the content of the CA's PEM file"}`
   }

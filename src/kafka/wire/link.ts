@@ -7,7 +7,7 @@
  * on the runtime's clock. The channel decides when to send.
  */
 import type { Socket } from 'node:net'
-import { addressOf } from '../../base/broker-list.js'
+import { addressOf, brokerName } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
 import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.js'
 import type { ApiRange, Node } from '../requests/api-table.js'
@@ -73,8 +73,7 @@ export class Link {
     this.#runtime = runtime
     this.#destination = destination
     this.#observer = observer
-    this.#address =
-      destination === 'seed' ? 'a bootstrap broker' : `broker ${destination.id} (${addressOf(destination)})`
+    this.#address = destination === 'seed' ? 'a bootstrap broker' : brokerName(destination)
   }
 
   /** The `CONFIG` error if the dial failed because of a bug in this process. */
@@ -238,6 +237,9 @@ export class Link {
     // kafkajs throws for a frame that is too short for its header. In the socket's handler that would end the process.
     const processData = connection.processData.bind(connection)
     connection.processData = (chunk) => {
+      // A Kafka response begins with its length, and four printable characters would mean over 500 MB.
+      const text = !this.#connection && !connection.bytesBuffered && /^[ -~]{4,40}/.exec(chunk.toString('latin1'))
+      if (text) return this.#fail(new Error(`this port speaks another protocol ('${text[0]}'); check it`))
       try {
         // The answers of the dial are decoded later, by kafkajs, which needs bytes of its own.
         const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
@@ -315,9 +317,7 @@ const dialMessage = {
 
 function kindOfDialError(error: unknown): 'authentication' | 'unsupported' | 'unreachable' {
   if (error instanceof NotABrokerError) return 'unsupported'
-  if (typeof error !== 'object' || error === null) return 'unreachable'
-  if ('name' in error && error.name === 'KafkaJSSASLAuthenticationError') return 'authentication'
-  if ('code' in error && isLogInRefusal(error.code)) return 'authentication'
-  if ('code' in error && error.code === 'UNSUPPORTED') return 'unsupported'
-  return 'unreachable'
+  const { name, code }: { readonly name?: unknown; readonly code?: unknown } = Object(error)
+  if (name === 'KafkaJSSASLAuthenticationError' || isLogInRefusal(code)) return 'authentication'
+  return code === 'UNSUPPORTED' ? 'unsupported' : 'unreachable'
 }

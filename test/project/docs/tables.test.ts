@@ -105,6 +105,7 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
 
 const verifyCodes: Record<VerifyCode, true> = {
   'broker-unreachable': true,
+  'cluster-id': true,
   'api-unsupported': true,
   'transaction-version': true,
   'transaction-log': true,

@@ -75,7 +75,7 @@ const mistakes: readonly Mistake[] = [
   ],
   ['a wrong password', withSasl, { password: wrongPassword }, /kafka.sasl.password/, /KAFKA_SASL_PASSWORD/, true],
   ['no ca', withTls, { ca: undefined }, /set kafka.ssl.ca/, /set KAFKA_SSL_CA/],
-  ['a wrong ca', withTls, { ca: 'stranger' }, /set kafka.ssl.ca/, /set KAFKA_SSL_CA/],
+  ['a wrong ca', withTls, { ca: 'stranger' }, /no CA in kafka.ssl.ca/, /no CA in KAFKA_SSL_CA/],
   ['a wrong host name', withTls, { host: 'localhost' }, /certificate in kafka.brokers/, /certificate in --brokers/],
   ['no certificate', ['MTLS'], { cert: undefined }, /set kafka.ssl.cert and/, /set KAFKA_SSL_CERT/],
   ['an untrusted certificate', ['MTLS'], { cert: 'stranger' }, /trusts kafka.ssl.cert/, /trusts KAFKA_SSL_CERT/],
