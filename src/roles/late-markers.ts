@@ -29,11 +29,9 @@ export async function readLateMarkers(
     await log.readAllToEnd(unmarked, deadline)
     open = open.filter(({ role, offset }) => {
       const lookup = lookups.get(role)
-      return (
-        !isCoordinationError(lookup) &&
-        lookup?.state === 'PrepareCommit' &&
-        log.unmarkedLeaseOffsets(role).includes(offset)
-      )
+      // A coordinator that loads or moves gives no lookup, and may still owe the marker.
+      const mayBeLate = lookup === undefined || (!isCoordinationError(lookup) && lookup.state === 'PrepareCommit')
+      return mayBeLate && log.unmarkedLeaseOffsets(role).includes(offset)
     })
     if (open.length === 0 || runtime.monotonicNow() >= giveUpAt) return
     await pause(runtime, concurrentTransactionsDelayMs(attempt), deadline)

@@ -1,7 +1,7 @@
 /** `tryAcquire`, and the calls that build on it, while the coordinator loads or moves. A request timeout is 5 s. */
 import { expect, test } from 'vitest'
 import type { Fault, RequestMatch } from '../../../src/testing/index.js'
-import { clock, cluster, failure, newClient, useCluster } from '../../support/memory.js'
+import { clock, cluster, failure, freshCluster, newClient, useCluster } from '../../support/memory.js'
 import { killProcess, startProcess } from '../../support/memory-processes.js'
 
 const role = 'nightly'
@@ -81,6 +81,23 @@ test.each(codes)('tryAcquire rejects if error %d keeps it from confirming a leas
   refuse('DescribeTransactions', code, always)
   await expectRejection(newClient().tryAcquire(role), 5_000, 10_100)
 })
+
+test.each(withCodes(['FindCoordinator', 'DescribeTransactions']))(
+  'tryAcquire takes a resigned role whose marker is late, after error $code from $api',
+  async ({ api, code }) => {
+    freshCluster({ timings: { markerMs: 200 } })
+    const leadership = await clock.settle(newClient().acquire(role))
+    await clock.advance(1_000)
+    const commit = cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 1 })
+    const resigning = leadership.resign()
+    await clock.settle(commit.hit())
+    await clock.advance(10)
+    const rule = refuse(api, code, 50)
+    expect(await clock.settle(newClient().tryAcquire(role))).toMatchObject({ role })
+    expect(rule.treated.length).toBeGreaterThan(0)
+    await clock.settle(resigning)
+  },
+)
 
 test.each([3_000, 8_000])(
   'the wait counts from the first error, also after %d ms without a coordinator',
