@@ -17,10 +17,11 @@ const port = String.raw`(?::\d{1,5})?`
 const parameter = String.raw`[?#][\w.%&/[\]-]+=`
 /** `a:1?b@c` may hold a port or a password. A port needs two of three signs: a web scheme, a host name, a parameter. */
 const hostAndQuery = String.raw`${host}${port}${parameter}|(?<=(?:http|ws)s?://)(?:${host}${port}[?#]|[\w-]+${port}${parameter})`
-/** A port or a path after the `@` shows that the host is there. */
-const user = String.raw`://(?!(?![^\s@]{0,999}@[\w.-]+(?:/|:\d))(?:${hostAndQuery}))[^\s/:[]*:`
+/** A name with a port or a path is the host, so all before its `@` is the user and the password. */
+const noLaterHost = String.raw`(?![^\s/"]{0,999}@[\w.-]+(?:/|:\d))`
+const user = String.raw`://(?!(?=${hostAndQuery})${noLaterHost})[^\s/:[]*:`
 /** A password may hold `@`, `?`, `#` or `/`. Digits before a path are a port. */
-const password = String.raw`(?:(?!@${host}${port}${parameter})[^\s/"])*|(?!\d{1,5}[/?#"])[^\s@]{0,999}(?:@[^\s/"?#]*)?`
+const password = String.raw`(?:(?!@(?=${host}${port}${parameter})${noLaterHost})[^\s/"])*|(?!\d{1,5}[/?#"])[^\s@]{0,999}(?:@[^\s/"?#]*)?`
 const urlPassword = new RegExp(`(${user})(?:${password})@`, 'g')
 const passwordParameter = /([?&;]password=)[^\s&;"]+/gi
 const privateKey = /(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?=-----END|$)/gs

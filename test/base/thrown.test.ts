@@ -105,6 +105,15 @@ describe('describeThrown', () => {
     },
   )
 
+  it.each(['1234#p@w', '1234?p=w@d', 'p@ss.w#r=d', 'p@localhost?w=d'])(
+    'hides the password %s, which looks like a query, if the host has a port or a path',
+    (password) => {
+      for (const user of ['https://john.doe', 'postgres://app'])
+        for (const rest of ['db:5432', 'db.example/x'])
+          expect(thrownText(`${user}:${password}@${rest}`)).toBe(`${user}:***@${rest}`)
+    },
+  )
+
   it('hides a credential in its usual encodings and at the cut, however many tokens follow it', () => {
     const password = 'pa"ss word/1'
     hideCredentials('password', password)
