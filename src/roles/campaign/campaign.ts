@@ -245,7 +245,8 @@ export class Campaign {
 
   async #after(outcome: ChallengeOutcome): Promise<WonTerm | undefined | 'again'> {
     if (outcome.kind !== 'busy') this.#busy = undefined
-    if (outcome.kind !== 'failed') this.#failures = 0
+    // A mint whose answer was lost looks like a rival's, so waiting for that rival is no progress for `tryAcquire`.
+    if (outcome.kind !== 'failed' && !(this.#isOnePass && outcome.kind === 'wait')) this.#failures = 0
     if (outcome.kind !== 'failed' && outcome.kind !== 'busy') this.#health.succeeded()
     switch (outcome.kind) {
       case 'led':

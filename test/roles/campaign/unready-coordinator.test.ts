@@ -134,6 +134,13 @@ test.each<[Api, Fault, number]>([
   await expectRejection(newClient({ leaseMs: 3_000 }).tryAcquire(role), ms, ms + 100)
 })
 
+test('tryAcquire outlasts one lost answer to a mint, and rejects after a request timeout of them', async () => {
+  cluster.rule({ api: 'InitProducerId' }, { do: 'cutAnswer' })
+  expect(await clock.settle(newClient().tryAcquire('other'))).toMatchObject({ role: 'other' })
+  cluster.rule({ api: 'InitProducerId', times: always }, { do: 'cutAnswer' })
+  await expectRejection(newClient().tryAcquire(role), 5_000, 7_000)
+})
+
 test('an error that no retry mends rejects at once', async () => {
   const rule = refuse('InitProducerId', 42, always)
   expect(await failure(newClient().tryAcquire(role))).toMatchObject({ code: 'TRANSPORT', retriable: false })
