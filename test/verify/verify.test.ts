@@ -636,8 +636,10 @@ describe('questions', () => {
         { errorCode: 105, transactionalId: 'c', ...rest },
       ],
     })
+    for (let more = 0; more < 50; more++) connection.next('DescribeTransactions', { transactions: [] })
     const asked = watched(survey.transactions(['a', 'b', 'c', 'd'], deadline))
-    await runtime.advance(0)
+    await runtime.advance(5_000)
+    expect(connection.of('DescribeTransactions')[1]?.request).toMatchObject({ transactionalIds: ['d'] })
     const kindsOf = [...(asked.now().value ?? [])].map(([id, { kind }]) => `${id} ${kind}`)
     expect(kindsOf).toEqual(['a answered', 'b forbidden', 'c absent', 'd unanswered'])
   })

@@ -20,6 +20,7 @@ export async function confirmNewTokens(
   { services, log, coordination }: FleetLogs,
   peers: readonly MemberId[],
   deadline: Deadline,
+  how?: { readonly retries: boolean },
 ): Promise<void> {
   const wanted = peers
     .map((peer) => memberRole(log.view.fleet, peer))
@@ -28,7 +29,7 @@ export async function confirmNewTokens(
       return state !== undefined && needsLookup(state)
     })
   if (wanted.length === 0) return
-  for (const [role, lookup] of await describeTransactions(services.cluster, wanted, deadline)) {
+  for (const [role, lookup] of await describeTransactions(services.cluster, wanted, deadline, how)) {
     if (!isCoordinationError(lookup)) coordination.applyLookup(parseRole(role), lookup)
   }
 }
@@ -46,7 +47,7 @@ export async function unjoinedIds(logs: FleetLogs, deadline: Deadline): Promise<
     const row = log.view.members.newest.get(first.member)
     return row === undefined || row.row?.isGone === true ? [first.member] : []
   })
-  await confirmNewTokens(logs, ids, deadline)
+  await confirmNewTokens(logs, ids, deadline, { retries: true })
   return ids.filter((id) => {
     const state = coordination.stateOf(memberRole(log.view.fleet, id))
     return state !== undefined && (holderOf(state)?.member ?? id) === id

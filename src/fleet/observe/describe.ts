@@ -71,7 +71,7 @@ export async function memberRoles(
   const leases = await services.log(deadline)
   await leases.readAllToEnd(roles, deadline)
   await readLateMarkers(services, leases, roles, deadline)
-  for (const [role, lookup] of await describeTransactions(services.cluster, roles, deadline)) {
+  for (const [role, lookup] of await describeTransactions(services.cluster, roles, deadline, { retries: true })) {
     if (isCoordinationError(lookup)) throw lookup
     leases.applyLookup(parseRole(role), lookup)
   }

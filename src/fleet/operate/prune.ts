@@ -70,7 +70,7 @@ async function silentIn(logs: FleetLogs, deadline: Deadline): Promise<readonly S
   const { services, log, coordination } = logs
   const unjoined = await unjoinedIds(logs, deadline)
   const members = runningIn(log.view).map(({ member }) => member)
-  await confirmNewTokens(logs, members, deadline)
+  await confirmNewTokens(logs, members, deadline, { retries: true })
   const isSilent = (id: MemberId): boolean => {
     const role = memberRole(log.view.fleet, id)
     const known = { state: coordination.stateOf(role), authority: 'unknown' } as const

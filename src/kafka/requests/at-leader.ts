@@ -182,17 +182,22 @@ export async function atLeader<T>(
   }
 }
 
-/** Makes up to `maxAttempts` attempts. None follows a timeout, which resets the socket that this client's leaders share. */
+/**
+ * Makes up to `maxAttempts` attempts. None follows a timeout, which resets the socket that this client's leaders share.
+ * While brokers respond, it goes on for one request timeout, because those that have just started lead nothing yet.
+ */
 export function retryRead<T>(
-  { runtime }: Cluster,
+  { runtime, requestTimeoutMs }: Cluster,
   place: TopicPartition,
   maxAttempts: number,
   deadline: Deadline,
   request: () => Promise<T>,
 ): Promise<T> {
   deadline.signal?.throwIfAborted()
+  const patientUntil = runtime.monotonicNow() + requestTimeoutMs
   const check = (error: unknown, attempt: number): void => {
     checkRetriable(error, readingOf(place))
+    if (error instanceof OperatingFailure && runtime.monotonicNow() < patientUntil) return
     if (attempt + 1 >= maxAttempts || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
   }
   return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))

@@ -13,6 +13,7 @@ import { type Deadline, isPast } from './deadline.js'
 import { dispositionOf } from './error-table.js'
 import { isOperatingFailure, throwIfPermanent, unauthorizedError } from './failures.js'
 import { type TransactionLookup, transactionLookup } from './mint.js'
+import { retryUnanswered } from './retry.js'
 import { maxItemsAtOnce, SharedRequests } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 
@@ -57,6 +58,7 @@ export class SharedLookups {
 /**
  * Looks up each role once. The result lacks those whose coordinator was not found or did not answer in time. A role that
  * this client may not describe has its `UNAUTHORIZED` there, so that it does not hide the others.
+ * `retries` waits for coordinators that load or have moved. A caller needs that unless it asks again by itself.
  *
  * @throws the signal's reason; CoordinationError where no repetition could succeed.
  */
@@ -64,14 +66,20 @@ export async function describeTransactions(
   cluster: Cluster,
   roles: readonly string[],
   deadline: Deadline,
+  { retries = false }: { readonly retries?: boolean } = {},
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
   const answers = new Map<string, ObservedLookup>()
+  const lookUp = async (some: readonly string[]): Promise<readonly string[]> => {
+    const { groups, refused } = await cluster.coordinators.findAll(some, deadline)
+    for (const [id, error] of refused) answers.set(id, error)
+    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, answers)))
+    return some.filter((id) => !answers.has(id))
+  }
   for (let from = 0; from < roles.length; from += maxItemsAtOnce) {
     deadline.signal?.throwIfAborted()
     if (from > 0 && isPast(cluster.runtime, deadline)) break
-    const { groups, refused } = await cluster.coordinators.findAll(roles.slice(from, from + maxItemsAtOnce), deadline)
-    for (const [id, error] of refused) answers.set(id, error)
-    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, answers)))
+    const some = roles.slice(from, from + maxItemsAtOnce)
+    await (retries ? retryUnanswered(cluster, some, deadline, lookUp) : lookUp(some))
   }
   return answers
 }

@@ -23,7 +23,7 @@ import { type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, ownCode, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
-import { backoffMs } from './retry.js'
+import { backoffMs, retryUnanswered } from './retry.js'
 import { maxItemsAtOnce } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 import { servesUpTo } from './versions.js'
@@ -168,12 +168,12 @@ export class Survey {
   ): Promise<ReadonlyMap<string, Asked<TransactionDescription>>> {
     const answers = new Map<string, Asked<TransactionDescription>>()
     for (let from = 0; from < ids.length; from += maxItemsAtOnce) {
-      const some = ids.slice(from, from + maxItemsAtOnce)
-      const coordinators = await this.#coordinatorsOf(some, deadline)
-      await Promise.all(
-        coordinators.groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, answers)),
-      )
-      for (const id of some) if (!answers.has(id)) answers.set(id, coordinators.failureOf(id))
+      await retryUnanswered(this.#cluster, ids.slice(from, from + maxItemsAtOnce), deadline, async (some) => {
+        const { groups, failureOf } = await this.#coordinatorsOf(some, deadline)
+        for (const id of some) answers.set(id, failureOf(id))
+        await Promise.all(groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, answers)))
+        return some.filter((id) => answers.get(id)?.kind === 'unanswered')
+      })
     }
     return answers
   }
@@ -253,7 +253,10 @@ export class Survey {
   ): Promise<Asked<ApiResponse<A>>> {
     const { connection, runtime, requestTimeoutMs } = this.#cluster
     let last: NotAnswered = { kind: 'unanswered', reason: 'the request timed out before it could be sent' }
-    for (let attempt = 0; attempt < maxAttempts && !isPast(runtime, deadline); attempt++) {
+    // A broker that starts, or a coordinator that loads, refuses at once. The attempts alone would end within a second.
+    const patience = this.#cluster.deadline(node === 'seed' || request.api === 'ListTransactions' ? 1 : 0)
+    const mayAsk = (attempt: number): boolean => attempt < maxAttempts || !isPast(runtime, patience)
+    for (let attempt = 0; mayAsk(attempt) && !isPast(runtime, deadline); attempt++) {
       deadline.signal?.throwIfAborted()
       try {
         const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)

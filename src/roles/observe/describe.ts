@@ -113,7 +113,8 @@ async function observeAll(
     const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
     const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
     const isPlain = observed !== undefined && agrees(observed, authority)
-    keep(role, isPlain ? { state, authority, lookup } : await observe(services, role, deadline, tokenOf))
+    const one = isPlain ? { state, authority, lookup } : await observe(services, role, deadline, tokenOf)
+    if (one.state === undefined || holdsAnything(one.state)) keep(role, one)
   }
   return known
 }

@@ -172,7 +172,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       const state = log.stateOf(role)
       return state !== undefined && (state.lease?.kind === 'lease' || needsLookup(state))
     })
-    const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline))
+    const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline, { retries: true }))
     this.#leaseEndOf = await this.#ages?.date(undatedOf(this.#services, log, described), untilAborted(signal))
     if (this.#withNotes) await this.#followNotes(log)
     for (const role of roles) this.#note(log, role)
@@ -337,10 +337,11 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     log: CoordinationLog,
     roles: readonly Role[],
     deadline: Deadline,
+    how?: { readonly retries: boolean },
   ): Promise<{ readonly missing: readonly Role[]; readonly described: readonly KnownRole[] }> {
     for (const role of roles) this.#describedAt.add(role)
     try {
-      const lookups = await describeTransactions(this.#services.cluster, roles, deadline)
+      const lookups = await describeTransactions(this.#services.cluster, roles, deadline, how)
       const missing: Role[] = []
       const described: KnownRole[] = []
       for (const role of roles) {
