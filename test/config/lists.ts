@@ -19,6 +19,8 @@ export const gate: readonly string[] = [
   // Each call of a client is interrupted at each request, and the table lacks no operation.
   'test/system/interruptions/complete.process.test.ts',
   'test/system/interruptions/roles.process.test.ts',
+  // The first call of an idle client succeeds after routine work on the cluster.
+  'test/system/interruptions/routine-roles.process.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
   'test/system/terms/epochs.live.test.ts',
@@ -92,6 +94,10 @@ export const computing: readonly string[] = [
   'test/system/interruptions/fleet.process.test.ts',
   'test/system/interruptions/roles-variants.process.test.ts',
   'test/system/interruptions/roles.process.test.ts',
+  'test/system/interruptions/routine-command.process.test.ts',
+  'test/system/interruptions/routine-fleet.process.test.ts',
+  'test/system/interruptions/routine-roles.process.test.ts',
+  'test/system/interruptions/routine-variants.process.test.ts',
   'test/system/leaks/leaks.process.test.ts',
   'test/system/model/election-model.process.test.ts',
   'test/system/model/mutations.process.test.ts',

@@ -1,21 +1,16 @@
 /** Interrupts the operation of a row at each of its requests, and lets a successor repeat it. */
 import { expect, it } from 'vitest'
-import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
-import { MemoryLink } from '../../../src/testing/memory/connection.js'
-import type { ServingCluster } from '../../../src/testing/memory/served.js'
+import type { ServedName, ServedOutcome, ServedRequest } from '../../../src/testing/memory/served.js'
 import { isLongForm } from '../../support/form.js'
-import { silentLogger } from '../../support/logger.js'
-import { type ClusterSetup, clock, cluster, freshCluster, newClient, withOrders } from '../../support/memory.js'
-import { SimulatedProcess } from '../../support/simulated-process.js'
-import type { Actor, Row, Start } from './row.js'
+import { type ClusterSetup, clock, freshCluster, withOrders } from '../../support/memory.js'
+import type { Row, Start } from './row.js'
+import { type Launch, launcherOf, markersMs, type Sender, TrialProcess } from './trial-process.js'
 
 const kinds = ['dies before', 'dies after', 'loses the response to'] as const
 const firstId = 'first'
 const successorIds = ['second', firstId]
 /** A process that has lost a response may fail, but it must not hang. */
 const firstEndsWithinMs = 600_000
-/** Readers see a commit only when its markers have arrived. */
-const markersMs = 50
 
 interface Cut {
   readonly kind: (typeof kinds)[number]
@@ -25,86 +20,38 @@ interface Cut {
   api?: string
 }
 
-class TrialProcess implements Actor {
-  readonly memberId: string
-  readonly link: MemoryLink
-  readonly process: SimulatedProcess
-  readonly #options: Partial<ClientOptions>
-  readonly #cut: Cut | undefined
-  #client: CoordinationClient | undefined
+class CutProcess extends TrialProcess {
+  readonly #cut: Cut
   #requests = 0
-  #preparations = 0
 
-  constructor(memberId: string, seed: number, options: Partial<ClientOptions>, cut: Cut | undefined) {
-    this.memberId = memberId
-    this.#options = options
+  constructor(launch: Launch, cut: Cut) {
+    super(launch)
     this.#cut = cut
-    this.process = new SimulatedProcess(memberId, clock, { seed, wallOffsetMs: 0 })
-    this.link = new MemoryLink(this.#cutting(cluster))
-    this.link.enter = (event) => this.process.enter(event)
   }
 
-  get isFirst(): boolean {
-    return this.#cut !== undefined
-  }
-
-  get client(): CoordinationClient {
-    const { link: kafka, process: runtime, memberId } = this
-    this.#client ??= newClient({ kafka, runtime, memberId, logger: silentLogger, ...this.#options })
-    return this.#client
-  }
-
-  async uncut<T>(work: () => Promise<T>): Promise<T> {
-    this.#preparations += 1
-    try {
-      return await work()
-    } finally {
-      this.#preparations -= 1
-    }
-  }
-
-  kill(): void {
-    this.process.kill()
-    this.link.cut()
-  }
-
-  /** Closes the client, without a cut, and ends the process. */
-  async end(): Promise<void> {
-    if (!this.process.isDead) await clock.settle(this.uncut(async () => await this.#client?.close()))
-    this.kill()
-  }
-
-  #cutting(real: ServingCluster): ServingCluster {
-    return {
-      nodes: real.nodes,
-      accepts: (nodeId) => real.accepts(nodeId),
-      onBrokers: (listener) => real.onBrokers(listener),
-      serve: async (nodeId, request, from) => {
-        if (this.process.isDead) return { kind: 'silence' }
-        if (this.#preparations > 0) return await real.serve(nodeId, request, from)
-        this.#requests += 1
-        const cut = this.#cut
-        if (cut?.at !== this.#requests) return await real.serve(nodeId, request, from)
-        cut.api = request.api
-        if (cut.kind !== 'loses the response to') this.kill()
-        if (cut.kind !== 'dies before') await real.serve(nodeId, request, from)
-        return { kind: 'silence' }
-      },
-    }
+  protected override async serve<A extends ServedName>(
+    nodeId: number,
+    request: ServedRequest<A>,
+    from: Sender,
+  ): Promise<ServedOutcome<A>> {
+    const cut = this.#cut
+    if (this.isPreparing || ++this.#requests !== cut.at) return await super.serve(nodeId, request, from)
+    cut.api = request.api
+    if (cut.kind !== 'loses the response to') this.kill()
+    if (cut.kind !== 'dies before') await super.serve(nodeId, request, from)
+    return { kind: 'silence' }
   }
 }
 
 /** Runs one trial, and returns how long the successor took. */
 async function runTrial(row: Row, setup: ClusterSetup, cut: Cut, successorId: string): Promise<number> {
   freshCluster({ ...(row.cluster ?? withOrders), ...setup })
-  let seed = 0
-  const launch = (memberId: string, options?: Partial<ClientOptions>, itsCut?: Cut): TrialProcess =>
-    new TrialProcess(memberId, ++seed, { ...row.options, ...options }, itsCut)
-  const start: Start = (memberId, options) => launch(memberId, options)
+  const launch = launcherOf(row)
+  const start: Start = (memberId, options) => new TrialProcess(launch(memberId, options))
   const trial = row.trial()
   if (trial.setUp !== undefined) await clock.settle(trial.setUp(start))
 
-  const first = launch(firstId, {}, cut)
+  const first = new CutProcess({ ...launch(firstId), isFirst: true }, cut)
   let isSettled = false
   const attempt = trial.operation(first).finally(() => {
     isSettled = true
@@ -115,7 +62,7 @@ async function runTrial(row: Row, setup: ClusterSetup, cut: Cut, successorId: st
   if (isSettled && cut.api === undefined) await attempt
   await first.end()
 
-  const successor = launch(successorId)
+  const successor = new TrialProcess(launch(successorId))
   const startedAt = clock.monotonicNow()
   await clock.settle(trial.operation(successor), { withinMs: row.withinMs })
   const tookMs = clock.monotonicNow() - startedAt

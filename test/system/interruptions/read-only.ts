@@ -1,4 +1,4 @@
-/** The public operations that write nothing to Kafka, and so need no row. */
+/** The public operations that write nothing to Kafka, and so need no row in `table.ts`. */
 
 const of = (owner: string, ...names: readonly string[]): readonly string[] => names.map((name) => `${owner}${name}`)
 
@@ -21,6 +21,19 @@ export const readOnly: readonly string[] = [
   ...of('mandate ', 'describe', 'roles', 'watch', 'read', 'check-token', 'console', 'dev-broker'),
   ...of('mandate ', 'fleet', 'vectors', 'vectors check', 'vectors verify'),
   ...of('mandate fleet ', 'show', 'list', 'messages', 'export', 'watch', 'plan', 'leftovers'),
+]
+
+/** Of those, the ones that need no row in `reading-rows.ts`, by reason. */
+export const untried: readonly string[] = [
+  // They send no request to Kafka.
+  ...of('CoordinationClient.', 'health', 'isLeading'),
+  ...['Leadership.remainingMs', 'LeaseStore.health', 'Fleet.health', 'Ownership.remainingMs', 'EntityTurn.timer'],
+  ...of('FencingToken.', 'supersedes', 'equals', 'toString'),
+  ...of('StaleTermGuard.', 'admit', 'admitTerm'),
+  ...of('mandate ', 'dev-broker', 'fleet', 'vectors', 'vectors check', 'vectors verify'),
+  // They need a real socket or run until a signal. They reach Kafka through methods that have a row.
+  ...['EntityDefinition.connect', 'Fleet.fetch', 'ServedEntities.handler'],
+  ...of('mandate ', 'watch', 'console', 'fleet watch'),
 ]
 
 /** Users implement the methods of these types, as they do those of options. */
