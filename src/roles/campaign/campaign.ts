@@ -107,7 +107,10 @@ export class Campaign {
     })
     const unlink = whenAborted(this.#signal, () => this.#news.notify())
     try {
-      await this.#begin()
+      const deadline = await this.#begin()
+      const state = this.#log.stateOf(this.#role)
+      // This lookup shares the deadline of the late markers, because both wait for the same coordinator.
+      if (onePass && state !== undefined && needsLookup(state)) await this.#confirmCandidates(deadline)
       for (;;) {
         this.#stepBeganAt = this.#services.runtime.monotonicNow()
         this.#signal.throwIfAborted()
@@ -142,18 +145,19 @@ export class Campaign {
     }
   }
 
-  /** Reads the partition to its end and becomes an incarnation. */
-  async #begin(): Promise<void> {
+  /** Reads the partition to its end and becomes an incarnation. Returns the deadline of its last step. */
+  async #begin(): Promise<Deadline> {
     this.#services.minting.prepare(this.#role, this.#stepDeadline())
     for (;;) {
       this.#stepBeganAt = this.#services.runtime.monotonicNow()
       try {
         const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#stepDeadline()))
-        if (this.#isOnePass) await readLateMarkers(this.#services, this.#log, [this.#role], this.#stepDeadline())
+        const deadline = this.#stepDeadline()
+        if (this.#isOnePass) await readLateMarkers(this.#services, this.#log, [this.#role], deadline)
         const { memberId } = this.#services.settings
         const incarnation = nextIncarnation(this.#services.memory, this.#services.runtime, this.#role, end)
         this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }
-        return
+        return deadline
       } catch (error) {
         await this.#backOffOrThrow(error)
       }
@@ -163,7 +167,7 @@ export class Campaign {
   async #step(): Promise<WonTerm | undefined | 'again'> {
     const state = this.#log.stateOf(this.#role)
     if (state !== undefined && needsLookup(state)) {
-      await this.#confirmCandidates()
+      await this.#confirmCandidates(this.#stepDeadline())
       return 'again'
     }
     const evaluation = this.#evaluate()
@@ -345,12 +349,9 @@ export class Campaign {
   }
 
   /** A lease under a producer id that is new to the role counts only once a lookup names that id (I7). */
-  async #confirmCandidates(): Promise<void> {
+  async #confirmCandidates(deadline: Deadline): Promise<void> {
     try {
-      this.#log.applyLookup(
-        this.#role,
-        await this.#services.minting.describeTransaction(this.#role, this.#stepDeadline(), 'Write'),
-      )
+      this.#log.applyLookup(this.#role, await this.#services.minting.describeTransaction(this.#role, deadline, 'Write'))
       this.#failures = 0
     } catch (error) {
       // The lookup has waited out its failures already, for two request timeouts.

@@ -99,6 +99,13 @@ test.each(withCodes(['FindCoordinator', 'DescribeTransactions']))(
   },
 )
 
+test('a lease without its marker does not lengthen the wait for a coordinator that stays away', async () => {
+  await clock.settle(newClient().acquire(role))
+  await clock.settle(refuse('EndTxn', 15, always).hit())
+  refuse('DescribeTransactions', 15, always)
+  await expectRejection(newClient().tryAcquire(role), 5_000, 10_100)
+})
+
 test.each([3_000, 8_000])(
   'the wait counts from the first error, also after %d ms without a coordinator',
   async (ms) => {
