@@ -121,6 +121,7 @@ describe('a lookup', () => {
       state: 'CompleteCommit',
       ...pair,
       partitions: ['jobs-0', 'jobs-2'],
+      startTimeMs: -1n,
       sentAt,
       answeredAt: sentAt + 4,
     })
