@@ -1,7 +1,8 @@
 /** `read`: the batches of a loop, as users get them. */
 import { leavable } from '../base/leavable.js'
+import type { CombinedBatch } from './combined.js'
 import { offsetsOf } from './cursor.js'
-import { Loop, type Taken } from './loop.js'
+import { Loop } from './loop.js'
 import { type GroupBatch, messageOf, type ReadBatch } from './messages.js'
 import type { ReadPlan } from './options.js'
 import type { ReadOwner } from './owner.js'
@@ -9,23 +10,26 @@ import type { ReadOwner } from './owner.js'
 /** Ends a loop that the user has left. It never reaches the user. */
 const left = new Error('The loop was left')
 
+/** Gives one batch, or none if the loop only moved. Undefined at the loop's end. */
+type NextBatch<Batch> = (loop: Loop, plan: ReadPlan) => Promise<Batch[] | undefined>
+
 /** With a group in the plan, each batch is a `GroupBatch`. */
 export function batchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<ReadBatch> {
   const loop = new Loop(owner, plan)
-  return leavable(iterate(loop, plan), () => loop.end(left))
+  return leavable(iterate(loop, plan, nextBatch), () => loop.end(left))
 }
 
-async function* iterate(loop: Loop, plan: ReadPlan): AsyncGenerator<ReadBatch> {
-  // A function of its own, because a variable of the generator would keep the last batch while the loop waits.
-  const held: ReadBatch[] = []
-  const fetchNext = async (): Promise<boolean> => {
-    const taken = await loop.next()
-    if (taken !== undefined && taken.records.length > 0) held.push(batchOf(taken, plan))
-    return taken !== undefined
-  }
+export function combinedBatchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<CombinedBatch> {
+  const loop = new Loop(owner, plan)
+  return leavable(iterate(loop, plan, nextCombinedBatch), () => loop.end(left))
+}
+
+async function* iterate<Batch>(loop: Loop, plan: ReadPlan, next: NextBatch<Batch>): AsyncGenerator<Batch> {
   try {
     await loop.open()
-    while (await fetchNext()) if (held.length > 0) yield held.pop() as ReadBatch
+    // The list is emptied, because a variable of the generator would keep the last batch while the loop waits.
+    for (let held = await next(loop, plan); held !== undefined; held = await next(loop, plan))
+      if (held.length > 0) yield held.pop() as Batch
   } catch (error) {
     if (error !== left) throw error
   } finally {
@@ -33,9 +37,21 @@ async function* iterate(loop: Loop, plan: ReadPlan): AsyncGenerator<ReadBatch> {
   }
 }
 
-function batchOf({ buffer, records }: Taken, { groupId, keepsNullHeaders }: ReadPlan): ReadBatch | GroupBatch {
-  const { topic, partition } = buffer.source
-  const messages = records.map((record) => messageOf(record, keepsNullHeaders))
-  const batch = { topic, partition, messages, nextOffset: buffer.position.offset.toString() }
-  return groupId === undefined ? batch : { ...batch, offsets: offsetsOf(groupId, [buffer]) }
+async function nextBatch(loop: Loop, plan: ReadPlan): Promise<(ReadBatch | GroupBatch)[] | undefined> {
+  const taken = await loop.next()
+  if (taken === undefined || taken.records.length === 0) return taken && []
+  const { topic, partition } = taken.buffer.source
+  const messages = taken.records.map((record) => messageOf(record, plan.keepsNullHeaders))
+  const batch = { topic, partition, messages, nextOffset: taken.buffer.position.offset.toString() }
+  return [plan.groupId === undefined ? batch : { ...batch, offsets: offsetsOf(plan.groupId, [taken]) }]
+}
+
+async function nextCombinedBatch(loop: Loop, plan: ReadPlan): Promise<CombinedBatch[] | undefined> {
+  const parts = await loop.nextOfAll()
+  if (parts === undefined || parts.length === 0) return parts && []
+  const messages = parts.flatMap(({ buffer, records }) => {
+    const source = { topic: buffer.source.topic, partition: buffer.source.partition }
+    return records.map((record) => Object.assign(messageOf(record, plan.keepsNullHeaders), { source }))
+  })
+  return [{ messages, offsets: offsetsOf(plan.groupId ?? '', parts) }]
 }

@@ -5,6 +5,7 @@
  * message is uncommitted. If a send fails, the loop must stop: committing a later offset would skip its messages.
  */
 
+import { entryOf } from '../base/maps.js'
 import type { GuardedOffsets } from '../producer/records.js'
 import type { FetchBuffer, TimedRecord } from './fetch/fetch-buffer.js'
 
@@ -74,10 +75,10 @@ export class Cursor {
 }
 
 /** The offsets that cover everything that was taken from these buffers. */
-export function offsetsOf(consumerGroupId: string, buffers: readonly FetchBuffer[]): GuardedOffsets {
-  const topics = buffers.map(({ source: { topic, partition }, position }) => ({
-    topic,
-    partitions: [{ partition, offset: position.offset.toString() }],
-  }))
-  return { consumerGroupId, topics }
+export function offsetsOf(consumerGroupId: string, read: readonly Pick<Cursor, 'buffer'>[]): GuardedOffsets {
+  const topics = new Map<string, { partition: number; offset: string }[]>()
+  for (const { source, position } of read.map(({ buffer }) => buffer)) {
+    entryOf(topics, source.topic, () => []).push({ partition: source.partition, offset: position.offset.toString() })
+  }
+  return { consumerGroupId, topics: Array.from(topics, ([topic, partitions]) => ({ topic, partitions })) }
 }

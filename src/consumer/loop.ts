@@ -14,6 +14,7 @@ import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/reque
 import { Cursor, offsetsOf } from './cursor.js'
 import { FetchBuffer, type TimedRecord } from './fetch/fetch-buffer.js'
 import type { LogChange } from './fetch/log-change.js'
+import type { Room } from './fetch/read-budget.js'
 import type { Group } from './group.js'
 import type { ReadPlan, Start } from './options.js'
 import type { ReadOwner } from './owner.js'
@@ -119,7 +120,16 @@ export class Loop {
   }
 
   /** The next records of any partition. Undefined when all partitions have reached their ends. */
-  async next(): Promise<Taken | undefined> {
+  next(): Promise<Taken | undefined> {
+    return this.#whenReady((first) => this.#take(first, this.#reading.fetcher.budget.room(this.#plan.maxMessages)))
+  }
+
+  /** As `next`, with the records of all ready partitions that fit one batch. It lists only partitions that gave records. */
+  nextOfAll(): Promise<readonly Taken[] | undefined> {
+    return this.#whenReady(() => this.#takeAll())
+  }
+
+  async #whenReady<T>(take: (first: OpenPartition) => Promise<T>): Promise<T | undefined> {
     for (;;) {
       this.#signal.throwIfAborted()
       // Without a group no send can move the loop, and a transaction that awaits the loop would wait for itself.
@@ -132,18 +142,38 @@ export class Loop {
       const due = [...this.#changed].filter(({ isCommitDue, buffer }) => isCommitDue && !buffer.isReady)
       this.#changed.clear()
       if (due.length > 0) await this.#commit(due)
-      else if (partition !== undefined) return await this.#take(partition)
+      else if (partition !== undefined) return await take(partition)
       else if (this.#unfinished.size === 0) return undefined
       else await this.#change.wait()
     }
   }
 
-  async #take(partition: OpenPartition): Promise<Taken> {
+  async #takeAll(): Promise<readonly Taken[]> {
+    const ready = [...this.#ready]
+    const starting = ready.filter(({ mustCommitStart }) => mustCommitStart)
+    // More partitions may become ready during the commit, so the next call makes the batch.
+    if (starting.length > 0) return await this.#commitStarts(starting).then(() => [])
+    const room = this.#reading.fetcher.budget.room(this.#plan.maxMessages)
+    const batch: Taken[] = []
+    try {
+      // A partition that finds no room keeps its place, so it comes before the others in the next batch.
+      for (const partition of ready) {
+        if (room.records <= 0 || room.bytes <= 0) break
+        const taken = await this.#take(partition, room)
+        if (taken.records.length > 0) batch.push(taken)
+      }
+    } catch (error) {
+      // The records that were taken go to the user first. The failed buffer has the next turn, and throws again.
+      if (batch.length === 0 || this.#signal.aborted) throw error
+    }
+    return batch
+  }
+
+  async #take(partition: OpenPartition, room: Room): Promise<Taken> {
     const { buffer, cursor } = partition
-    if (partition.mustCommitStart === true && cursor !== undefined) await this.#commit([cursor])
-    partition.mustCommitStart = false
+    if (partition.mustCommitStart === true) await this.#commitStarts([partition])
     const { position } = buffer
-    const records = buffer.isReady ? await buffer.take(this.#plan.maxMessages) : []
+    const records = buffer.isReady ? await buffer.take(room) : []
     this.#signal.throwIfAborted()
     this.#ready.delete(partition)
     if (buffer.isReady) this.#ready.add(partition)
@@ -160,9 +190,13 @@ export class Loop {
     return { buffer, records }
   }
 
+  async #commitStarts(partitions: readonly OpenPartition[]): Promise<void> {
+    if (this.#group !== undefined) await this.#commit(partitions.flatMap(({ cursor }) => cursor ?? []))
+    for (const partition of partitions) partition.mustCommitStart = false
+  }
+
   async #commit(cursors: readonly Cursor[]): Promise<void> {
-    const buffers = cursors.map(({ buffer }) => buffer)
-    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', buffers)).catch(throwAsReader)
+    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', cursors)).catch(throwAsReader)
   }
 
   #throwIfSendFailed({ failedSend, buffer }: Cursor): void {

@@ -9,7 +9,7 @@ import {
   type OptionTable,
   optionChecker,
 } from '../base/option-checks.js'
-import { aSignal, required, rule, unchecked, wholeNumber } from '../base/option-rules.js'
+import { aBoolean, aSignal, required, rule, unchecked, wholeNumber } from '../base/option-rules.js'
 import { maxInt16, maxInt32 } from '../format/bytes.js'
 import type { ReadPosition } from '../kafka/requests/source.js'
 import { checkTopicName } from '../producer/records.js'
@@ -65,6 +65,8 @@ export interface GroupReadOptions extends Omit<ReadOptions, 'from'> {
   readonly from?: ReadOptions['from'] | 'none'
 }
 
+export type AnyReadOptions = Partial<GroupReadOptions> & { readonly acrossPartitions?: boolean | undefined }
+
 /** Where a partition without a stored offset begins. Undefined: at its oldest message, because the caller chose nothing. */
 export type Start =
   | 'earliest'
@@ -99,7 +101,7 @@ interface ReadCalls {
   /** That of a leadership, and that of a shard, which takes no options. */
   readonly table: TableOptions
   readonly 'client.read': ReadOptions
-  readonly 'leadership.read': GroupReadOptions
+  readonly 'leadership.read': AnyReadOptions
   readonly 'shard.read': Pick<GroupReadOptions, 'groupId' | 'from' | 'maxMessages'>
 }
 
@@ -125,7 +127,7 @@ const checkOptionsOf: OptionChecks<ReadCalls> = {
   'client.table': optionChecker('client.table', ofTable),
   table: optionChecker('leadership.table', ofTable),
   'client.read': optionChecker('client.read', ofRead),
-  'leadership.read': optionChecker('leadership.read', { ...ofRead, groupId: aGroupId }),
+  'leadership.read': optionChecker('leadership.read', { ...ofRead, groupId: aGroupId, acrossPartitions: aBoolean }),
   'shard.read': optionChecker('shard.read', { groupId: required(aGroupId), from: unchecked, maxMessages }),
 }
 
@@ -133,7 +135,7 @@ const checkOptionsOf: OptionChecks<ReadCalls> = {
 export function readPlanOf(
   call: keyof ReadCalls,
   given: string | readonly string[],
-  options: Partial<GroupReadOptions> = {},
+  options: AnyReadOptions = {},
 ): ReadPlan {
   const isTable = call === 'table' || call === 'client.table'
   const topics = typeof given === 'string' || isTable ? [given as string] : given
@@ -141,6 +143,10 @@ export function readPlanOf(
     throw badValueError('topics', given, 'the name of a topic, or a list of names')
   }
   for (const topic of topics) checkTopicName(topic)
+  if (options?.acrossPartitions === true && (call !== 'leadership.read' || options.groupId === undefined)) {
+    const message = 'acrossPartitions works only in leadership.read with a groupId; use that, or leave the option out'
+    throw coordinationError('CONFIG', message, { option: 'acrossPartitions' })
+  }
   if (call === 'client.read' && (options?.groupId !== undefined || options?.from === 'none')) {
     const message =
       "client.read has no consumer group; for a groupId or from: 'none', use leadership.read or shard.read"

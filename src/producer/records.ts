@@ -119,6 +119,7 @@ const messageFields: ReadonlySet<string> = new Set(['key', 'value', 'partition',
 /** What `read` and the consumers of kafkajs add to a message. `send` ignores these, so that it takes a message as it was read. */
 const consumedFields: ReadonlySet<string> = new Set([
   'offset',
+  'source',
   'attributes',
   'size',
   'crc',

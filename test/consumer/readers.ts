@@ -12,7 +12,7 @@ export async function leader(memberId = 'a'): Promise<WatchedClient & { leadersh
 }
 
 /** Runs a loop in the background. `ended` resolves with what it threw, if anything. */
-export function follow<Batch extends ReadBatch>(
+export function follow<Batch extends Pick<ReadBatch, 'messages'>>(
   loop: AsyncIterable<Batch>,
   each?: (batch: Batch) => unknown,
 ): { values: string[]; ended: Promise<unknown> } {
@@ -27,7 +27,7 @@ export function follow<Batch extends ReadBatch>(
 }
 
 /** The values of a loop that ends by itself. */
-export async function valuesOf<Batch extends ReadBatch>(
+export async function valuesOf<Batch extends Pick<ReadBatch, 'messages'>>(
   loop: AsyncIterable<Batch>,
   each?: (batch: Batch) => unknown,
 ): Promise<string[]> {

@@ -9,6 +9,12 @@ const total = { bytes: 64 * 1024 * 1024, records: 100_000 }
 /** No batch holds more messages, whatever `maxMessages` says. */
 export const maxBatchMessages = 5_000
 
+/** What one batch may still take. The record that uses up the bytes is taken whole. */
+export interface Room {
+  records: number
+  bytes: number
+}
+
 export class ReadBudget {
   #buffers = 0
 
@@ -22,8 +28,9 @@ export class ReadBudget {
     return this.#share(total.bytes / 2, 8 * 1024, 1100 * 1024)
   }
 
-  get records(): number {
-    return this.#share(total.records, 10, maxBatchMessages)
+  /** The room of an empty batch. */
+  room(maxRecords: number): Room {
+    return { records: Math.min(maxRecords, this.#share(total.records, 10, maxBatchMessages)), bytes: this.bytes }
   }
 
   /** Returns how to give the share back. */

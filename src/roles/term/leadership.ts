@@ -6,9 +6,11 @@ import { badValueError } from '../../base/config-errors.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { isAbortOf } from '../../base/linked-signal.js'
 import { noOptions } from '../../base/option-checks.js'
-import { batchesOf } from '../../consumer/batches.js'
+import { batchesOf, combinedBatchesOf } from '../../consumer/batches.js'
+import type { CombinedBatch, CombinedReadOptions } from '../../consumer/combined.js'
 import type { GroupBatch, ReadBatch } from '../../consumer/messages.js'
-import { type GroupReadOptions, type ReadOptions, readPlanOf, type TableOptions } from '../../consumer/options.js'
+import type { AnyReadOptions, GroupReadOptions, ReadOptions, TableOptions } from '../../consumer/options.js'
+import { readPlanOf } from '../../consumer/options.js'
 import { tableOf } from '../../consumer/table.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { encodeNoteRow } from '../../format/notes/rows.js'
@@ -157,12 +159,21 @@ export class Leadership implements AsyncDisposable {
    * }
    * ```
    */
+  read(
+    topics: string | readonly string[],
+    // Options of the type `any` take the first overload, so that one must give batches of one partition.
+    options: GroupReadOptions & { readonly acrossPartitions?: false | undefined },
+  ): AsyncIterableIterator<GroupBatch>
+  /** The same loop, but a batch holds the messages of all ready partitions. It never waits for more. */
+  read(topics: string | readonly string[], options: CombinedReadOptions): AsyncIterableIterator<CombinedBatch>
+  /** Without `acrossPartitions`, each batch holds messages of one partition. */
   read(topics: string | readonly string[], options: GroupReadOptions): AsyncIterableIterator<GroupBatch>
   /** Reads like `client.read`. The loop also throws the reason of `leadership.signal` when that aborts. */
   read(topics: string | readonly string[], options?: ReadOptions): AsyncIterableIterator<ReadBatch>
-  read(topics: string | readonly string[], options: Partial<GroupReadOptions> = {}): AsyncIterableIterator<ReadBatch> {
+  read(topics: string | readonly string[], options: AnyReadOptions = {}): AsyncIterableIterator<unknown> {
     this.#reader ??= termReader(this.#term)
-    return batchesOf(this.#reader, readPlanOf('leadership.read', topics, options))
+    const plan = readPlanOf('leadership.read', topics, options)
+    return options.acrossPartitions === true ? combinedBatchesOf(this.#reader, plan) : batchesOf(this.#reader, plan)
   }
 
   /**
