@@ -43,6 +43,7 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
         },
       )
     },
+    dialAhead: (node, channel, options) => cluster.dialAhead?.(node, channel, options),
     expect: (batches) => cluster.expect?.(batches),
     compressedBytes: async (batch) => await cluster.compressedBytes?.(batch),
     hurry: (node, channel) => cluster.hurry?.(node, channel),

@@ -19,7 +19,7 @@ import type { MissingCodec, ProducedBatch } from './record-types.js'
  * - `probe` asks which brokers are left, while requests on other channels are held up,
  * - `clock` probes a coordinator's clock for an observer, and is reset if that is slow,
  * - `trial` finds out whether a request is too large for the broker, which then closes the connection,
- * - `work` carries all other requests.
+ * - `work` carries all other requests. It may have further connections, for transactional ids that are busy at the same time.
  */
 export type ChannelName =
   | 'poll'
@@ -105,6 +105,7 @@ export function resetCostsAnother(timedOut: RequestTimes, inFlight: Iterable<Req
  * A way to send requests to the brokers of one cluster.
  *
  * - Requests of one channel to one node are answered in the order they were sent; concurrent first use opens one connection.
+ *   On `work`, this order holds among the requests of one transactional id, and among those without one.
  * - A request that times out resets its channel before it rejects, so that no request waits in a dead socket. The exception is
  *   `resetCostsAnother`: the channel then stays, and later requests wait behind those in flight.
  * - A broken channel is dialled afresh by the next request.
@@ -120,6 +121,8 @@ export interface ClusterConnection {
   ): Promise<ApiResponse<A>>
   /** A hint that these batches will probably be produced next, so that they are sealed now, while a broker works. Sends nothing. */
   expect?(batches: readonly ProducedBatch[]): void
+  /** A hint that the channel will be used by `expiresAt`, so that it is dialled now. A failure is left to its first request. */
+  dialAhead?(node: Node, channel: ChannelName, options: RequestOptions): void
   /** The size of a batch after compression. A connection without this method does not compress. Sends nothing. */
   compressedBytes?(batch: ProducedBatch): Promise<number | undefined>
   /** A hint that the caller waits for the long poll of this channel to return. The connection may have it answered now. */

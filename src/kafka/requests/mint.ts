@@ -79,9 +79,12 @@ export class Minting {
     this.#cluster = cluster
   }
 
-  /** Finds the role's coordinator, so that the next turn need not. A failure is left to that turn. */
+  /** Finds the role's coordinator and dials it, so that the next turn need not. A failure is left to that turn. */
   prepare(role: string, deadline: Deadline): void {
-    this.#coordinatorOf(role, 'Write', deadline).catch(() => undefined)
+    const dial = (node: Node): void => {
+      for (const channel of ['mint', 'work'] as const) this.#cluster.connection.dialAhead?.(node, channel, deadline)
+    }
+    this.#coordinatorOf(role, 'Write', deadline).then(dial, () => undefined)
   }
 
   /**

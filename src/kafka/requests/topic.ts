@@ -32,12 +32,16 @@ export interface TopicFacts {
  * @throws `TOPIC` when it is missing or does not fit; `UNAUTHORIZED`, `UNSUPPORTED`; `TRANSPORT` at the deadline.
  */
 export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: Deadline): Promise<TopicFacts> {
-  const { found, warnings } = await findOrCreate(cluster, spec, deadline)
+  const finding = findOrCreate(cluster, spec, deadline)
+  // Asked beside the metadata, which saves a round trip. After any failure, as for a topic that is new, it is asked again.
+  const early = askSettings(cluster, spec.topic, deadline).catch(() => undefined)
+  const { found, warnings } = await finding
   const partitions = found.partitions.length
   if (spec.partitionsAreFixed && partitions !== spec.partitions) {
     throw misfit(spec, 'partitions', String(partitions), String(spec.partitions))
   }
-  const configs = await readSettings(cluster, spec.topic, deadline)
+  const answer = await early
+  const configs = answer?.errorCode === 0 ? answer.configs : await readSettings(cluster, spec.topic, deadline)
   if (configs === undefined && spec.needsSettings === true) {
     const resource = `topic '${spec.topic}'`
     const message = `DescribeConfigs on ${resource} is not allowed, so the topic's cleanup.policy cannot be checked; grant DESCRIBE_CONFIGS to this client's principal`
@@ -140,6 +144,11 @@ export function codecError(topic: string, { codec, reason }: MissingCodec): Coor
   return coordinationError('TOPIC', `Topic '${topic}' cannot be read: ${reason}`, details)
 }
 
+function askSettings({ connection, runtime, requestTimeoutMs }: Cluster, topic: string, deadline: Deadline) {
+  const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
+  return askAnyBroker<'DescribeConfigs'>(connection, runtime, { api: 'DescribeConfigs', topic }, { expiresAt })
+}
+
 /** Undefined when this principal may not read the settings, or the cluster does not serve them. */
 export async function readSettings(
   cluster: Cluster,
@@ -147,11 +156,8 @@ export async function readSettings(
   deadline: Deadline,
 ): Promise<ReadonlyMap<string, string | null> | undefined> {
   const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
-  const { connection, runtime, requestTimeoutMs } = cluster
-  return await retryRequest(runtime, attempted, deadline, async () => {
-    const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
-    const request = { api: 'DescribeConfigs', topic } as const
-    const { errorCode, configs } = await askAnyBroker(connection, runtime, request, { expiresAt })
+  return await retryRequest(cluster.runtime, attempted, deadline, async () => {
+    const { errorCode, configs } = await askSettings(cluster, topic, deadline)
     const isFinal = dispositionOf('DescribeConfigs', errorCode) === 'permanent'
     if (isFinal && refusalError('DescribeConfigs', errorCode, attempted).code === 'UNAUTHORIZED') return undefined
     checkAnswer('DescribeConfigs', errorCode, attempted)

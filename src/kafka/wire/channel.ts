@@ -7,6 +7,7 @@
  */
 import { advertisedHint, brokerName } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
+import { entryOf } from '../../base/maps.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../requests/api-table.js'
 import {
@@ -30,6 +31,7 @@ interface Exchange extends RequestTimes {
   /** Decodes the answer and resolves the request; returns the pause that the broker asks for, in ms. */
   readonly succeed: (version: number, payload: Buffer) => number
   readonly fail: (error: unknown) => void
+  readonly id: string | null
   written: boolean
   timer: Timer | undefined
 }
@@ -63,6 +65,8 @@ export interface LogIns {
 
 /** A queue of requests in front of one link. */
 export class Channel {
+  /** By transactional id, the requests that wait here or that the broker has yet to answer, even after their deadline. */
+  readonly pending: Map<string, Set<Exchange>> = new Map()
   readonly #options: ChannelOptions
   readonly #runtime: Runtime
   readonly #waiting: Exchange[] = []
@@ -73,6 +77,7 @@ export class Channel {
   #throttledUntil = Number.NEGATIVE_INFINITY
   #throttleTimer: Timer | undefined
   #idleTimer: Timer | undefined
+  #noDialAheadUntil = Number.NEGATIVE_INFINITY
   /** Called when the channel has closed; set by `closeWhenIdle`. */
   #onClosed: (() => void) | undefined
 
@@ -83,6 +88,14 @@ export class Channel {
 
   get isConnected(): boolean {
     return this.#link !== undefined && this.#state !== 'dialling'
+  }
+
+  /** Dials, and closes the link unless a request comes within `forMs`. A dial that fails is not repeated in that time. */
+  dialAhead(forMs: number): void {
+    if (this.#link !== undefined || this.#runtime.monotonicNow() < this.#noDialAheadUntil) return
+    this.#noDialAheadUntil = this.#runtime.monotonicNow() + forMs
+    this.#closeIn(forMs)
+    this.#dial()
   }
 
   /** Sends a request, dialling first where there is no link. */
@@ -110,10 +123,12 @@ export class Channel {
           return throttleMs
         },
         fail: reject,
+        id: 'transactionalId' in request ? request.transactionalId : null,
         written: false,
         timer: this.#runtime.setTimer(expiresAt - startedAt, () => this.#expire(exchange)),
       }
       this.#idleTimer?.cancel()
+      if (exchange.id !== null) entryOf(this.pending, exchange.id, () => new Set()).add(exchange)
       this.#waiting.push(exchange)
       this.#advance()
     })
@@ -250,6 +265,7 @@ export class Channel {
       () => {
         if (this.#link !== link) return
         this.#options.logIns.accepted.add(link.address)
+        this.#noDialAheadUntil = Number.NEGATIVE_INFINITY
         this.#state = 'sendable'
         this.#advance()
       },
@@ -304,7 +320,7 @@ export class Channel {
     try {
       frame = exchange.encode(version, correlationId, link.clientId)
     } catch (error) {
-      exchange.timer?.cancel()
+      this.#release(exchange)
       exchange.fail(error)
       return
     }
@@ -324,7 +340,7 @@ export class Channel {
     this.#options.onTraffic()
     this.#options.logIns.answered = true
     if (!this.#inFlight.delete(exchange)) return
-    exchange.timer?.cancel()
+    this.#release(exchange)
     try {
       this.#throttle(exchange.succeed(version, payload), exchange.api.name)
     } catch (error) {
@@ -333,15 +349,13 @@ export class Channel {
       this.#fail(exchange, 'malformed', message, error)
       return
     }
-    this.#scheduleIdleClose()
+    if (this.#options.idleCloseMs !== undefined && !this.#isAwaited) this.#closeIn(this.#options.idleCloseMs)
     this.#closeIfLeft()
   }
 
-  #scheduleIdleClose(): void {
-    const { idleCloseMs } = this.#options
-    if (idleCloseMs === undefined || this.#isAwaited) return
+  #closeIn(idleMs: number): void {
     this.#idleTimer?.cancel()
-    this.#idleTimer = this.#runtime.setTimer(idleCloseMs, () => this.reset('closed', 'the connection was idle'))
+    this.#idleTimer = this.#runtime.setTimer(idleMs, () => this.reset('closed', 'the connection was idle'))
   }
 
   #expire(exchange: Exchange): void {
@@ -372,8 +386,15 @@ export class Channel {
   }
 
   #fail(exchange: Exchange, kind: RequestFailureKind, message: string, cause?: unknown): void {
-    exchange.timer?.cancel()
+    this.#release(exchange)
     exchange.fail(new RequestFailure(kind, message, { written: exchange.written, cause }))
+  }
+
+  #release(exchange: Exchange): void {
+    exchange.timer?.cancel()
+    if (exchange.id === null || this.#inFlight.has(exchange)) return
+    const ofId = this.pending.get(exchange.id)
+    if (ofId?.delete(exchange) && ofId.size === 0) this.pending.delete(exchange.id)
   }
 }
 

@@ -4,6 +4,7 @@
  * `channel.ts` keeps the deadlines and `link.ts` the socket. The user's `Kafka` lends its configuration and nothing else: its own
  * connections and cluster metadata are not touched.
  */
+import { entryOf } from '../../base/maps.js'
 import { type Instant, instantOf, longestSince, type Runtime } from '../../base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../requests/api-table.js'
 import {
@@ -25,10 +26,12 @@ import type { ApiCodec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
 import { nextSeedBroker, withEscapedIPv6 } from './seed-broker.js'
 
-/** For the channels that are used rarely. */
+/** For the channels that are used rarely, and for all `work` sockets of a broker but the first. */
 const idleCloseMs = 60_000
 /** A client without any traffic for so long was paused or unused, and a proxy may have forgotten its connections. */
 const longPauseMs = 60_000
+/** A broker handles one request of a socket at a time, also while it waits for replicas. So busy roles get several. */
+const mostWorkSockets = 16
 
 /**
  * Sends requests with the sockets, TLS, SASL and brokers of the option `kafka`. Opens nothing until the first request.
@@ -55,7 +58,7 @@ class KafkaConnection implements ClusterConnection {
   readonly #runtime: Runtime
   readonly #onThrottled: OnThrottled
   readonly #decoders: Decoders
-  readonly #channels = new Map<string, Channel>()
+  readonly #channels = new Map<string, [Channel, ...Channel[]]>()
   /** Channels that `leaveSeed` replaced and that still have requests in flight. */
   readonly #left = new Set<Channel>()
   readonly #logIns: LogIns = { accepted: new Set(), answered: false }
@@ -81,7 +84,7 @@ class KafkaConnection implements ClusterConnection {
     }
     const compressing = compressionOf(request)
     if (compressing !== undefined) return compressing.then(() => this.request<A>(node, channel, request, options))
-    const answer = this.#channel(node, channel).request(codecOf<A>(request), request, options)
+    const answer = this.#socketFor(node, channel, request).request(codecOf<A>(request), request, options)
     if (request.api === 'Fetch') {
       const fetched = answer as Promise<ApiResponse<'Fetch'>>
       return fetched.then((response) => withRecords(response, this.#decoders)) as Promise<ApiResponse<A>>
@@ -93,6 +96,11 @@ class KafkaConnection implements ClusterConnection {
       const found = findCoordinatorsByKey(asked, (one) => this.request<'FindCoordinator'>(node, channel, one, options))
       return found as Promise<ApiResponse<A>>
     })
+  }
+
+  dialAhead(node: Node, channel: ChannelName, { expiresAt }: RequestOptions): void {
+    const forMs = Math.min(expiresAt - this.#runtime.monotonicNow(), idleCloseMs)
+    if (!this.#closed && forMs > 0) this.#socketFor(node, channel).dialAhead(forMs)
   }
 
   missingCodec(compressionType: string): Promise<MissingCodec | undefined> {
@@ -119,14 +127,13 @@ class KafkaConnection implements ClusterConnection {
   }
 
   reset(node: Node, channel: ChannelName): void {
-    this.#channels
-      .get(keyOf(node, channel))
-      ?.reset('closed', `the client closed its connection '${channel}' to broker ${node.id}`)
+    for (const socket of this.#channels.get(keyOf(node, channel)) ?? [])
+      socket.reset('closed', `the client closed its connection '${channel}' to broker ${node.id}`)
   }
 
   leaveSeed(): void {
     const key = keyOf('seed', 'work')
-    const channel = this.#channels.get(key)
+    const channel = this.#channels.get(key)?.[0]
     // A slow dial is no reason to begin another one: `connectionTimeout` limits it.
     if (channel === undefined || !channel.isConnected) return
     this.#channels.delete(key)
@@ -136,7 +143,7 @@ class KafkaConnection implements ClusterConnection {
 
   close(): void {
     this.#closed = true
-    for (const channel of [...this.#channels.values(), ...this.#left]) {
+    for (const channel of [...this.#channels.values(), ...this.#left].flat()) {
       channel.reset('closed', 'the client was closed')
     }
     this.#channels.clear()
@@ -150,26 +157,38 @@ class KafkaConnection implements ClusterConnection {
 
   /** A proxy that forgets connections sends no reset. Each of them would cost a timeout, and a new one costs only a dial. */
   #dropIdleLinks(): void {
-    for (const channel of this.#channels.values()) channel.dropIfIdle()
+    for (const channel of [...this.#channels.values()].flat()) channel.dropIfIdle()
   }
 
-  #channel(destination: Destination, name: ChannelName): Channel {
-    const key = keyOf(destination, name)
-    const known = this.#channels.get(key)
-    if (known !== undefined) return known
-    const channel = new Channel({
+  /** An id keeps its socket, and so its order, while it has a request there. No request waits for a further dial. */
+  #socketFor(destination: Destination, name: ChannelName, request?: ApiRequest<ApiName>): Channel {
+    const sockets = entryOf(this.#channels, keyOf(destination, name), () => [this.#create(destination, name)])
+    const id = name === 'work' && request !== undefined && 'transactionalId' in request ? request.transactionalId : null
+    let best = sockets[0]
+    if (id === null) return best
+    for (const socket of sockets) {
+      if (socket.pending.has(id)) return socket
+      if (socket.isConnected && socket.pending.size < best.pending.size) best = socket
+    }
+    if (best.pending.size === 0 || !best.isConnected) return best
+    const isAllOpen = sockets.every((socket) => socket.isConnected)
+    if (isAllOpen && sockets.length < mostWorkSockets) sockets.push(this.#create(destination, name, true))
+    sockets.find((socket) => !socket.isConnected)?.dialAhead(idleCloseMs)
+    return best
+  }
+
+  #create(destination: Destination, name: ChannelName, isFurther = false): Channel {
+    return new Channel({
       brokers: this.#brokers,
       runtime: this.#runtime,
       destination,
       name,
-      idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined,
+      idleCloseMs: isFurther || name === 'mint' || name === 'clock' ? idleCloseMs : undefined,
       logIns: this.#logIns,
       onThrottled: this.#onThrottled,
       onTraffic: () => this.#noteTraffic(),
       onSilence: () => this.#dropIdleLinks(),
     })
-    this.#channels.set(key, channel)
-    return channel
   }
 }
 

@@ -315,11 +315,14 @@ export class Follower {
     if (followed.position === undefined) {
       const reading = this.#readFromEarliest()
       followed.reading = reading
-      const earliest = await this.#offsetOf(followed, 'earliest', this.#cluster.deadline(1))
-      if (earliest === undefined) return false
+      this.#cluster.connection.dialAhead?.(leader.node, this.#options.channel ?? 'poll', this.#cluster.deadline(1))
       reading.endAskedAt = this.#cluster.runtime.monotonicNow()
-      const latest = await this.#offsetOf(followed, 'latest', this.#cluster.deadline(1))
-      if (latest === undefined || !this.#isFollowed(followed)) return false
+      // One socket carries both, so the broker answers them in this order.
+      const [earliest, latest] = await Promise.all([
+        this.#offsetOf(followed, 'earliest', this.#cluster.deadline(1)),
+        this.#offsetOf(followed, 'latest', this.#cluster.deadline(1)),
+      ])
+      if (earliest === undefined || latest === undefined || !this.#isFollowed(followed)) return false
       if (followed.readBefore !== undefined && latest < followed.readBefore) {
         this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${followed.readBefore}` })
         return true

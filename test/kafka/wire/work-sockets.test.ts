@@ -1,0 +1,188 @@
+/** The sockets of the `work` channel and dials ahead, as a broker counts them. */
+import { connect, type Socket } from 'node:net'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { ManualClock } from '../../../src/testing/clock.js'
+import { kafkaAt } from '../../support/kafkajs.js'
+import { answerVersions, endTxnAnswer, type ScriptedRequest, startScriptedBroker } from './scripted-broker.js'
+
+const soon = { interval: 2, timeout: 20_000 }
+
+async function setUp() {
+  const greeting = { next: 'answer' as 'answer' | 'refuse' | 'ignore' }
+  const broker = await startScriptedBroker((request) => {
+    if (request.api !== 'ApiVersions') return
+    if (greeting.next === 'answer') answerVersions(request)
+    if (greeting.next === 'refuse') request.socket.destroy()
+  })
+  const dialled: Socket[] = []
+  const kafka = kafkaAt([`127.0.0.1:${broker.port}`], {
+    socketFactory: ({ host, port, onConnect }) => {
+      const socket = connect({ host, port }, onConnect)
+      dialled.push(socket)
+      return socket
+    },
+  })
+  const clock = new ManualClock()
+  const connection = openKafkaConnection({ kafka, runtime: clock })
+  onTestFinished(async () => {
+    connection.close()
+    await broker.stop()
+  })
+  const node = { id: 1, host: '127.0.0.1', port: broker.port }
+  const within = (ms: number) => ({ expiresAt: clock.monotonicNow() + ms })
+  const held: { readonly request: ScriptedRequest; readonly outcome: Promise<unknown> }[] = []
+
+  function commit(transactionalId: string, ms = 600_000): Promise<unknown> {
+    const request = { api: 'EndTxn', transactionalId, producerId: 1n, producerEpoch: 0, committed: true } as const
+    return connection.request<'EndTxn'>(node, 'work', request, within(ms)).catch((error: unknown) => error)
+  }
+  /** Sends a commit that the broker holds back, and gives the number of the socket on which it arrived. */
+  async function hold(id: string, ms?: number): Promise<number> {
+    const outcome = commit(id, ms)
+    const request = await broker.taken('EndTxn')
+    held.push({ request, outcome })
+    return broker.sockets.indexOf(request.socket)
+  }
+  async function answerAll(): Promise<void> {
+    for (const { request } of held) request.answer(endTxnAnswer(0))
+    await Promise.all(held.splice(0).map(({ outcome }) => outcome))
+  }
+  async function round(roles: number): Promise<number[]> {
+    const used = []
+    for (let role = 0; role < roles; role++) used.push(await hold(`role-${role}`))
+    await answerAll()
+    return used
+  }
+  const grow = (roles: number, sockets = roles) =>
+    vi.waitFor(async () => expect(new Set(await round(roles)).size).toBe(sockets), soon)
+  const open = () => dialled.filter((socket) => !socket.destroyed).length
+  return {
+    broker,
+    clock,
+    connection,
+    node,
+    greeting,
+    dialled,
+    held,
+    within,
+    commit,
+    hold,
+    answerAll,
+    round,
+    grow,
+    open,
+  }
+}
+
+describe('the sockets for transactions', () => {
+  test('one role uses one socket, however many requests it has in flight', async () => {
+    const { hold, dialled } = await setUp()
+    for (let count = 0; count < 20; count++) expect(await hold('only')).toBe(0)
+    expect(dialled).toHaveLength(1)
+  })
+
+  test('roles that write one after the other use one socket', async () => {
+    const { hold, answerAll, dialled } = await setUp()
+    for (let role = 0; role < 40; role++) await hold(`role-${role}`).then(answerAll)
+    expect(dialled).toHaveLength(1)
+  })
+
+  test('12 busy roles get a socket each, and 48 share 16 evenly', async () => {
+    const { grow, round, dialled } = await setUp()
+    await grow(12)
+    expect(dialled).toHaveLength(12)
+    await grow(48, 16)
+    const used = await round(48)
+    for (const socket of used) expect(used.filter((other) => other === socket)).toHaveLength(3)
+    expect(dialled).toHaveLength(16)
+  })
+
+  test('a retry follows a request that timed out and that the broker still holds', async () => {
+    const { grow, hold, held, clock } = await setUp()
+    await grow(2)
+    expect([await hold('a'), await hold('b'), await hold('late', 100)]).toEqual([0, 1, 0])
+    await clock.advance(100)
+    expect(await held[2]?.outcome).toMatchObject({ kind: 'timeout', written: true })
+    held[1]?.request.answer(endTxnAnswer(0))
+    await held[1]?.outcome
+    expect(await hold('late')).toBe(0)
+  })
+
+  test('a reset fails the requests of all sockets and forgets their ids', async () => {
+    const { grow, hold, held, connection, node, open, round } = await setUp()
+    await grow(3)
+    for (const id of ['a', 'b', 'c']) await hold(id)
+    connection.reset(node, 'work')
+    for (const { outcome } of held.splice(0)) expect(await outcome).toMatchObject({ kind: 'closed', written: true })
+    expect(open()).toBe(0)
+    await round(1)
+    await round(1)
+    expect(open()).toBe(1)
+    await grow(3)
+    connection.close()
+    expect(open()).toBe(0)
+  })
+
+  test('further sockets close after an idle minute, while the first is in use', async () => {
+    const { grow, round, clock, open } = await setUp()
+    await grow(3)
+    await clock.advance(59_000)
+    expect([await round(1), open()]).toEqual([[0], 3])
+    await clock.advance(1_000)
+    expect(open()).toBe(1)
+    await grow(3)
+  })
+
+  test.each(['refuse', 'ignore'] as const)('roles share a socket if the broker chooses to %s more', async (next) => {
+    const { round, grow, greeting, dialled, clock } = await setUp()
+    await round(1)
+    greeting.next = next
+    for (let count = 0; count < 10; count++) expect(await round(4)).toEqual([0, 0, 0, 0])
+    expect(dialled).toHaveLength(2)
+    await clock.advance(60_000)
+    greeting.next = 'answer'
+    await grow(4)
+  })
+})
+
+describe('a dial ahead', () => {
+  test('serves the first request, and then outlives its deadline', async () => {
+    const { connection, node, within, broker, round, clock, dialled, open } = await setUp()
+    connection.dialAhead?.(node, 'work', within(1_000))
+    await broker.taken('ApiVersions')
+    await round(1)
+    await clock.advance(2_000)
+    expect([dialled.length, open()]).toEqual([1, 1])
+  })
+
+  test.each(['answer', 'ignore'] as const)('ends at its deadline if the broker chooses to %s it', async (next) => {
+    const { connection, node, within, broker, greeting, clock, open } = await setUp()
+    greeting.next = next
+    connection.dialAhead?.(node, 'work', within(1_000))
+    await broker.taken('ApiVersions')
+    await clock.advance(1_000)
+    expect(open()).toBe(0)
+  })
+
+  test('ends with the client, and none begins afterwards', async () => {
+    const { connection, node, within, broker, greeting, clock, dialled, open } = await setUp()
+    greeting.next = 'ignore'
+    connection.dialAhead?.(node, 'work', within(1_000))
+    await broker.taken('ApiVersions')
+    connection.close()
+    connection.dialAhead?.(node, 'mint', within(1_000))
+    await clock.advance(0)
+    expect([dialled.length, open()]).toEqual([1, 0])
+  })
+
+  test('that failed leaves the hint on advertised.listeners to the first request', async () => {
+    const { connection, node, within, broker, greeting, commit, open } = await setUp()
+    greeting.next = 'refuse'
+    connection.dialAhead?.(node, 'work', within(1_000))
+    await broker.taken('ApiVersions')
+    await vi.waitFor(() => expect(open()).toBe(0), soon)
+    const hint = expect.stringContaining('advertised.listeners')
+    expect(await commit('a')).toMatchObject({ kind: 'unreachable', written: false, message: hint })
+  })
+})
