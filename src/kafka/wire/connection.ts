@@ -53,12 +53,15 @@ export function openKafkaConnection(options: {
   return new KafkaConnection(brokers, runtime, onThrottled, decoders)
 }
 
+/** Only `work` has more than one. */
+type Sockets = [Channel, ...Channel[]]
+
 class KafkaConnection implements ClusterConnection {
   readonly #brokers: KafkajsBrokerPool
   readonly #runtime: Runtime
   readonly #onThrottled: OnThrottled
   readonly #decoders: Decoders
-  readonly #channels = new Map<string, [Channel, ...Channel[]]>()
+  readonly #channels = new Map<string, Sockets>()
   /** Channels that `leaveSeed` replaced and that still have requests in flight. */
   readonly #left = new Set<Channel>()
   readonly #logIns: LogIns = { accepted: new Set(), answered: false }
@@ -162,7 +165,7 @@ class KafkaConnection implements ClusterConnection {
 
   /** An id keeps its socket, and so its order, while it has a request there. No request waits for a further dial. */
   #socketFor(destination: Destination, name: ChannelName, request?: ApiRequest<ApiName>): Channel {
-    const sockets = entryOf(this.#channels, keyOf(destination, name), () => [this.#create(destination, name)])
+    const sockets = entryOf(this.#channels, keyOf(destination, name), (): Sockets => [this.#create(destination, name)])
     const id = name === 'work' && request !== undefined && 'transactionalId' in request ? request.transactionalId : null
     let best = sockets[0]
     if (id === null) return best
