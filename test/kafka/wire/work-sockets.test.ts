@@ -1,9 +1,13 @@
 /** The sockets of the `work` channel and dials ahead, as a broker counts them. */
 import { connect, type Socket } from 'node:net'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { CoordinationClient } from '../../../src/index.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import { startDevBroker } from '../../../src/testing/index.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
+import { silentLogger } from '../../support/logger.js'
 import { answerVersions, endTxnAnswer, type ScriptedRequest, startScriptedBroker } from './scripted-broker.js'
 
 const soon = { interval: 2, timeout: 20_000 }
@@ -185,4 +189,39 @@ describe('a dial ahead', () => {
     const hint = expect.stringContaining('advertised.listeners')
     expect(await commit('a')).toMatchObject({ kind: 'unreachable', written: false, message: hint })
   })
+})
+
+test('a cold start asks and dials together, and one role needs four sockets', async () => {
+  const broker = await startDevBroker()
+  const proxy = await startFrameProxy(broker.bootstrap)
+  const settings = { logger: silentLogger, leaseMs: 600_000 }
+  const before = new CoordinationClient({ kafka: { brokers: [...broker.bootstrap] }, ...settings })
+  await before.acquire('other')
+  await before.close()
+  const ports = new Set<number | undefined>()
+  const kafka = kafkaAt(proxy.bootstrap, {
+    socketFactory: ({ host, port, onConnect }) => {
+      const socket: Socket = connect({ host, port }, onConnect).once('connect', () => ports.add(socket.localPort))
+      return socket
+    },
+  })
+  const client = new CoordinationClient({ kafka, ...settings })
+  onTestFinished(async () => {
+    await client.close({ timeoutMs: 0 })
+    await proxy.close()
+    await broker.close()
+  })
+  const metadata = proxy.rule({ api: 'Metadata' }, { do: 'holdAnswer' })
+  const configs = proxy.rule({ api: 'DescribeConfigs' }, { do: 'holdAnswer' })
+  const offsets = proxy.rule({ api: 'ListOffsets', times: 2 }, { do: 'holdAnswer' })
+  const acquiring = client.acquire('role')
+  await Promise.all([metadata.hit(), configs.hit()])
+  expect(ports.size).toBe(1)
+  metadata.release()
+  configs.release()
+  await offsets.hit(2)
+  await vi.waitFor(() => expect(ports.size).toBe(4), soon)
+  offsets.release()
+  await (await acquiring).renew()
+  expect(ports.size).toBe(4)
 })
