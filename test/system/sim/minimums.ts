@@ -118,6 +118,7 @@ export const minimumsOfRoles: Minimums = {
   'jobs, job: begun again by cron': 50,
   'jobs, job: begun by schedule': 800,
   'jobs, job: begun again by schedule': 20,
+  'jobs, read: a batch of several partitions': 300,
   'jobs, runOncePer: false': 150,
   'jobs, visit: undefined': 1_000,
   'jobs, judged: a free role was taken': 700,

@@ -2,7 +2,7 @@
 import { type CommittedWrite, committedWrites } from '../checkers.js'
 import type { JobCall } from './history.js'
 import { lastRows, type NotesLog, notesLogOf } from './notes-log.js'
-import { cronMs, notedKey, periodMs, readerGroup, role, type Stage } from './plan.js'
+import { cronMs, inputPartitions, notedKey, periodMs, readerGroup, role, type Stage } from './plan.js'
 
 /** A lone `tryAcquire` ends within so many leases. */
 const leasesToAcquire = 3
@@ -132,13 +132,21 @@ function staleRecalls({ history }: Stage, { notes }: NotesLog, writes: readonly 
   })
 }
 
-/** Each input has one response, in order, and the group stands behind the last input. */
+/** In each partition, each input has one response, in order, and the group stands behind the last input. */
 function wrongResponses({ world, history }: Stage, writes: readonly CommittedWrite[]): string[] {
   const responses = writes.filter(({ key }) => key.startsWith('input '))
   world.counts.note('judged: a response', responses.length)
-  const wrong = responses.findIndex(({ key }, index) => key !== `input ${index}`)
-  if (wrong >= 0) return [`response ${wrong}, of ${responses[wrong]?.value}, is for ${responses[wrong]?.key}`]
-  const offset = world.cluster.committedOffsets(readerGroup)[0]?.offset
-  if (responses.length === history.inputs && offset === BigInt(history.inputs)) return []
-  return [`${history.inputs} inputs have ${responses.length} responses, and the group stands at ${offset}`]
+  const offsets = world.cluster.committedOffsets(readerGroup)
+  return [...Array(inputPartitions).keys()].flatMap((partition) => {
+    const own = responses.filter(({ key }) => Number(key.split(' ')[1]) % inputPartitions === partition)
+    const wrong = own.findIndex(({ key }, index) => key !== `input ${index * inputPartitions + partition}`)
+    if (wrong >= 0)
+      return [`response ${wrong} in partition ${partition}, of ${own[wrong]?.value}, is for ${own[wrong]?.key}`]
+    const inputs = Math.ceil((history.inputs - partition) / inputPartitions)
+    const offset = offsets.find((one) => one.partition === partition)?.offset
+    if (own.length === inputs && offset === BigInt(inputs)) return []
+    return [
+      `${inputs} inputs of partition ${partition} have ${own.length} responses, and the group stands at ${offset}`,
+    ]
+  })
 }

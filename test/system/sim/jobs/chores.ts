@@ -40,11 +40,14 @@ export class Chores {
     const maxMessages = Number.isFinite(batches) ? 2 : 100
     const loop = async (): Promise<void> => {
       let left = batches
-      for await (const { messages, offsets } of leadership.read(inputTopic, {
-        groupId: readerGroup,
-        until: 'end',
-        maxMessages,
-      })) {
+      const options = { groupId: readerGroup, until: 'end', maxMessages } as const
+      const reading =
+        this.#life.process.random() < 0.7
+          ? leadership.read(inputTopic, { ...options, acrossPartitions: true })
+          : leadership.read(inputTopic, options)
+      for await (const { messages, offsets } of reading) {
+        const partitions = offsets.topics.flatMap((one) => one.partitions)
+        if (partitions.length > 1) this.#stage.world.counts.note('read: a batch of several partitions')
         // A call that fails after it was given the offsets does not end this loop, because `read` must do that.
         let hasOffsets = true
         await this.#life.attempt(leadership, messages.length, (value) => {

@@ -5,6 +5,8 @@ import type { JobHistory } from './history.js'
 
 export const role = 'orders'
 export const inputTopic = 'requests'
+/** The inputs go to these in turn. */
+export const inputPartitions = 4
 export const readerGroup = 'responder'
 /** The partitions of the guarded topic for the response to each input, and for the record that goes with each note. */
 export const responsePartition = 0

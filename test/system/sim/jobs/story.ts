@@ -15,7 +15,7 @@ import { audit } from './audit.js'
 import { keepSchedule, visit } from './callers.js'
 import { jobViolationsOf } from './checkers.js'
 import { JobHistory } from './history.js'
-import { cron, cronMs, inputTopic, planOf, role, type Stage } from './plan.js'
+import { cron, cronMs, inputPartitions, inputTopic, planOf, role, type Stage } from './plan.js'
 
 const faultMs = 15_000
 /** Whatever the story waits for after the faults comes within this time. */
@@ -46,7 +46,7 @@ export async function runJobStory(seed: number): Promise<Verdict> {
   const stage: Stage = { world, plan, history: new JobHistory(), isCalm: false }
   world.tell(`a story of jobs: ${JSON.stringify(plan)} ${JSON.stringify(world.setting)}`)
   world.tell(String(world.brokerClocks))
-  world.cluster.createTopic(inputTopic, { partitions: 1 })
+  world.cluster.createTopic(inputTopic, { partitions: inputPartitions })
   await world.warmUp()
   addInputs(stage, 12)
 
@@ -100,7 +100,7 @@ function doom(world: World, life: MemberLife): void {
 function addInputs({ world, history }: Stage, count: number): void {
   for (let added = 0; added < count; added += 1) {
     const record = { key: null, value: Buffer.from(`input ${history.inputs}`), headers: [] }
-    world.cluster.append(inputTopic, 0, {
+    world.cluster.append(inputTopic, history.inputs % inputPartitions, {
       records: [{ ...record, timestamp: BigInt(Math.trunc(world.clock.wallNow())) }],
     })
     history.inputs += 1
