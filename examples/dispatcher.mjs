@@ -12,7 +12,8 @@ const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, lease
 gracefulShutdown({ client })
 
 async function commitCommands(leadership) {
-  for await (const { messages, offsets } of leadership.read('orders', { groupId: 'planner', from: 'earliest' })) {
+  const allReady = { groupId: 'planner', from: 'earliest', acrossPartitions: true }
+  for await (const { messages, offsets } of leadership.read('orders', allReady)) {
     const commands = []
     for (const { key, value, offset } of messages) {
       // All commands go to one partition, so that their offsets form one rising sequence.

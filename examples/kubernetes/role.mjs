@@ -28,7 +28,7 @@ gracefulShutdown({ client, server, timeoutMs: Number(STOP_MS) })
 
 async function copy(leadership) {
   console.log(`leading: term ${leadership.term}`)
-  for await (const { messages, offsets } of leadership.read(FROM_TOPIC, { groupId: ROLE })) {
+  for await (const { messages, offsets } of leadership.read(FROM_TOPIC, { groupId: ROLE, acrossPartitions: true })) {
     const copies = messages.map(({ key, value }) => ({ key, value }))
     await leadership.send({ topic: TO_TOPIC, messages: copies }, { offsets })
   }
