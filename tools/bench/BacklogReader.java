@@ -16,9 +16,11 @@ public final class BacklogReader {
     JsonNode setup = json.readTree(arguments[0]);
     List<TopicPartition> input = List.of(new TopicPartition(setup.get("topic").asText(), 0));
     Map<String, Object> config = Map.of("bootstrap.servers", setup.get("bootstrap").asText(), "isolation.level", "read_committed");
+    String header = setup.path("header").textValue();
     BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = commands.readLine()) != null; ) {
       Map<String, Object> pass;
+      long cpuUs = cpuUs();
       try (var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
         consumer.assign(input);
         consumer.seekToBeginning(input);
@@ -28,12 +30,17 @@ public final class BacklogReader {
           for (var record : consumer.poll(Duration.ofSeconds(1))) {
             if (bytes == 0) startedAt = System.nanoTime();
             bytes += record.value().length;
+            if (header != null) bytes += record.key().length + record.headers().lastHeader(header).value().length;
             left--;
           }
         }
-        pass = Map.of("bytes", bytes, "ms", (System.nanoTime() - startedAt) / 1e6);
+        pass = Map.of("bytes", bytes, "ms", (System.nanoTime() - startedAt) / 1e6, "cpuUs", cpuUs() - cpuUs);
       }
       System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", json.readTree(line).get("id").asInt(), "value", pass)));
     }
+  }
+
+  private static long cpuUs() {
+    return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos() / 1_000;
   }
 }

@@ -47,7 +47,7 @@ async function brokerWith(
   age: (broker: AgingBroker) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<WarmCluster> {
-  const broker = await startAgingBroker({ signal })
+  const broker = await startAgingBroker({ hasJvmDefaults: true, signal })
   try {
     const { brokers } = broker
     for (const service of services) await foundService(await callerOf({ ...bench, brokers }, service))

@@ -5,19 +5,32 @@ import { makeTopics } from '../../test/support/topics.js'
 import { startCluster } from '../brokers/cluster.js'
 import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
 import type { Bench, Measure } from './measure.js'
+import type { Options } from './options.js'
 
 export interface WarmCluster extends AsyncDisposable {
   readonly brokers: readonly string[]
   readonly brokerPids?: readonly number[]
 }
 
-/** Brokers that have run a thousand transactions: their first ones take several times as long. See `Options.nodes`. */
-export async function warmCluster(nodes: 1 | 3 | undefined, signal: AbortSignal): Promise<WarmCluster> {
+const warmUpClients = 8
+
+/** Brokers that have run some thousand transactions: their first ones take several times as long. */
+export async function warmCluster(
+  { nodes, delayMs }: Pick<Options, 'nodes' | 'delayMs'>,
+  signal: AbortSignal,
+): Promise<WarmCluster> {
   const named = nodes === undefined ? namedBrokers() : undefined
   const cluster =
-    named === undefined ? await start(nodes ?? 1, signal) : { brokers: named, [Symbol.asyncDispose]: async () => {} }
+    named === undefined
+      ? await start(nodes ?? 1, delayMs, signal)
+      : { brokers: named, [Symbol.asyncDispose]: async () => {} }
   try {
-    await runTransactions(cluster.brokers, 1_000, signal)
+    // The first client creates the topics.
+    await runTransactions(cluster.brokers, 1, signal)
+    const roles = Array.from({ length: warmUpClients }, (_, index) => `bench-warm-up-${index}`)
+    await Promise.all(
+      roles.map((role) => runTransactions(cluster.brokers, named === undefined ? 400 : 125, signal, role)),
+    )
   } catch (error) {
     await cluster[Symbol.asyncDispose]()
     throw error
@@ -45,7 +58,7 @@ export async function* withBenches(
   }
 }
 
-async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
+async function start(nodes: 1 | 3, delayMs: number | undefined, signal: AbortSignal): Promise<WarmCluster> {
   const availability = brokersAvailability()
   if (!availability.available) {
     throw new Error(`Cannot start a Kafka: ${availability.missing}. Or name a cluster for tests in KAFKA_BROKERS`)
@@ -56,16 +69,21 @@ async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
     // Kafka's default, with which the cleaner handles a million keys in one pass.
     'log.cleaner.dedupe.buffer.size': '134217728',
   }
-  const cluster = await startCluster({ nodes, transactionVersion: 2, overrides, signal })
+  const cluster = await startCluster({ nodes, transactionVersion: 2, overrides, hasJvmDefaults: true, delayMs, signal })
   const brokerPids = cluster.nodes.map(({ pid }) => pid)
   return { brokers: cluster.bootstrap, brokerPids, [Symbol.asyncDispose]: () => cluster.stop() }
 }
 
-export async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {
+export async function runTransactions(
+  brokers: readonly string[],
+  count: number,
+  signal: AbortSignal,
+  role = 'bench-warm-up',
+): Promise<void> {
   const topic = 'bench-warm-up'
   await makeTopics(brokers, [{ topic, numPartitions: 1 }])
   await using client = new CoordinationClient({ kafka: kafkaAt(brokers) })
-  const leadership = await client.acquire(topic, { signal })
+  const leadership = await client.acquire(role, { signal })
   for (let left = count; left > 0; left--) {
     signal.throwIfAborted()
     await leadership.send({ topic, messages: [{ value: 'warm-up' }] })

@@ -17,7 +17,7 @@ const callers = [['a PostgreSQL function', 'PostgreSQL'], ['BullMQ'], ['Restate'
 const postgresql = ['PostgreSQL, synchronous_commit on', 'PostgreSQL'] as const
 const streams = ['Kafka Streams'] as const
 
-export const headlines: readonly Headline[] = [
+const comparisons: readonly Headline[] = [
   { measure: 'acquire', title: 'Acquiring a free role', better: 'lower', rivals: stores },
   { measure: 'kill', title: 'Failover after a crash, 6 s leases', better: 'lower', rivals: stores },
   { measure: 'held-roles', title: 'Leading 200 roles, 6 s leases', better: 'lower', rivals: stores },
@@ -38,3 +38,24 @@ export const headlines: readonly Headline[] = [
   },
   { measure: 'durable-restore', title: 'Starting with a million entities', better: 'lower', rivals: [streams] },
 ]
+
+const java = ['Java client'] as const
+
+const services: readonly Headline[] = [
+  {
+    measure: 'copy-delay',
+    title: 'Input to committed output, 16 partitions',
+    better: 'lower',
+    rivals: [java, ['mandate, a transaction for each partition', 'mandate without acrossPartitions']],
+  },
+  { measure: 'read-headers', title: 'CPU time to read a record with headers', better: 'lower', rivals: [java] },
+  {
+    measure: 'roles-at-once',
+    title: '12 roles write at once, three brokers',
+    better: 'lower',
+    rivals: [java, ['a mandate client for each role']],
+  },
+]
+
+/** By the name of the page of results that has their figures. */
+export const headlines: Readonly<Record<string, readonly Headline[]>> = { comparisons, services }

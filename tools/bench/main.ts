@@ -17,7 +17,7 @@ import { pathOfPage, runsOf, withTable } from './page.js'
 import { type Result, resultOf } from './result.js'
 import { buildRevision, currentCommit, type Revision } from './revision.js'
 import { runSubjects } from './runner.js'
-import { comparisonsPage, performancePage, summarised } from './summary.js'
+import { performancePage, summarised } from './summary.js'
 import { changesOf, tableOf } from './table.js'
 
 const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), node: process.version }
@@ -26,9 +26,15 @@ const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), no
 async function run(options: Options, signal: AbortSignal): Promise<readonly Result[]> {
   const revision = options.against ?? options.beside
   await using older = revision === undefined ? undefined : await buildRevision(revision, signal)
-  await using cluster = await warmCluster(options.nodes, signal)
+  await using cluster = await warmCluster(options, signal)
   const bench = benchOn(cluster, options.shrink)
-  const about = { commit: await currentCommit(), ...machine, brokers: bench.brokers.length, shrink: options.shrink }
+  const about = {
+    commit: await currentCommit(),
+    ...machine,
+    brokers: bench.brokers.length,
+    delayMs: options.delayMs,
+    shrink: options.shrink,
+  }
   const startedAt = performance.now()
   const results: Result[] = []
   save(options.json, { ...about, results })
@@ -45,28 +51,30 @@ async function run(options: Options, signal: AbortSignal): Promise<readonly Resu
   return results
 }
 
-/** Makes the runs that the page asks for, on one broker and then on three, and writes the page after each. */
+/** Makes the runs that the page asks for, with one cluster for all that ask for the same, and writes the page after each. */
 async function runPage(
-  page: string,
+  name: string,
   { json, measures: chosen }: Options,
   signal: AbortSignal,
 ): Promise<readonly Result[]> {
+  const page = pathOfPage(name)
   const path = projectPath(page)
   const listed = runsOf(readFileSync(path, 'utf8')).map((args, series) => {
     const options = readOptions(args, measures)
     if (options === 'help') throw new Error(`${page} asks for --help, which makes no table`)
-    return { args, series, options, results: [] as Result[] }
+    const brokers = { nodes: options.nodes ?? 1, delayMs: options.delayMs }
+    return { args, series, options, brokers, results: [] as Result[] }
   })
   const runs = listed.filter(({ options }) => options.measures.some((measure) => chosen.includes(measure)))
   if (runs.length === 0) throw new Error(`${page} has no table with ${chosen.map(({ name }) => name).join(' or ')}`)
   const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
   const about = { commit: await currentCommit(), ...machine }
-  const where = `commit \`${about.commit}\`, on ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}. Load average at the start: ${load.toFixed(2)}.`
+  const where = `commit \`${about.commit}\`, on ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion} with the JVM's defaults. Load average at the start: ${load.toFixed(2)}.`
   const tables = runs.map(({ results }) => results)
-  for (const nodes of new Set(runs.map(({ options }) => options.nodes ?? 1).sort())) {
-    await using cluster = await warmCluster(nodes, signal)
+  for (const [key, brokers] of new Map(runs.map(({ brokers }) => [JSON.stringify(brokers), brokers]))) {
+    await using cluster = await warmCluster(brokers, signal)
     const bench = benchOn(cluster)
-    for (const { args, series, options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
+    for (const { args, series, options, results } of runs.filter((run) => JSON.stringify(run.brokers) === key)) {
       await using older = options.beside === undefined ? undefined : await buildRevision(options.beside, signal)
       for await (const result of sideBySide(options, { ...bench, series }, signal, older)) {
         console.log(`${tableOf(result)}\n`)
@@ -80,13 +88,15 @@ async function runPage(
     }
   }
   console.error(`The figures are in ${page} and in ${json}, after ${minutes(performance.now() - startedAt)} minutes`)
-  if (page === comparisonsPage) writeSummary()
+  writeSummary(name)
   return tables.flat()
 }
 
-function writeSummary(): void {
+function writeSummary(name: string): void {
+  const rows = headlines[name]
+  if (rows === undefined) return
   const textOf = (page: string): string => readFileSync(projectPath(page), 'utf8')
-  for (const [file, text] of summarised(textOf(performancePage), textOf(comparisonsPage), headlines)) {
+  for (const [file, text] of summarised(textOf(performancePage), name, textOf(pathOfPage(name)), rows)) {
     writeFileSync(projectPath(file), text)
   }
 }
@@ -174,7 +184,7 @@ async function main(): Promise<number> {
   try {
     const results = await (options.page === undefined
       ? run(options, interrupted.signal)
-      : runPage(pathOfPage(options.page), options, interrupted.signal))
+      : runPage(options.page, options, interrupted.signal))
     return hasFailed(results) ? 1 : 0
   } catch (error) {
     if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')

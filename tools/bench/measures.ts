@@ -17,11 +17,13 @@ import { longestTurn } from './longest-turn.js'
 import type { Measure } from './measure.js'
 import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
-import { readBacklog } from './read-backlog.js'
+import { readBacklog, readHeaders } from './read-backlog.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
 import { routingMeasures } from './routing.js'
 import { scaleMeasures } from './scale.js'
+import { copyDelay } from './services/copy-delay.js'
+import { rolesAtOnce } from './services/roles-at-once.js'
 import { shardPause } from './shard-pause.js'
 import { shardThroughput } from './shard-throughput.js'
 import { writeMeasures } from './writes.js'
@@ -43,6 +45,9 @@ export const measures: readonly Measure[] = [
   ...callMeasures,
   ...leaseMeasures,
   readBacklog,
+  readHeaders,
+  copyDelay,
+  rolesAtOnce,
   shardThroughput,
   shardPause,
   ...compressionMeasures,

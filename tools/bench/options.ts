@@ -11,6 +11,8 @@ export interface Options {
   readonly rounds: number | undefined
   /** Undefined = the cluster that the environment names, else one broker. */
   readonly nodes: 1 | 3 | undefined
+  /** Added to each round trip between two brokers. */
+  readonly delayMs: number | undefined
   /** Undefined = the sizes that the titles name. */
   readonly shrink: number | undefined
   readonly json: string
@@ -27,7 +29,8 @@ export function usageOf(measures: readonly Measure[]): string {
   --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
   --rounds N      how often each subject has its turn (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
-  --shrink N      divide the stored entities and the times of call-*, durable-*, idle-* and message-*, and the rates of age, by N, to try them out; the figures mean nothing
+  --delay MS      add this time to each round trip between two of three brokers; clients are not delayed
+  --shrink N      divide the stored entities and the times of the longer measures by N, to try them out; the figures mean nothing
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
   --beside REV    add a row for another commit below each row of the library; quicker than --against, and gives no verdict
@@ -46,6 +49,7 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
       subject: { type: 'string', multiple: true },
       rounds: { type: 'string' },
       brokers: { type: 'string' },
+      delay: { type: 'string' },
       shrink: { type: 'string' },
       json: { type: 'string', default: 'build/bench.json' },
       against: { type: 'string' },
@@ -55,11 +59,11 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     },
   })
   if (values.help) return 'help'
-  const { measure, subject: subjects, rounds, brokers, shrink, json, against, beside, page } = values
+  const { measure, subject: subjects, rounds, brokers, delay, shrink, json, against, beside, page } = values
   if (page !== undefined && !pageNames.includes(page)) {
     throw new Error(`--page takes one of ${pageNames.join(', ')}, not "${page}"`)
   }
-  if (page !== undefined && (subjects ?? rounds ?? brokers ?? shrink ?? against ?? beside) !== undefined) {
+  if (page !== undefined && (subjects ?? rounds ?? brokers ?? delay ?? shrink ?? against ?? beside) !== undefined) {
     throw new Error('--page takes no other option but --json and --measure: the page says what is to run')
   }
   if (against !== undefined && beside !== undefined) throw new Error('Give either --against or --beside, not both')
@@ -77,6 +81,10 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
   if (brokers !== undefined && brokers !== '1' && brokers !== '3') {
     throw new Error(`--brokers takes 1 or 3, not "${brokers}"`)
   }
+  if (delay !== undefined && !/^([1-9]\d?|100)$/.test(delay)) {
+    throw new Error(`--delay takes whole milliseconds from 1 to 100, not "${delay}"`)
+  }
+  if (delay !== undefined && brokers !== '3') throw new Error('--delay is a time between brokers, so add --brokers 3')
   if (shrink !== undefined && !/^([1-9]\d?|100)$/.test(shrink)) {
     throw new Error(`--shrink takes a number from 1 to 100, not "${shrink}"`)
   }
@@ -85,6 +93,7 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     subjects,
     rounds: rounds === undefined ? undefined : Number(rounds),
     nodes: brokers === undefined ? undefined : brokers === '1' ? 1 : 3,
+    delayMs: delay === undefined ? undefined : Number(delay),
     shrink: shrink === undefined ? undefined : Number(shrink),
     json,
     against,

@@ -7,8 +7,8 @@ import type { Result } from './result.js'
 import type { Summary } from './statistics.js'
 import { jointTableOf } from './table.js'
 
-/** The pages that `--page` renews. The summary for users is made from the first. */
-export const pageNames: readonly string[] = ['comparisons', 'roles', 'entities', 'messages', 'starts']
+/** The pages that `--page` renews. */
+export const pageNames: readonly string[] = ['comparisons', 'services', 'roles', 'entities', 'messages', 'starts']
 
 const run = /^<!-- bench (.+) -->\n(?:\n((?:\|.*\n)+))?(?:\nMeasured at (.+)\n)?/gm
 
@@ -22,7 +22,7 @@ export interface Figures {
   readonly rows: readonly Samples[]
 }
 
-export interface Samples extends Omit<Summary, 'p99'> {
+export interface Samples extends Summary {
   readonly subject: string
 }
 
@@ -58,9 +58,9 @@ export function figuresOf(page: string): readonly Figures[] {
 }
 
 function samplesOf(rows: string): readonly Samples[] {
-  const lines = [...rows.matchAll(/^\|([^|]+)\|([\d,.]+)\|([\d,.]+)\|[^|]+\|([\d,.]+)\|(\d+)\|/gm)]
+  const lines = [...rows.matchAll(/^\|([^|]+)\|([\d,.]+)\|([\d,.]+)\|([\d,.]+|-)\|([\d,.]+)\|(\d+)\|/gm)]
   return lines.map(([, subject = '', ...cells]) => {
-    const [min = 0, median = 0, max = 0, runs = 0] = cells.map((cell) => Number(cell.replaceAll(',', '')))
-    return { subject, min, median, max, runs }
+    const [min = 0, median = 0, p99 = 0, max = 0, runs = 0] = cells.map((cell) => Number(cell.replaceAll(',', '')))
+    return { subject, min, median, p99: Number.isNaN(p99) ? null : p99, max, runs }
   })
 }

@@ -1,6 +1,6 @@
 /**
- * Makes the table and the charts of the users' page of performance. They are read from the tables of the comparisons, so they
- * cannot differ from them. They stand between `<!-- summary -->` and `<!-- /summary -->`.
+ * Makes the table and the charts of the users' page of performance. They are read from the tables of a page of results, so they
+ * cannot differ from them. Each such page has its part, between `<!-- summary NAME -->` and `<!-- /summary -->`.
  */
 import { posix } from 'node:path'
 import { chartOf } from './chart.js'
@@ -8,7 +8,6 @@ import type { Headline } from './headlines.js'
 import { type Figures, figuresOf, pathOfPage, type Samples } from './page.js'
 import { readable } from './table.js'
 
-export const comparisonsPage: string = pathOfPage('comparisons')
 export const performancePage = 'docs/reference/performance.md'
 
 /** A headline with its figures. */
@@ -24,28 +23,27 @@ interface Rival {
   readonly place: (typeof places)[number]
 }
 
-const summary = /(?<=^<!-- summary -->\n)[\s\S]*?(?=^<!-- \/summary -->$)/m
 /** Medians move by this share from run to run, so a smaller difference has no winner. */
-const noise = 0.15
+export const noise = 0.15
 const places = ['ahead of', 'level with', 'behind'] as const
 
-/** The page with a new summary, and its charts, by their paths. Throws if a row is missing, or if the tables are of several commits or machines. */
+/** The page with a new summary of the results `name`, and its charts, by their paths. Throws if a row is missing, or if the tables are of several commits or machines. */
 export function summarised(
   page: string,
-  comparisons: string,
+  name: string,
+  results: string,
   headlines: readonly Headline[],
 ): ReadonlyMap<string, string> {
-  const figures = figuresOf(comparisons)
+  const figures = figuresOf(results)
   const wheres = [...new Set(figures.map(({ where }) => where))]
   if (wheres.length > 1) {
     throw new Error(
-      `${performancePage} needs tables of one commit and machine. Renew all of ${comparisonsPage}, which has:\n${wheres.join('\n')}`,
+      `${performancePage} needs tables of one commit and machine. Renew all of ${pathOfPage(name)}, which has:\n${wheres.join('\n')}`,
     )
   }
   const standings = headlines.map((headline) => standingOf(headline, figures))
   const text = `
-Measured at ${wheres[0]} The figures are medians.
-mandate's lowest and highest samples are in brackets. Medians move from run to run, so "level" means within ${noise * 100} %.
+Measured at ${wheres[0]}
 
 |comparison|mandate|${places.join('|')}|
 |-|-|-|-|-|
@@ -54,6 +52,7 @@ ${standings.map(lineOf).join('\n')}
 ${standings.map((standing) => `![${standing.title}](${fileOf(standing)})`).join('\n')}
 
 `
+  const summary = new RegExp(`(?<=^<!-- summary ${name} -->\\n)[^]*?(?=^<!-- /summary -->$)`, 'm')
   return new Map([
     [performancePage, page.replace(summary, () => text)],
     ...standings.map((standing) => [posix.join(performancePage, '..', fileOf(standing)), pictureOf(standing)] as const),
@@ -67,7 +66,7 @@ export function standingOf(headline: Headline, figures: readonly Figures[]): Sta
   const rowOf = (start: string): Samples => {
     const row = rows.find(({ subject }) => subject.startsWith(start))
     if (row !== undefined) return row
-    throw new Error(`${comparisonsPage} has no row "${start}" for ${measure}. Renew its table, or change headlines.ts`)
+    throw new Error(`The results have no row "${start}" for ${measure}. Renew its table, or change headlines.ts`)
   }
   const ours = rowOf('mandate')
   const placeOf = (value: number): Rival['place'] => {
@@ -81,8 +80,9 @@ export function standingOf(headline: Headline, figures: readonly Figures[]): Sta
   return { ...headline, unit, ours, others }
 }
 
-function lineOf({ title, unit, ours: { min, median, max, runs }, others }: Standing): string {
-  const spread = runs === 1 ? 'one sample' : `${readable(min)}–${readable(max)}`
+function lineOf({ title, unit, ours: { min, median, p99, max, runs }, others }: Standing): string {
+  const range = runs === 1 ? 'one sample' : `${readable(min)}–${readable(max)} in ${runs} samples`
+  const spread = p99 === null ? range : `p99 ${readable(p99)}`
   const cells = places.map((place) =>
     others
       .filter((rival) => rival.place === place)

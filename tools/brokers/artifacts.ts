@@ -47,11 +47,12 @@ export interface KafkaArtifacts {
   readonly classArchive: string
 }
 
-/** What `java` is given before the name of a class: a start is worth more than a peak here, so C1 only and the smallest collector. */
-export function javaArguments({ classpath, classArchive }: KafkaArtifacts): readonly string[] {
+/** What `java` is given before the name of a class. In tests a start is worth more than a peak, so they get C1 only and the smallest collector. */
+export function javaArguments({ classpath, classArchive }: KafkaArtifacts, hasJvmDefaults = false): readonly string[] {
+  const quickStart = hasJvmDefaults ? [] : ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
   const archive = existsSync(classArchive) ? [`-XX:SharedArchiveFile=${classArchive}`] : []
   // The JVM's own log goes to standard output, where members talk.
-  return ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xlog:disable', ...archive, '-cp', classpath]
+  return [...quickStart, '-Xlog:disable', ...archive, '-cp', classpath]
 }
 
 /** The artifacts of one Kafka version, downloaded and compiled at first use. Rejects with Maven's or javac's last lines. */

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { withSignal } from '../../src/base/linked-signal.js'
 import { freePorts } from '../../test/support/free-ports.js'
 import { type KafkaArtifacts, kafkaArtifacts } from './artifacts.js'
+import { startDelayingProxy } from './delaying-proxy.js'
 import { internalPartitions, untilBrokersKnown, untilCoordinatorsReady } from './ready.js'
 import { ServerProcess } from './server-process.js'
 import { isKafkaBefore, type KafkaKind, resolveKind } from './versions.js'
@@ -33,6 +34,10 @@ export interface KafkaClusterOptions extends KafkaKind {
   readonly moreListeners?: readonly string[]
   /** Further arguments of `java`. */
   readonly jvmArguments?: readonly string[]
+  /** Whether the brokers keep the JVM's default compilers, collector and heap, for measuring. Default: they start quickly instead. */
+  readonly hasJvmDefaults?: boolean
+  /** Whole ms that a proxy in this process adds to each round trip between two brokers. Clients and controllers are not delayed. */
+  readonly delayMs?: number | undefined
   /** Gives the start up. */
   readonly signal?: AbortSignal
 }
@@ -83,10 +88,13 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
   const artifacts = await kafkaArtifacts(kind.kafkaVersion)
   const folder = mkdtempSync(join(tmpdir(), `mandate-kafka-${process.pid}-`))
   const ports = await freePorts(options.nodes * 3)
+  const replicationPorts = options.delayMs === undefined ? [] : await freePorts(options.nodes * 2)
   const ids = Array.from({ length: options.nodes }, (_, index) => index + 1)
   const portsOf = (index: number): BrokerPorts => {
     const [port = 0, controller = 0, sasl = 0] = ports.slice(index * 3)
-    return { port, controller, sasl: options.saslUsers === undefined ? undefined : sasl }
+    const [own, proxy] = replicationPorts.slice(index * 2)
+    const replication = own === undefined || proxy === undefined ? undefined : { own, proxy }
+    return { port, controller, sasl: options.saslUsers === undefined ? undefined : sasl, replication }
   }
   const voters = ids.map((id, index) => `${id}@127.0.0.1:${portsOf(index).controller}`).join(',')
   const zooKeeper = kind.zooKeeper
@@ -108,13 +116,16 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
       folder: join(folder, `${id}`),
       artifacts,
       jvmArguments: options.jvmArguments ?? [],
+      hasJvmDefaults: options.hasJvmDefaults ?? false,
       settings: zooKeeper === undefined ? settings : forZooKeeper(settings, zooKeeper.port),
       formatArguments: [...feature, ...scramUsers(options.saslUsers)],
       zooKeeper,
     })
   })
   const bootstrap = nodes.map((node) => `127.0.0.1:${node.port}`)
+  const closeProxies: (() => void)[] = []
   const stop = async (): Promise<void> => {
+    for (const close of closeProxies) close()
     await Promise.all([...nodes, zooKeeper].map(async (server) => await server?.kill()))
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
   }
@@ -129,6 +140,17 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     )
   }
   try {
+    for (const [index, brokerId] of ids.entries()) {
+      const { replication } = portsOf(index)
+      if (replication === undefined) continue
+      const proxy = {
+        port: replication.proxy,
+        brokerPort: replication.own,
+        brokerId,
+        roundTripMs: options.delayMs ?? 0,
+      }
+      closeProxies.push(await startDelayingProxy(proxy))
+    }
     await withSignal(launch(), options.signal)
   } catch (error) {
     await stop()
@@ -155,14 +177,14 @@ function forZooKeeper(settings: Readonly<Record<string, string>>, port: number):
   }
 }
 
-function commonSettings({ nodes, tlsKeystore }: KafkaClusterOptions, voters: string): Record<string, string> {
+function commonSettings({ nodes, tlsKeystore, delayMs }: KafkaClusterOptions, voters: string): Record<string, string> {
   const minimumInSync = nodes === 1 ? '1' : '2'
   return {
     'process.roles': 'broker,controller',
     'controller.quorum.voters': voters,
     'controller.listener.names': 'CONTROLLER',
-    'inter.broker.listener.name': 'PLAINTEXT',
-    'listener.security.protocol.map': `CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_${tlsKeystore === undefined ? 'PLAINTEXT' : 'SSL'}`,
+    'inter.broker.listener.name': delayMs === undefined ? 'PLAINTEXT' : 'REPLICATION',
+    'listener.security.protocol.map': `CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_${tlsKeystore === undefined ? 'PLAINTEXT' : 'SSL'}`,
     'default.replication.factor': `${nodes}`,
     'offsets.topic.num.partitions': `${internalPartitions}`,
     'offsets.topic.replication.factor': `${nodes}`,
@@ -183,6 +205,8 @@ interface BrokerPorts {
   readonly port: number
   readonly controller: number
   readonly sasl: number | undefined
+  /** The listener for other brokers, and the proxy by which they reach it. */
+  readonly replication: { readonly own: number; readonly proxy: number } | undefined
 }
 
 function nodeSettings(
@@ -191,15 +215,18 @@ function nodeSettings(
   dataFolder: string,
   { advertisedSaslPort = ports.sasl, moreListeners = [] }: KafkaClusterOptions,
 ): Record<string, string> {
-  const clients = (saslPort: number | undefined): string[] => [
+  const listeners = (saslPort: number | undefined, replicationPort: number | undefined): string[] => [
     `PLAINTEXT://127.0.0.1:${ports.port}`,
     ...(saslPort === undefined ? [] : [`SASL://127.0.0.1:${saslPort}`]),
+    ...(replicationPort === undefined ? [] : [`REPLICATION://127.0.0.1:${replicationPort}`]),
     ...moreListeners,
   ]
   return {
     'node.id': `${id}`,
-    listeners: [...clients(ports.sasl), `CONTROLLER://127.0.0.1:${ports.controller}`].join(','),
-    'advertised.listeners': clients(advertisedSaslPort).join(','),
+    listeners: [...listeners(ports.sasl, ports.replication?.own), `CONTROLLER://127.0.0.1:${ports.controller}`].join(
+      ',',
+    ),
+    'advertised.listeners': listeners(advertisedSaslPort, ports.replication?.proxy).join(','),
     'log.dirs': dataFolder,
   }
 }
@@ -238,6 +265,7 @@ interface BrokerOptions {
   readonly folder: string
   readonly artifacts: KafkaArtifacts
   readonly jvmArguments: readonly string[]
+  readonly hasJvmDefaults: boolean
   readonly settings: Readonly<Record<string, string>>
   /** Arguments of StorageTool beside those that name the cluster. */
   readonly formatArguments: readonly string[]
@@ -256,7 +284,8 @@ class BrokerProcess extends ServerProcess implements KafkaNode {
   #needsFormat: boolean
 
   constructor(options: BrokerOptions) {
-    super({ ...options, name: `Broker ${options.id}`, jvmArguments: ['-Xms256m', '-Xmx512m', ...options.jvmArguments] })
+    const heap = options.hasJvmDefaults ? [] : ['-Xms256m', '-Xmx512m']
+    super({ ...options, name: `Broker ${options.id}`, jvmArguments: [...heap, ...options.jvmArguments] })
     this.id = options.id
     this.port = options.ports.port
     this.saslPort = options.ports.sasl

@@ -21,6 +21,7 @@ export interface ServerOptions {
   readonly folder: string
   readonly artifacts: KafkaArtifacts
   readonly jvmArguments: readonly string[]
+  readonly hasJvmDefaults?: boolean
 }
 
 export class ServerProcess {
@@ -45,12 +46,17 @@ export class ServerProcess {
 
   /** Starts the process: `program` is a class and its arguments. */
   spawn(program: readonly string[]): void {
-    const { name, artifacts, jvmArguments } = this.#options
+    const { name, artifacts, jvmArguments, hasJvmDefaults } = this.#options
     if (this.isRunning) throw new Error(`${name} is running already (pid ${this.pid})`)
     const log = openSync(this.#logPath, 'a')
     const child = spawn(
       artifacts.java,
-      [...jvmArguments, '-Dorg.slf4j.simpleLogger.showDateTime=true', ...javaArguments(artifacts), ...program],
+      [
+        ...jvmArguments,
+        '-Dorg.slf4j.simpleLogger.showDateTime=true',
+        ...javaArguments(artifacts, hasJvmDefaults),
+        ...program,
+      ],
       { stdio: ['pipe', log, log] },
     )
     closeSync(log)

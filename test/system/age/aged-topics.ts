@@ -61,7 +61,7 @@ export interface AgingBroker extends AsyncDisposable {
 }
 
 export async function startAgingBroker(
-  options: Pick<KafkaClusterOptions, 'overrides' | 'signal'> = {},
+  options: Pick<KafkaClusterOptions, 'overrides' | 'hasJvmDefaults' | 'signal'> = {},
 ): Promise<AgingBroker> {
   const folder = mkdtempSync(join(tmpdir(), 'mandate-age-'))
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })

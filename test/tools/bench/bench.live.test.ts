@@ -84,6 +84,14 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
     expect(figures).toMatchObject({ shrink: 100, results: names.map((name) => ({ name, rows })) })
   })
 
+  test('gives figures for partitions, headers and many roles, and their output is right', async () => {
+    const names = ['read-headers', 'copy-delay', 'roles-at-once']
+    const { figures } = await bench('--measure', names.join(), '--rounds', '1', '--shrink', '100')
+    const rowsOf = (name: string): unknown =>
+      Array(name === 'read-headers' ? 2 : 3).fill({ median: expect.any(Number) })
+    expect(figures).toMatchObject({ results: names.map((name) => ({ name, rows: rowsOf(name) })) })
+  })
+
   test('gives another commit a row in the same table', async () => {
     const chosen = ['--measure', 'message-lateness', '--shrink', '100']
     const { figures } = await bench(...chosen, '--beside', 'HEAD')

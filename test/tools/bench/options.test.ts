@@ -28,6 +28,7 @@ test('each option is read', () => {
     against: 'HEAD~1',
     page: undefined,
   })
+  expect(read('--brokers', '3', '--delay', '6')).toMatchObject({ nodes: 3, delayMs: 6 })
   expect(read('--shrink', '100')).toMatchObject({ shrink: 100 })
   expect(read('--measure', 'second,first')).toMatchObject({ measures: [first, second] })
   expect(read('--page', 'roles', '--measure', 'second')).toMatchObject({ page: 'roles', measures: [second] })
@@ -40,8 +41,10 @@ test.each([
   [['--subject', 'Go'], '--subject takes a part of the name of a row, such as "mandate", not "Go"'],
   [['--rounds', '0'], '--rounds takes a number from 1 to 9999, not "0"'],
   [['--brokers', '2'], '--brokers takes 1 or 3, not "2"'],
+  [['--brokers', '3', '--delay', '0.5'], '--delay takes whole milliseconds from 1 to 100, not "0.5"'],
+  [['--delay', '6'], '--delay is a time between brokers, so add --brokers 3'],
   [['--shrink', '101'], '--shrink takes a number from 1 to 100, not "101"'],
-  [['--page', 'scale'], '--page takes one of comparisons, roles, entities, messages, starts, not "scale"'],
+  [['--page', 'scale'], '--page takes one of comparisons, services, roles, entities, messages, starts, not "scale"'],
   [['--page', 'roles', '--shrink', '10'], '--page takes no other option but --json'],
   [['--round', '1'], "Unknown option '--round'"],
 ])('%j is refused with a reason', (args, reason) => {

@@ -23,7 +23,7 @@ test('a run replaces its own table and commit, and leaves the others and the tex
   const old = withTable(half, ['--measure', 'c'], [result('c', 4)], 'commit `old`.')
   const page = withTable(old, ['--measure', 'a,b'], [result('a', 2), result('b', 3)], 'commit `new`.')
   expect(figuresOf(page).map(({ where }) => where)).toEqual(['commit `new`.', 'commit `new`.', 'commit `old`.'])
-  expect(figuresOf(page)[0]?.rows).toEqual([{ subject: 'mandate', min: 1, median: 2, max: 1230, runs: 9 }])
+  expect(figuresOf(page)[0]?.rows).toEqual([{ subject: 'mandate', min: 1, median: 2, p99: null, max: 1230, runs: 9 }])
   expect(page).toBe(`<!-- bench --measure a,b -->
 
 |subject|min|median|p99|max|runs|ratio|

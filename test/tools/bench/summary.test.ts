@@ -1,14 +1,14 @@
-/** The figures that users read, on the page of performance and in the README, are those of the tables of the comparisons. */
+/** The figures that users read, on the page of performance and in the README, are those of the pages of results. */
 import { expect, test } from 'vitest'
 import { type Headline, headlines } from '../../../tools/bench/headlines.js'
 import { measures } from '../../../tools/bench/measures.js'
-import { figuresOf } from '../../../tools/bench/page.js'
-import { comparisonsPage, performancePage, standingOf, summarised } from '../../../tools/bench/summary.js'
+import { figuresOf, pathOfPage } from '../../../tools/bench/page.js'
+import { noise, performancePage, standingOf, summarised } from '../../../tools/bench/summary.js'
 import { readable } from '../../../tools/bench/table.js'
 import { filesBelow, sectionOf, textOf } from '../../project/docs/pages.js'
 import { projectPath } from '../../support/project-root.js'
 
-const page = '<!-- summary -->\nOld.\n<!-- /summary -->\n'
+const page = '<!-- summary one -->\nOld.\n<!-- /summary -->\n<!-- summary other -->\nKept.\n<!-- /summary -->\n'
 const tableAt = (commit: string, load = 1): string => `<!-- bench --measure a -->
 
 |**The a** (\`a\`, ms)|
@@ -26,35 +26,51 @@ test.each([
   ['lower', 'large 2,000|near 1,100|S&L 500', [79, 158, 173.8, 316]],
   ['higher', 'S&L 500|near 1,100|large 2,000', [316, 173.8, 158, 79]],
 ] as const)('names wins and losses, and draws bars in proportion, if %s is better', (better, places, lengths) => {
-  const files = summarised(page, tableAt('new'), [{ ...a, better }])
+  const files = summarised(page, 'one', tableAt('new'), [{ ...a, better }])
   expect(files.get(performancePage)).toContain(
-    `|comparison|mandate|ahead of|level with|behind|\n|-|-|-|-|-|\n|A|**1,000 ms** (1–9,000)|${places}|\n`,
+    `|comparison|mandate|ahead of|level with|behind|\n|-|-|-|-|-|\n|A|**1,000 ms** (1–9,000 in 9 samples)|${places}|\n`,
   )
   expect(files.get(performancePage)).not.toContain('Old.')
+  expect(files.get(performancePage)).toContain('Kept.')
   const chart = files.get('docs/reference/charts/a.svg') ?? ''
   expect([...chart.matchAll(/width="([\d.]+)" height="10"/g)].map(([, length]) => Number(length))).toEqual(lengths)
   expect(chart).toContain('>S&amp;L<')
 })
 
+test('gives the p99 and not the maximum, where there is one', () => {
+  const results = tableAt('new').replace('|1,000|-|9,000|9|', '|1,000|4,000|9,000|100|')
+  expect(summarised(page, 'one', results, [a]).get(performancePage)).toContain('|**1,000 ms** (p99 4,000)|')
+})
+
 test('names the one commit of all tables, and refuses tables of two', () => {
-  expect(summarised(page, tableAt('new') + tableAt('new', 2), [a]).get(performancePage)).toContain(
-    'Measured at commit `new`, on 2 cores. The figures',
+  expect(summarised(page, 'one', tableAt('new') + tableAt('new', 2), [a]).get(performancePage)).toContain(
+    'Measured at commit `new`, on 2 cores.\n',
   )
-  expect(() => summarised(page, tableAt('new') + tableAt('old'), [a])).toThrow(/`new`.*\n.*`old`/)
+  expect(() => summarised(page, 'one', tableAt('new') + tableAt('old'), [a])).toThrow(/`new`.*\n.*`old`/)
 })
 
 test('refuses a rival without figures, so that no loss is left out', () => {
-  expect(() => summarised(page, tableAt('new'), [{ ...a, rivals: [['absent']] }])).toThrow('no row "absent" for a')
+  expect(() => summarised(page, 'one', tableAt('new'), [{ ...a, rivals: [['absent']] }])).toThrow(
+    'no row "absent" for a',
+  )
 })
 
-test('the page has the table and the charts of the comparisons, and no other chart; --update draws them again', async () => {
-  expect(textOf(performancePage)).toContain('<!-- /summary -->')
-  const files = summarised(textOf(performancePage), textOf(comparisonsPage), headlines)
-  for (const [file, text] of files) await expect(text).toMatchFileSnapshot(projectPath(file))
-  expect([...files.keys()]).toEqual(expect.arrayContaining([...filesBelow('docs/reference/charts')]))
+test.each(Object.entries(headlines))(
+  'the page has the table and the charts of %s; --update draws them again',
+  async (name, rows) => {
+    expect(textOf(performancePage)).toContain(`<!-- summary ${name} -->`)
+    const files = summarised(textOf(performancePage), name, textOf(pathOfPage(name)), rows)
+    for (const [file, text] of files) await expect(text).toMatchFileSnapshot(projectPath(file))
+  },
+)
+
+test('the page shows each chart, and says what "level" means', () => {
+  const text = textOf(performancePage)
+  for (const file of filesBelow('docs/reference/charts')) expect(text).toContain(file.replace('docs/reference/', ''))
+  expect(text).toContain(`"level" means within ${noise * 100} %`)
 })
 
-test.each(headlines)('the benchmark still measures each row of $measure', (headline) => {
+test.each(Object.values(headlines).flat())('the benchmark still measures each row of $measure', (headline) => {
   const measure = measures.find(({ name }) => name === headline.measure)
   for (const [start] of [['mandate'], ...headline.rivals]) {
     expect(
@@ -66,9 +82,9 @@ test.each(headlines)('the benchmark still measures each row of $measure', (headl
 })
 
 test('the README has the figures of a win and of a loss, and no others', () => {
-  const figures = figuresOf(textOf(comparisonsPage))
+  const figures = figuresOf(textOf(pathOfPage('comparisons')))
   const [win, loss] = ['write-512-200b', 'write-one'].map((name) => {
-    const headline = headlines.find(({ measure }) => measure === name)
+    const headline = headlines.comparisons?.find(({ measure }) => measure === name)
     if (headline === undefined) throw new Error(`The page of performance has no row for ${name}`)
     const { ours, others } = standingOf(headline, figures)
     const rival = others.find(({ label }) => label === 'PostgreSQL')
