@@ -1,6 +1,4 @@
 /** The first calls of a fresh client, on young topics and on topics that `aged-topics.ts` has made a week old. */
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { type AgingBroker, changeSettings, startAgingBroker } from '../../test/system/age/aged-topics.js'
 import {
   agedCount,
@@ -130,45 +128,6 @@ function startMeasure(start: Start, name: string, title: string): Measure {
   return { ...common, name, ...(name !== 'age' && { partOf: 'age' }), title, subjects }
 }
 
-/** About a million markers with the settings of today's topics. */
-const markerRate = 250
-const markersFile = ({ shared }: Bench): string => join(shared, 'markers.json')
-
-function markerCluster(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
-  const { coordination, notes } = topicsOf(serviceAt(markerRate))
-  const traffic = trafficOf(serviceAt(markerRate), markerRate / (bench.shrink ?? 1))
-    .filter(({ topic }) => topic === coordination || topic === notes)
-    .map((one) => ({ ...one, isWithoutTail: true }))
-  const age = async (broker: AgingBroker): Promise<void> => {
-    const [describe, firstBatch] = (await broker.age(traffic)).map(({ markers }) => markers)
-    writeFileSync(markersFile(bench), JSON.stringify({ describe, firstBatch }))
-  }
-  return brokerWith(bench, [0, markerRate].map(serviceAt), age, signal)
-}
-
-function perMarker(start: 'describe' | 'firstBatch', name: string): Subject {
-  return {
-    name,
-    usesLibrary: true,
-    async open(bench) {
-      const markers: number = JSON.parse(readFileSync(markersFile(bench), 'utf8'))[start]
-      const spentAt = async (rate: number): Promise<number> => {
-        // Older releases give up a long read at a multiple of this timeout.
-        const caller = { ...(await callerOf(bench, serviceAt(rate))), requestTimeoutMs: 30_000 }
-        return await spentOn(start, caller, false, cpuUs)
-      }
-      await spentAt(0)
-      return {
-        async round() {
-          const young = await spentAt(0)
-          return [Math.max(0, (await spentAt(markerRate)) - young) / markers]
-        },
-        close: async () => {},
-      }
-    },
-  }
-}
-
 /** The start that reads each kind of topic. */
 const startOn = { coordination: 'describe', fleet: 'join', notes: 'lastNote', state: 'update' } as const
 const topicKinds = ['coordination', 'fleet', 'notes', 'state'] as const
@@ -259,16 +218,4 @@ export const ageMeasures: readonly Measure[] = [
   },
   settingsMeasure('age-retention', 'delete.retention.ms', retentions),
   settingsMeasure('age-segments', 'segment.ms', segments),
-  {
-    name: 'marker-cpu',
-    title: 'CPU time of all threads for each of a million markers that a start passes',
-    unit: 'µs',
-    better: 'lower',
-    rounds: 7,
-    ownCluster: markerCluster,
-    subjects: [
-      perMarker('describe', 'mandate, describe'),
-      perMarker('firstBatch', "mandate, a new group's first batch"),
-    ],
-  },
 ]

@@ -13,7 +13,6 @@ interface Round {
   readonly records: number
   readonly ms: number
   readonly sentBytes: number
-  readonly cpuMicroseconds: number
 }
 
 const inFlight = 512
@@ -58,7 +57,7 @@ async function open(
   const sentBytes = (): number => sockets.reduce((sum, { bytesWritten }) => sum + bytesWritten, 0)
   let records = 0
   const write = async (ms: number): Promise<Round> => {
-    const [before, sentBefore, cpuBefore, startedAt] = [records, sentBytes(), process.cpuUsage(), performance.now()]
+    const [before, sentBefore, startedAt] = [records, sentBytes(), performance.now()]
     const writeOn = async (): Promise<void> => {
       while (performance.now() < startedAt + ms) {
         records += 1
@@ -66,12 +65,10 @@ async function open(
       }
     }
     await Promise.all(Array.from({ length: inFlight }, writeOn))
-    const cpu = process.cpuUsage(cpuBefore)
     return {
       records: records - before,
       ms: performance.now() - startedAt,
       sentBytes: sentBytes() - sentBefore,
-      cpuMicroseconds: cpu.user + cpu.system,
     }
   }
   await write(warmUpMs)
@@ -103,10 +100,5 @@ export const compressionMeasures: readonly Measure[] = [
     'compression-bytes',
     { title: 'Bytes on the wire', unit: 'bytes/record', better: 'lower' },
     ({ records, sentBytes }) => sentBytes / records,
-  ),
-  measure(
-    'compression-cpu',
-    { title: 'CPU time of the client', unit: 'µs/record', better: 'lower' },
-    ({ records, cpuMicroseconds }) => cpuMicroseconds / records,
   ),
 ]

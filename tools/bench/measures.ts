@@ -3,7 +3,6 @@ import { ageMeasures } from './age.js'
 import { callMeasures } from './calls/measures.js'
 import { compressionMeasures } from './compression.js'
 import { backupMeasures } from './durable/backup.js'
-import { followingMeasure } from './durable/following.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
 import { entityMeasures } from './fleet/measures.js'
@@ -11,7 +10,6 @@ import { httpMeasures } from './http/measures.js'
 import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leadingMeasures } from './leading.js'
-import { leaseMeasures } from './leases.js'
 import { loadingMeasure } from './loading.js'
 import { longestTurn } from './longest-turn.js'
 import type { Measure } from './measure.js'
@@ -20,11 +18,9 @@ import { observingMeasures } from './observing.js'
 import { readBacklog, readHeaders } from './read-backlog.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
-import { routingMeasures } from './routing.js'
 import { scaleMeasures } from './scale.js'
 import { copyDelay } from './services/copy-delay.js'
 import { rolesAtOnce } from './services/roles-at-once.js'
-import { shardPause } from './shard-pause.js'
 import { shardThroughput } from './shard-throughput.js'
 import { writeMeasures } from './writes.js'
 
@@ -37,21 +33,17 @@ export const measures: readonly Measure[] = [
   longestTurn,
   ...updateMeasures,
   ...recoveryMeasures,
-  followingMeasure,
   ...backupMeasures,
   ...idleMeasures,
   ...httpMeasures,
   ...messageMeasures,
   ...callMeasures,
-  ...leaseMeasures,
   readBacklog,
   readHeaders,
   copyDelay,
   rolesAtOnce,
   shardThroughput,
-  shardPause,
   ...compressionMeasures,
-  ...routingMeasures,
   ...observingMeasures,
   ...ageMeasures,
   ...rivalMeasures,

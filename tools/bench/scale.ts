@@ -1,23 +1,11 @@
-/** What many roles and a long log cost the process that leads, follows or reads them. */
-import { randomBytes } from 'node:crypto'
+/** What a long log costs the process that reads it. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { encodeTerm, termHeader } from '../../src/format/headers.js'
 import { Child } from '../../test/support/child.js'
-import { HandWriter, leaseRecord, registrationRecord } from '../../test/support/hand-writer.js'
-import { kafkaAt } from '../../test/support/kafkajs.js'
-import { BareMember, type BareTerm } from './floor.js'
+import { HandWriter, leaseRecord } from '../../test/support/hand-writer.js'
 import type { ReadingSetup } from './fresh-reader.js'
-import { loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
+import type { Measure, Subject } from './measure.js'
 import { compactedTopic } from './place.js'
-
-const ledRoles = 1_000
-const followedRoles = 10_000
-/** So long that nothing is renewed but by `renew`. */
-const longLease = { leaseMs: 900_000, renewIntervalMs: 600_000 }
-/** As far apart as the renewals of so many roles are with the default lease. */
-const renewalEveryMs = 10
-const renewalsOfRound = 200
-const idleMs = 10_000
 
 /** CPU time of this process in ms. */
 export async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
@@ -36,74 +24,6 @@ export async function inTurn<T>(all: readonly T[], everyMs: number, work: (one: 
     begun.push(work(one))
   }
   await Promise.all(begun)
-}
-
-/** Renews each lease once to warm up. Each round then renews the next ones, and answers the CPU time of a renewal in µs. */
-async function renewing<T>(all: readonly T[], renew: (one: T) => Promise<unknown>): Promise<OpenSubject['round']> {
-  for (let from = 0; from < all.length; from += 10) await Promise.all(all.slice(from, from + 10).map(renew))
-  const queue = [...all]
-  return async () => {
-    const next = queue.splice(0, renewalsOfRound)
-    queue.push(...next)
-    return [(1_000 * (await cpuMsOf(() => inTurn(next, renewalEveryMs, renew)))) / next.length]
-  }
-}
-
-const names: readonly string[] = Array.from({ length: ledRoles }, () => `led-${randomBytes(6).toString('hex')}`)
-
-const ledByRequests: Subject = {
-  name: 'the requests alone: AddPartitions, Produce, EndTxn',
-  async open(bench) {
-    const member = await BareMember.open(bench.brokers, await compactedTopic(bench.brokers))
-    const terms: BareTerm[] = []
-    for (const role of names) {
-      await member.meet(role)
-      terms.push(await member.mint(role))
-    }
-    return {
-      round: await renewing(terms, (term) => member.lease(term, longLease.leaseMs)),
-      close: async () => member.close(),
-    }
-  },
-}
-
-const ledByMandate: Subject = {
-  name: 'mandate',
-  usesLibrary: true,
-  async open(bench) {
-    const { CoordinationClient } = await loadLibrary(bench.library)
-    const kafka = kafkaAt(bench.brokers)
-    const client = new CoordinationClient({ kafka, topic: await compactedTopic(bench.brokers), ...longLease })
-    const leaderships = await Promise.all(names.map((role) => client.acquire(role)))
-    return { round: await renewing(leaderships, (leadership) => leadership.renew()), close: () => client.close() }
-  },
-}
-
-function following(count: number): Subject {
-  return {
-    name: count === 1 ? 'mandate, 1 role' : `mandate, ${count} roles`,
-    usesLibrary: true,
-    async open(bench) {
-      const topic = await compactedTopic(bench.brokers)
-      const roles = Array.from({ length: count }, (_, index) => `followed-${index}`)
-      const writer = await HandWriter.open(bench.brokers, topic)
-      for (let from = 0; from < count; from += 1_000) {
-        const records = roles.slice(from, from + 1_000).map((role) => registrationRecord(role, 'somebody'))
-        await writer.transaction(topic, [records])
-      }
-      writer.close()
-      const { CoordinationClient } = await loadLibrary(bench.library)
-      const client = new CoordinationClient({ kafka: kafkaAt(bench.brokers), topic })
-      const watch = client.watch()[Symbol.asyncIterator]()
-      for (let seen = 0; seen < count; seen++) await watch.next()
-      void watch.next().catch(() => undefined)
-      await delay(idleMs)
-      return {
-        round: async () => [await cpuMsOf(() => delay(idleMs))],
-        close: () => client.close(),
-      }
-    },
-  }
 }
 
 const renewalsOfBatch = 10
@@ -148,23 +68,6 @@ function reader(figure: 'tookMs' | 'megabytes'): Subject {
 }
 
 export const scaleMeasures: readonly Measure[] = [
-  {
-    name: 'led-roles',
-    title: `CPU time of renewing ${ledRoles} leases every 10 s`,
-    unit: 'µs/renewal',
-    better: 'lower',
-    rounds: 5,
-    subjects: [ledByRequests, ledByMandate],
-  },
-  {
-    name: 'followed-roles',
-    title: 'CPU time in 10 s of watching roles that do not change',
-    unit: 'ms',
-    better: 'lower',
-    rounds: 2,
-    isConcurrent: true,
-    subjects: [following(1), following(followedRoles)],
-  },
   {
     name: 'start',
     title: 'Reading a million renewals at the start',

@@ -8,7 +8,6 @@ import type { RetryOptions } from 'kafkajs'
 import type { GuardedMessage } from '../../src/index.js'
 import { startMeasuredJava } from '../../test/support/java.js'
 import { kafkaAt } from '../../test/support/kafkajs.js'
-import { deleteTopics } from '../../test/support/topics.js'
 import { brokersAvailability } from '../brokers/requirements.js'
 import { BareMember } from './floor.js'
 import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
@@ -208,7 +207,7 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
     subjects: [
       ...clients(load),
       // Only mandate writes headers by default.
-      ...(inFlight === 512 ? [javaClient({ ...load, hasHeaders: true })] : []),
+      javaClient({ ...load, hasHeaders: true }),
       ...(bytes < 1_000 ? [] : [mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')]),
     ],
   }
@@ -219,36 +218,6 @@ function withKeys(bytes: number): Measure {
   const plain = manyInFlight(load.inFlight, bytes)
   const title = `${plain.title}, with keys over ${keyedPartitions} partitions`
   return { ...plain, name: `${plain.name}-keys`, title, subjects: [javaClient(load), mandate(load)] }
-}
-
-/** Each sample is the CPU time of all threads for one call. */
-function atOnce(calls: number): Subject {
-  return {
-    name: `mandate, ${calls.toLocaleString('en')} calls`,
-    usesLibrary: true,
-    async open({ brokers, library }) {
-      const { topic, transactionalId: role } = await placeOn(brokers)
-      const { CoordinationClient } = await loadLibrary(library)
-      const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
-      const leadership = await client.acquire(role)
-      const value = randomBytes(500)
-      const sendAll = (length: number): Promise<unknown> =>
-        Promise.all(Array.from({ length }, () => leadership.send({ topic, messages: [{ value }] })))
-      await sendAll(5_000)
-      return {
-        async round() {
-          const before = process.cpuUsage()
-          await sendAll(calls)
-          const { user, system } = process.cpuUsage(before)
-          return [(user + system) / calls]
-        },
-        async close() {
-          await client.close()
-          await deleteTopics(brokers, [topic])
-        },
-      }
-    },
-  }
 }
 
 const single: Load = { inFlight: 1, bytes: 200 }
@@ -262,19 +231,7 @@ export const writeMeasures: readonly Measure[] = [
     rounds: 7,
     subjects: [requestsAlone(single), ...clients(single)],
   },
-  manyInFlight(16, 200),
   manyInFlight(512, 200),
   manyInFlight(512, 1_000),
-  manyInFlight(2_048, 200),
-  manyInFlight(2_048, 1_000),
-  withKeys(200),
   withKeys(1_000),
-  {
-    name: 'write-overload',
-    title: 'CPU time for a call, if all calls of 500 bytes are made at once',
-    unit: 'µs',
-    better: 'lower',
-    rounds: 3,
-    subjects: [atOnce(50_000), atOnce(500_000)],
-  },
 ]

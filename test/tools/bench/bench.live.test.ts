@@ -56,22 +56,22 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
 
   test('gives figures for durable entities and their messages, and their balances are right', async () => {
     const names = [
-      ...['durable-many', 'durable-restore-memory', 'durable-open-transaction'],
+      ...['durable-many', 'durable-restore-memory'],
       ...['durable-export', 'durable-import'],
-      ...['idle-trips', 'idle-trips-beside', 'idle-index', 'idle-eviction', 'idle-eviction-all'],
+      ...['idle-trips', 'idle-trips-beside'],
       ...['idle-share', 'idle-share-start', 'idle-share-keys', 'http-deploy-read'],
       ...['message-transfers', 'message-transfers-cpu', 'message-transfers-bytes'],
       ...['message-credit', 'message-lateness', 'message-backlog', 'message-pending-memory'],
       ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
       ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],
       ...['message-beside-bad', 'message-beside-bad-terms'],
-      ...['call-local', 'call-local-bytes', 'call-remote-all', 'call-remote-cpu', 'call-read'],
+      ...['call-local-bytes', 'call-remote-all', 'call-read'],
     ]
     // The first row of each measure runs too. In `idle-*` that is the one by partition.
     const subjects = [
       'mandate fleet',
       'mandate, 512 callers',
-      "mandate, a dead pod's",
+
       'four statements',
       'mandate, 20,000 throw',
       'a method',

@@ -1,12 +1,8 @@
 /** Calls and reads of entities that the caller's own process serves. */
-import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { deferred } from '../../../src/base/deferred.js'
-import type { CoordinationClient } from '../../../src/index.js'
 import {
-  type Accounts,
   accountName,
-  accountsOn,
   balanceOf,
   check,
   defaultStage,
@@ -19,30 +15,9 @@ import {
 import { type Load, withCallers } from '../durable/callers.js'
 import { type Bench, loadEntities, type Subject } from '../measure.js'
 
-interface Member {
-  readonly client: CoordinationClient
-  readonly fleet: Accounts
-  readonly deposit: (name: string) => Promise<number>
-}
-
-const load: Load = { entities: 1_000, callers: 512, sample: 'cpu', hasDefaults: true }
+const load: Load = { entities: 1_000, callers: 512, sample: 'kB', hasDefaults: true }
 const slowMethodMs = 10_000
 const readPauseMs = 10
-
-async function withUpdates(bench: Bench): Promise<Member> {
-  const { client, fleet } = await accountsOn({ ...(await defaultStage(bench, 'partition')), idleMs: longIdleMs })
-  await fleet.join()
-  const deposit = async (name: string): Promise<number> => {
-    const account = await fleet.open(name)
-    // The compiled form of `await using` would add to the CPU time of this row.
-    try {
-      return await account.update((state) => (state.balance += 1), { id: randomUUID() })
-    } finally {
-      await account.close()
-    }
-  }
-  return { client, fleet, deposit }
-}
 
 /** The method `depositSlowly` awaits `work`. */
 async function withMethods(bench: Bench, work?: () => Promise<void>) {
@@ -64,19 +39,19 @@ async function withMethods(bench: Bench, work?: () => Promise<void>) {
   return { client, accounts, fleet: accounts.fleet, deposit: (name: string) => accounts.get(name).deposit(1) }
 }
 
-function depositing(name: string, start: (bench: Bench) => Promise<Member>, more: Partial<Load> = {}): Subject {
+function depositing(name: string, callers: number): Subject {
   return {
     name,
     usesLibrary: true,
     async open(bench) {
-      const { client, fleet, deposit } = await start(bench)
+      const { client, fleet, deposit } = await withMethods(bench)
       const names = Array.from({ length: load.entities }, (_, index) => accountName(index))
       const total = async (): Promise<number> => sumOf(await Promise.all(names.map((one) => balanceOf(fleet, one))))
       // Builds the indexes.
       await total()
       return await withCallers(
         bench,
-        { ...load, ...more },
+        { ...load, callers },
         {
           deposit: (account) => deposit(names[account] ?? ''),
           forgetsBetweenRounds: false,
@@ -124,17 +99,12 @@ function reading(name: string, isBusy: boolean): Subject {
   }
 }
 
-export const localRows: readonly Subject[] = [
-  depositing('mandate, open, update with an id, and close', withUpdates),
-  depositing('mandate, a call of a method', withMethods),
-]
-
 export const readRows: readonly Subject[] = [
   reading('mandate, an idle entity', false),
   reading('mandate, beside a method of 10 s', true),
 ]
 
 export const allocationRows: readonly Subject[] = [
-  depositing('mandate, one call at a time', withMethods, { callers: 1, sample: 'kB' }),
-  depositing('mandate, 512 callers', withMethods, { sample: 'kB' }),
+  depositing('mandate, one call at a time', 1),
+  depositing('mandate, 512 callers', load.callers),
 ]

@@ -6,7 +6,6 @@ import type { AddressInfo, Server } from 'node:net'
 import { Registry } from 'prom-client'
 import { deferred } from '../../../src/base/deferred.js'
 import { type Account, type DurableStage, largeAccount, longIdleMs, memberClientOn } from '../durable/accounts.js'
-import { cpuUs } from '../durable/callers.js'
 import { startDatabase } from '../durable/database.js'
 import { loadEntities, loadMetrics } from '../measure.js'
 import { obey } from '../remote.js'
@@ -110,7 +109,7 @@ const commands = {
       createHttp2Server(createEndpointHandler({ services: [object({ name: 'accounts', handlers: { deposit } })] })),
     )
   },
-  usage: (): { cpuUs: number; bytes: number } => ({ cpuUs: cpuUs(), bytes: allocatedBytes() }),
+  usage: (): { bytes: number } => ({ bytes: allocatedBytes() }),
   close: (): Promise<void> => close(),
 }
 

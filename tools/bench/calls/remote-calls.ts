@@ -1,7 +1,5 @@
 /** Deposits from a process that owns no account. All figures of a way come from the same rounds. */
-import { subscribe } from 'node:diagnostics_channel'
 import { accountName, check, shrunk, shrunkAccounts, sumOf } from '../durable/accounts.js'
-import { cpuUs } from '../durable/callers.js'
 import type { Bench, Subject } from '../measure.js'
 import { sharedRounds } from '../once-per-run.js'
 import { Remote } from '../remote.js'
@@ -9,7 +7,7 @@ import { allocatedBytes, cpuUsOf, cpuUsOfFamily } from '../usage.js'
 import type { Commands } from './owner.js'
 import { type Way, ways } from './ways.js'
 
-export type Figure = 'allCpu' | 'rate' | 'ms' | 'cpu' | 'kB' | 'fewCpu' | 'connections'
+export type Figure = 'allCpu' | 'ms' | 'kB'
 
 /** In shorter rounds, the figure depends on whether a full collection falls into them. */
 const roundMs = 5_000
@@ -20,8 +18,7 @@ async function start(bench: Bench, way: Way) {
   const balances = Array<number>(shrunkAccounts(bench, 20_000)).fill(0)
   const owner = new Remote<Commands>('calls/owner', {})
   const send = await way.connect(bench, owner, balances.length)
-  let [calls, connections, hasBurst] = [0, 0, false]
-  subscribe('net.client.socket', () => (connections += 1))
+  let calls = 0
   // The step is a prime, so every account has its turn.
   const deposit = (at = (calls * 7_919) % balances.length): Promise<unknown> => {
     calls += 1
@@ -45,10 +42,8 @@ async function start(bench: Bench, way: Way) {
     const ofBrokers = way.isMandate ? sumOf(bench.brokerPids?.map(cpuUsOf) ?? []) : 0
     return {
       calls,
-      cpu: cpuUs() + ofOwner.cpuUs,
       allCpu: cpuUsOfFamily() + ofBrokers,
       bytes: allocatedBytes() + ofOwner.bytes,
-      ms: performance.now(),
     }
   }
   async function costOf(callers: number, ms: number) {
@@ -57,27 +52,14 @@ async function start(bench: Bench, way: Way) {
     const after = await usage()
     return (figure: keyof typeof after): number => (after[figure] - before[figure]) / (after.calls - before.calls)
   }
-  async function bursts(): Promise<readonly number[]> {
-    const before = connections
-    hasBurst = true
-    for (let left = 10; left > 0; left--)
-      await Promise.all(Array.from({ length: shrunk(bench, 1_000) }, () => deposit()))
-    return [connections - before]
-  }
   await load(256, longestFillMs, balances.length)
   await load(16, 2_000)
   return {
     async round(): Promise<Record<Figure, readonly number[]>> {
-      const opened = way.isMandate && !hasBurst ? await bursts() : []
       const many = await costOf(256, roundMs)
-      const fewCpu = way.isMandate ? [(await costOf(16, roundMs / 2))('cpu')] : []
       return {
         allCpu: [many('allCpu')],
-        cpu: [many('cpu')],
         kB: [many('bytes') / 1_000],
-        rate: [1_000 / many('ms')],
-        fewCpu,
-        connections: opened,
         ms: await load(1, 1_000),
       }
     },

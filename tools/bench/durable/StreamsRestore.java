@@ -21,7 +21,6 @@ public final class StreamsRestore {
   public static void main(String[] arguments) throws Exception {
     ObjectMapper json = new ObjectMapper();
     JsonNode setup = json.readTree(arguments[0]);
-    long startedAt = System.nanoTime();
     Properties config = new Properties();
     config.putAll(Map.of(
         "bootstrap.servers", setup.get("bootstrap").asText(), "application.id", setup.get("application").asText(),
@@ -52,8 +51,7 @@ public final class StreamsRestore {
       byte[] state = streams.store(query.withPartition(balances.size())).get(name.asText());
       balances.add(state == null ? 0 : json.readTree(state).get("balance").asInt());
     }
-    double ms = (System.nanoTime() - startedAt) / 1e6;
-    System.out.println(json.writeValueAsString(Map.of("event", "restored", "ms", ms, "balances", balances, "records", restored.get())));
+    System.out.println(json.writeValueAsString(Map.of("event", "restored", "balances", balances, "records", restored.get())));
     // It ends with the subject, which kills it or closes this input.
     System.in.read();
     Runtime.getRuntime().halt(0);

@@ -6,11 +6,11 @@ import { isCoordinationError } from '../../../src/index.js'
 import { machineNow } from '../fleet/stage.js'
 import { bankOf } from '../idle/bank.js'
 import { Link } from '../link.js'
-import { type Bench, loadFleet, loadInternals } from '../measure.js'
+import { type Bench, loadInternals } from '../measure.js'
 import { memoryInUse, obey } from '../remote.js'
 import type { DurableStage } from './accounts.js'
 import { accountsOn, balanceOf, deposit, notice, sumOf } from './accounts.js'
-import { cpuUs, type Load, withCallers } from './callers.js'
+import { type Load, withCallers } from './callers.js'
 import { startAccountServer } from './server.js'
 
 /** What a request does with its entity. */
@@ -22,23 +22,17 @@ export type MemberKind = 'stateless' | 'durable' | 'server'
 export interface TakeOver {
   readonly balances: readonly number[]
   readonly evictedAt: number
-  /** Null if this member got none of the groups. */
-  readonly firstAnsweredAt: number | null
   readonly answeredAt: number
 }
 
 const { stage, kind }: { stage: DurableStage; kind: MemberKind } = JSON.parse(process.argv[2] ?? '')
 const { internalsOf } = await loadInternals(stage.library)
-await loadFleet(stage.library)
-const startedAt = performance.now()
 const { client, fleet } = await accountsOn(stage, kind !== 'stateless')
 const server = kind === 'server' ? await startAccountServer(fleet, stage) : undefined
 
 const link = new Link(stage.brokers)
 
 const stats = () => internalsOf(client).fleets()[0]
-
-let turn = 0
 
 async function serve(name: string, call: Call): Promise<number> {
   if (call === 'update') return await deposit(fleet, stage, name)
@@ -82,10 +76,9 @@ const commands = {
     await client.close()
   },
 
-  /** `ms` counts from when this program has loaded its code. */
-  async read(names: readonly string[]): Promise<{ readonly balances: readonly number[]; readonly ms: number }> {
+  async read(names: readonly string[]): Promise<{ readonly balances: readonly number[] }> {
     const balances = await Promise.all(names.map((name) => balanceOf(fleet, name)))
-    return { balances, ms: performance.now() - startedAt }
+    return { balances }
   },
 
   async own(names: readonly string[]): Promise<void> {
@@ -127,16 +120,10 @@ const commands = {
     }
     const evictedAt = machineNow()
     if (!hasSeenVictim) throw new Error(`'${victim}' did not own '${row}' when the wait began`)
-    let firstAnsweredAt: number | null = null
-    const answer = async (name: string): Promise<number> => {
-      const balance = await serve(name, call)
-      firstAnsweredAt ??= machineNow()
-      return balance
-    }
     const serveAll = async (names: readonly string[]): Promise<readonly number[]> =>
-      isByPartition && !(await isOwn(names[0] ?? '')) ? [] : await Promise.all(names.map(answer))
+      isByPartition && !(await isOwn(names[0] ?? '')) ? [] : await Promise.all(names.map((name) => serve(name, call)))
     const balances = (await Promise.all(groups.map(serveAll))).flat()
-    return { balances, evictedAt, firstAnsweredAt, answeredAt: machineNow() }
+    return { balances, evictedAt, answeredAt: machineNow() }
   },
 
   /** The samples of some rounds of callers in this process, which must be the only member. */
@@ -147,30 +134,6 @@ const commands = {
     await callers.close()
     return samples
   },
-
-  /** Makes a deposit, and is killed between its Produce and its EndTxn. */
-  async dieWriting(name: string): Promise<void> {
-    await deposit(fleet, stage, name)
-    const { connection } = internalsOf(client).services
-    const request = connection.request.bind(connection)
-    connection.request = (node, channel, body, options) => {
-      if (body.api === 'EndTxn') process.kill(process.pid, 'SIGKILL')
-      return request(node, channel, body, options)
-    }
-    await deposit(fleet, stage, name)
-  },
-
-  /** Begins `count` deposits at random instants within `ms`, whether or not earlier ones were answered. */
-  async depositFor(names: readonly string[], count: number, ms: number): Promise<void> {
-    const depositLater = async (): Promise<void> => {
-      await delay(Math.random() * ms)
-      await deposit(fleet, stage, names[turn++ % names.length] ?? '')
-    }
-    await Promise.all(Array.from({ length: count }, depositLater))
-  },
-
-  /** The CPU time of all threads so far. */
-  cpuMs: async (): Promise<number> => cpuUs() / 1_000,
 
   /** All bytes that the brokers have sent to this member so far, and the keys in its indexes. */
   async count(): Promise<{ readonly bytes: number; readonly keys: number }> {

@@ -8,13 +8,6 @@ import { compileWithStreams } from '../streams-program.js'
 import { check, stateTopicOf } from './accounts.js'
 import { probesOf, type Stored } from './stored.js'
 
-export interface Restore {
-  /** From the start of the process. */
-  readonly wholeMs: number
-  /** From the first line of its program. */
-  readonly ownMs: number
-}
-
 /** An application that has processed the whole topic. Streams restores up to its offsets, and would process the rest. */
 async function applicationAtEnd(brokers: readonly string[], topic: string): Promise<string> {
   const groupId = freshName()
@@ -27,7 +20,8 @@ async function applicationAtEnd(brokers: readonly string[], topic: string): Prom
   return groupId
 }
 
-export async function streamsRestorer(bench: Bench, stored: Stored): Promise<() => Promise<Restore>> {
+/** The function resolves with the ms from the start of the process. */
+export async function streamsRestorer(bench: Bench, stored: Stored): Promise<() => Promise<number>> {
   const { brokers, shared } = bench
   const start = await compileWithStreams(bench, 'durable/StreamsRestore')
   const [topic, names] = [stateTopicOf(stored.stage), probesOf(stored)]
@@ -38,12 +32,12 @@ export async function streamsRestorer(bench: Bench, stored: Stored): Promise<() 
     const startedAt = performance.now()
     const child = start(setup)
     try {
-      const { ms, balances, records } = await child.next('restored')
+      const { balances, records } = await child.next('restored')
       const wholeMs = performance.now() - startedAt
       check('The list of balances', String(balances), String(names.map(() => 2)))
       if (Number(records) < stored.accounts)
         throw new Error(`It restored ${records} records of ${stored.accounts} keys`)
-      return { wholeMs, ownMs: Number(ms) }
+      return wholeMs
     } finally {
       await child.kill()
       rmSync(folder, { recursive: true, force: true })

@@ -11,7 +11,7 @@ import { freshName, nameCoordinatedBy } from '../place.js'
 import { inSingleWrites } from '../writes.js'
 import type { PeerCommand } from './peer.js'
 import type { Stage } from './stage.js'
-import { clientOf, machineNow, memberOn, openAll, stageOn, startPeer, watchTransactions } from './stage.js'
+import { clientOf, machineNow, memberOn, openAll, stageOn, startPeer } from './stage.js'
 
 const bytes = 200
 const value = randomBytes(bytes)
@@ -63,22 +63,8 @@ const entityWrites = subject('mandate, 10,000 entities', async (stage) => {
   return await inSingleWrites({ inFlight: handles.length, bytes }, write, () => client.close({ timeoutMs: 1_000 }))
 })
 
-const claiming = subject('mandate, claims that wait together', async (stage) => {
-  const { client, fleet } = await memberOn(stage)
-  await fleet.join()
-  const transactions = watchTransactions()
-  return {
-    async round() {
-      transactions.count = 0
-      for (const handle of await openAll(fleet, freshName(), 1_000)) await handle.close()
-      return [transactions.count]
-    },
-    close: () => client.close(),
-  }
-})
-
 /** A peer leaves with entities in use. The `start` of each writes a record in this process. */
-function handingOff(name: string, count: number, tell: 'transactions' | 'commitSentAt'): Subject {
+function handingOff(name: string, count: number): Subject {
   return subject(name, async (stage) => {
     const writtenAt: number[] = []
     const { client, fleet } = await memberOn(stage, {
@@ -94,17 +80,17 @@ function handingOff(name: string, count: number, tell: 'transactions' | 'commitS
       writtenAt.length = 0
       await ask(peer, { do: 'join' })
       await ask(peer, { do: 'own', prefix, count, isInUse: true })
-      const told = await ask(peer, { do: 'leave', tell })
+      const commitSentAt = await ask(peer, { do: 'leave' })
+      if (commitSentAt === 0) throw new Error('The peer left without a handoff')
       while (writtenAt.length === 0) await delay(20)
       for (const handle of await openAll(fleet, prefix, count)) await handle.close()
-      return [tell === 'transactions' ? told : Math.min(...writtenAt) - told]
+      return [Math.min(...writtenAt) - commitSentAt]
     }
-    if (tell === 'commitSentAt') {
-      // The baseline has written as often before its first sample.
-      await using handle = await fleet.open('warm-up')
-      for (let left = 100; left > 0; left--) await handle.send(recordFor(stage))
-      for (let left = 5; left > 0; left--) await round()
-    }
+    // The baseline has written as often before its first sample.
+    const handle = await fleet.open('warm-up')
+    for (let left = 100; left > 0; left--) await handle.send(recordFor(stage))
+    await handle.close()
+    for (let left = 5; left > 0; left--) await round()
     return { round, close: () => peer.kill().then(() => client.close()) }
   })
 }
@@ -153,7 +139,7 @@ function idle(name: string, count: number, probe: (owner: Child, stage: Stage) =
 async function newcomer(stage: Stage): Promise<{ readonly joinMs: number; readonly megabytes: number }> {
   const peer = startPeer(stage)
   const figures = { joinMs: await ask(peer, { do: 'join' }), megabytes: await ask(peer, { do: 'weigh' }) }
-  await ask(peer, { do: 'leave', tell: 'transactions' })
+  await ask(peer, { do: 'leave' })
   await peer.kill()
   return figures
 }
@@ -174,24 +160,6 @@ function besideOthers(partitions: number): Subject {
   })
 }
 
-async function holdingReaders(stage: Stage): Promise<OpenSubject> {
-  const { client, fleet } = await memberOn(stage)
-  await fleet.join()
-  const isOpen = async (): Promise<boolean> => (await read(client, stage, 0n)).at(-1)?.control !== 'abort'
-  return {
-    async round() {
-      const peer = startPeer(stage)
-      await ask(peer, { do: 'join' })
-      peer.send({ do: 'die-writing' } satisfies PeerCommand)
-      if ((await peer.ended).signal !== 'SIGKILL') throw new Error(peer.stderr)
-      const diedAt = machineNow()
-      while (await isOpen()) await delay(10)
-      return [machineNow() - diedAt]
-    },
-    close: () => client.close(),
-  }
-}
-
 function entities(count: number): string {
   return count === 1 ? '1 entity' : `${count.toLocaleString('en')} entities`
 }
@@ -207,21 +175,13 @@ export const entityMeasures: readonly Measure[] = [
     subjects: [roleWrites('a fenced write and one Fetch', 1, true), opening],
   },
   {
-    name: 'fleet-transactions',
-    title: 'Transactions for 1,000 entities',
-    unit: 'transactions',
-    better: 'lower',
-    rounds: 3,
-    subjects: [claiming, handingOff("mandate, leave: the handoff, and 2 for the member's row", 1_000, 'transactions')],
-  },
-  {
     name: 'fleet-handoff',
     title: "From sending a handoff's EndTxn until the successor's first write is committed",
     ...inMs,
     rounds: 25,
     subjects: [
       roleWrites('a fenced write', 1),
-      ...[1, 1_000].map((count) => handingOff(`mandate, ${entities(count)}`, count, 'commitSentAt')),
+      ...[1, 1_000].map((count) => handingOff(`mandate, ${entities(count)}`, count)),
     ],
   },
   {
@@ -273,12 +233,5 @@ export const entityMeasures: readonly Measure[] = [
     ...inMs,
     rounds: 3,
     subjects: [1, 100, 400].map(besideOthers),
-  },
-  {
-    name: 'fleet-held-readers',
-    title: 'From the death of a member in a transaction until committed readers get past it',
-    ...inMs,
-    rounds: 2,
-    subjects: [subject('mandate, lease of 6 s', holdingReaders, shortLeaseMs)],
   },
 ]

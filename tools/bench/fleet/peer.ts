@@ -12,13 +12,11 @@ export type PeerCommand =
   | { readonly do: 'own'; readonly prefix: string; readonly count: number; readonly isInUse: boolean }
   /** Answers with the instant before the renewal. */
   | { readonly do: 'renew' }
-  /** Answers with the number of its transactions, or with the instant at which it sent the EndTxn of its first handoff. */
-  | { readonly do: 'leave'; readonly tell: 'transactions' | 'commitSentAt' }
+  /** Answers with the instant at which it sent the EndTxn of its first handoff, or with 0 if it had none. */
+  | { readonly do: 'leave' }
   | { readonly do: 'count-requests'; readonly ms: number }
   /** Answers with the MB of heap and buffers that the whole process has in use. */
   | { readonly do: 'weigh' }
-  /** Writes a record, and is killed before the commit. */
-  | { readonly do: 'die-writing' }
 
 const stage: Stage = JSON.parse(process.argv[2] ?? '')
 const { client, fleet } = await memberOn(stage)
@@ -61,7 +59,7 @@ async function obey(command: PeerCommand): Promise<number> {
         if (api === 'EndTxn' && isHandoff) commitSentAt ??= machineNow()
       }
       await fleet.leave()
-      return command.tell === 'transactions' ? transactions.count : (commitSentAt ?? Number.NaN)
+      return commitSentAt ?? 0
     }
     case 'count-requests': {
       let count = 0
@@ -76,13 +74,6 @@ async function obey(command: PeerCommand): Promise<number> {
       globalThis.gc?.()
       const { heapUsed, external } = process.memoryUsage()
       return (heapUsed + external) / 1e6
-    }
-    case 'die-writing': {
-      const handle = await fleet.open(client.memberId)
-      await handle.renew()
-      onRequest = (api) => api === 'EndTxn' && process.kill(process.pid, 'SIGKILL')
-      await handle.send({ topic: stage.topic, messages: [{ value: 'never committed' }] })
-      throw new Error('The write was committed')
     }
   }
 }

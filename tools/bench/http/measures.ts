@@ -1,4 +1,4 @@
-/** Deposits over HTTP to any of three pods, which forward them to the owner: their CPU time, and a rolling deploy. */
+/** Deposits over HTTP to any of three pods, which forward them to the owner, during a rolling deploy. */
 import { cpus } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { rolloutOf } from '../../../test/project/examples/kubernetes/manifests.js'
@@ -8,12 +8,10 @@ import { byPartition, million, storedFleet } from '../idle/fleets.js'
 import { indexAll } from '../idle/indexing.js'
 import type { Bench, Measure, Subject } from '../measure.js'
 import { sharedRounds } from '../once-per-run.js'
-import { cpuUsOf } from '../usage.js'
 import { missingJava } from '../writes.js'
 import { Service } from './service.js'
 
 const { replicas } = rolloutOf('fleet')
-const cpuRate = 1_000
 /** On two cores it leaves a third of the CPU idle. */
 const deployRate = 100
 /** At this rate a pod needs about 30 s to read its third of a million entities, which is 225 MB. */
@@ -22,40 +20,6 @@ const slowRow = `mandate, a million entities, ${slowMegabits} Mbit/s from Kafka 
 
 async function unstored(bench: Bench, accounts: number): Promise<Stored> {
   return { stage: await defaultStage(bench, 'partition'), accounts: shrunkAccounts(bench, accounts) }
-}
-
-const cpuSubject: Subject = {
-  name: 'mandate',
-  usesLibrary: true,
-  missing: ({ brokerPids }) =>
-    brokerPids !== undefined && process.platform === 'linux'
-      ? undefined
-      : 'it needs Linux, and brokers that the benchmark starts itself',
-  async open(bench) {
-    const service = await Service.start(await unstored(bench, 10_000), bench)
-    // Cold code would fall behind at the full rate.
-    for (const rate of [cpuRate / 2, cpuRate]) await service.requestDuring(rate, delay(shrunk(bench, 5_000)))
-    const count = async (afterMs: number): ReturnType<Service['count']> => {
-      await delay(shrunk(bench, afterMs))
-      const { requests, cpuUs } = await service.count()
-      return { requests, cpuUs: cpuUs + sumOf(bench.brokerPids?.map(cpuUsOf) ?? []) }
-    }
-    const sample = async (): Promise<number> => {
-      // The members were idle during the turns of other subjects, and need two seconds to notice their load.
-      const [before, after] = [await count(3_000), await count(5_000)]
-      return (after.cpuUs - before.cpuUs) / Math.max(1, after.requests - before.requests)
-    }
-    return {
-      async round() {
-        const sampled = sample()
-        const outcomes = await service.requestDuring(cpuRate, sampled)
-        if (outcomes.some(({ hasFailed }) => hasFailed))
-          throw new Error('A request failed twice; the machine may be too busy for this rate')
-        return [await sampled]
-      },
-      close: () => service.close(),
-    }
-  },
 }
 
 type Deploy = Readonly<Record<'slowest' | 'failed' | 'idle', number>>
@@ -111,19 +75,11 @@ const slowRead: Subject = {
   missing: missingJava,
   async open(bench) {
     const stored = await storedFleet(bench, byPartition)
-    return { round: async () => [(await indexAll(stored, slowMegabits)).ms / replicas], close: async () => {} }
+    return { round: async () => [(await indexAll(stored, slowMegabits)) / replicas], close: async () => {} }
   },
 }
 
 export const httpMeasures: readonly Measure[] = [
-  {
-    name: 'http-cpu',
-    title: 'CPU time of three members and the broker for a deposit over HTTP, at 1,000 requests a second',
-    unit: 'µs',
-    better: 'lower',
-    rounds: 3,
-    subjects: [cpuSubject],
-  },
   {
     name: 'http-deploy',
     title:

@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type Account, type DurableStage, deposit, exampleLeaseMs, newAccount } from '../durable/accounts.js'
-import { cpuUs } from '../durable/callers.js'
 import { Link } from '../link.js'
 import { loadFleet, loadLibrary } from '../measure.js'
 import { obey } from '../remote.js'
@@ -59,9 +58,6 @@ const commands = {
 
   /** How many partitions each member owns. */
   shares: async (): Promise<readonly number[]> => (await fleet.members()).map(({ owned }) => owned),
-
-  /** The CPU time of all threads so far. */
-  cpuUs: async (): Promise<number> => cpuUs(),
 }
 
 export type Commands = typeof commands

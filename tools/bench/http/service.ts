@@ -51,12 +51,6 @@ export class Service {
     return atFixedRate(Math.max(100, shrunk(this.#bench, perSecond)), work, (dueAt) => this.#request(dueAt))
   }
 
-  /** The requests that were begun so far, and the CPU time of the pods that are ready. */
-  async count(): Promise<{ readonly requests: number; readonly cpuUs: number }> {
-    const requests = this.#requests
-    return { requests, cpuUs: sumOf(await Promise.all([...this.#ready.keys()].map((pod) => pod.ask('cpuUs')))) }
-  }
-
   /** A rolling update with `maxSurge: 1`. Kubernetes starts the next pod as soon as it has told an old one to stop. */
   async deploy(version: string): Promise<void> {
     const ended: Promise<unknown>[] = []

@@ -1,16 +1,16 @@
 /** How soon the entities of a killed member answer on the two members that are left. Those have not indexed them. */
 import { keyPartition } from '../../../src/format/partition.js'
-import { accountName, check, exampleLeaseMs, shrunk } from '../durable/accounts.js'
+import { accountName, check } from '../durable/accounts.js'
 import { Pod } from '../durable/pod.js'
 import { statelessFailover, victimLeaseMs } from '../durable/recovery.js'
 import { probesOf, type Stored, stride } from '../durable/stored.js'
-import type { Bench, Measure } from '../measure.js'
+import type { Measure } from '../measure.js'
 import { checkStored } from './bank.js'
-import { bothWays, byPartition } from './fleets.js'
+import { bothWays } from './fleets.js'
 import { rowsOf } from './trials.js'
 
 type Groups = readonly (readonly string[])[]
-type Times = Record<'first' | 'last', readonly number[]>
+type Times = Record<'last', readonly number[]>
 
 /** A hundredth of all accounts, at random from the partitions of these probes. One group for each partition. */
 function randomAccounts({ stage, accounts }: Stored, probes: readonly string[]): Groups {
@@ -26,11 +26,11 @@ function randomAccounts({ stage, accounts }: Stored, probes: readonly string[]):
     .filter((group) => group.length > 0)
 }
 
-async function failOver(stored: Stored, leaseMs: number, perPartition: number): Promise<Times> {
+async function failOver(stored: Stored): Promise<Times> {
   const isByPartition = stored.stage.placement === 'partition'
   // With `here` the victim gets the entities that it is asked for.
   const stage = { ...stored.stage, placement: stored.stage.placement ?? 'here' } as const
-  await using victim = new Pod({ ...stage, leaseMs })
+  await using victim = new Pod({ ...stage, leaseMs: victimLeaseMs })
   await using first = new Pod(stage)
   await using second = new Pod(stage)
   const survivors = [first, second]
@@ -40,7 +40,7 @@ async function failOver(stored: Stored, leaseMs: number, perPartition: number): 
   const [ofVictim = probes] = isByPartition
     ? await Promise.all([victim, ...survivors].map((pod) => pod.ask('readOwn', probes)))
     : []
-  const groups = randomAccounts(stored, ofVictim).map((group) => group.slice(0, perPartition))
+  const groups = randomAccounts(stored, ofVictim)
   await victim.ask('own', groups.flat())
   await victim.child.kill()
   // By entity each survivor is asked for each second entity.
@@ -53,41 +53,17 @@ async function failOver(stored: Stored, leaseMs: number, perPartition: number): 
   for (const balance of balances) checkStored("one of the victim's entities", balance)
   const evictedAt = Math.min(...all.map((one) => one.evictedAt))
   return {
-    first: [Math.min(...all.flatMap((one) => one.firstAnsweredAt ?? [])) - evictedAt],
     last: [Math.max(...all.map((one) => one.answeredAt)) - evictedAt],
   }
 }
-
-function manyCallers(stored: Stored): Promise<Times> {
-  return failOver(stored, victimLeaseMs, Number.POSITIVE_INFINITY)
-}
-
-/** Survivors read ahead in the second half of the lease, so its length matters here. */
-function firstCallers(stored: Stored, bench: Bench): Promise<Times> {
-  return failOver(stored, Math.max(victimLeaseMs, shrunk(bench, exampleLeaseMs)), 1)
-}
-
-const common = { unit: 'ms', better: 'lower', rounds: 3 } as const
 
 export const failoverMeasures: readonly Measure[] = [
   {
     name: 'idle-failover',
     title: 'From the eviction of one of three members until 10,000 of its entities have responded, among a million',
-    ...common,
-    subjects: [statelessFailover, ...rowsOf(manyCallers, 'last', bothWays)],
-  },
-  {
-    name: 'idle-eviction',
-    title:
-      'From the eviction of one of three members, with a lease of 15 s, to the first response of one of its entities, among a million',
-    ...common,
-    subjects: rowsOf(firstCallers, 'first', [byPartition]),
-  },
-  {
-    name: 'idle-eviction-all',
-    partOf: 'idle-eviction',
-    title: "As idle-eviction, until one entity in each of the member's partitions has responded",
-    ...common,
-    subjects: rowsOf(firstCallers, 'last', [byPartition]),
+    unit: 'ms',
+    better: 'lower',
+    rounds: 3,
+    subjects: [statelessFailover, ...rowsOf(failOver, 'last', bothWays)],
   },
 ]

@@ -2,7 +2,6 @@
 import type { Measure } from '../measure.js'
 import { deployMeasures } from './deploy.js'
 import { failoverMeasures } from './failover.js'
-import { idleIndex } from './indexing.js'
 import { idleMany } from './many.js'
 import { tripMeasures } from './round-trips.js'
 import { shareMeasures } from './shares.js'
@@ -11,7 +10,6 @@ import { tenMillionMeasures } from './ten-million.js'
 export const idleMeasures: readonly Measure[] = [
   idleMany,
   ...tripMeasures,
-  idleIndex,
   ...failoverMeasures,
   ...shareMeasures,
   ...deployMeasures,

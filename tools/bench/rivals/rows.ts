@@ -81,7 +81,6 @@ const rows: Readonly<Record<string, readonly Subject[]>> = {
   acquire,
   'hand-over': handOver,
   'write-one': writes({ inFlight: 1, bytes: 200 }),
-  'write-16-200b': writes({ inFlight: 16, bytes: 200 }),
   'write-512-200b': writes({ inFlight: 512, bytes: 200 }),
 }
 
