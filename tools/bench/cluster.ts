@@ -14,7 +14,7 @@ export interface WarmCluster extends AsyncDisposable {
 
 const warmUpClients = 8
 
-/** Brokers that have run some thousand transactions: their first ones take several times as long. */
+/** Brokers that have run a thousand transactions or more: their first ones take several times as long. */
 export async function warmCluster(
   { nodes, delayMs }: Pick<Options, 'nodes' | 'delayMs'>,
   signal: AbortSignal,
@@ -27,10 +27,10 @@ export async function warmCluster(
   try {
     // The first client creates the topics.
     await runTransactions(cluster.brokers, 1, signal)
+    // With replicas, each transaction runs the brokers' code three times. A named cluster is usually warm already.
+    const count = named !== undefined || nodes === 3 ? 125 : 400
     const roles = Array.from({ length: warmUpClients }, (_, index) => `bench-warm-up-${index}`)
-    await Promise.all(
-      roles.map((role) => runTransactions(cluster.brokers, named === undefined ? 400 : 125, signal, role)),
-    )
+    await Promise.all(roles.map((role) => runTransactions(cluster.brokers, count, signal, role)))
   } catch (error) {
     await cluster[Symbol.asyncDispose]()
     throw error
