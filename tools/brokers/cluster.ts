@@ -123,9 +123,9 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     })
   })
   const bootstrap = nodes.map((node) => `127.0.0.1:${node.port}`)
-  const closeProxies: (() => void)[] = []
+  const closeProxies: (() => Promise<void>)[] = []
   const stop = async (): Promise<void> => {
-    for (const close of closeProxies) close()
+    await Promise.all(closeProxies.map((close) => close()))
     await Promise.all([...nodes, zooKeeper].map(async (server) => await server?.kill()))
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
   }

@@ -12,7 +12,7 @@ export interface DelayingProxyOptions {
 }
 
 /** Resolves with a function that closes the proxy and its connections. */
-export async function startDelayingProxy(options: DelayingProxyOptions): Promise<() => void> {
+export async function startDelayingProxy(options: DelayingProxyOptions): Promise<() => Promise<void>> {
   const sockets = new Set<Socket>()
   const tracked = (socket: Socket): Socket => {
     sockets.add(socket)
@@ -29,9 +29,9 @@ export async function startDelayingProxy(options: DelayingProxyOptions): Promise
     })
   })
   await once(server.listen(options.port, '127.0.0.1'), 'listening')
-  return () => {
+  return async () => {
     server.close()
-    for (const socket of sockets) socket.destroy()
+    await Promise.all([...sockets].map((socket) => new Promise((resolve) => socket.destroy().once('close', resolve))))
   }
 }
 

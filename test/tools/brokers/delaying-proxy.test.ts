@@ -17,8 +17,8 @@ test.each([
   const [port = 0] = await freePorts(1)
   const brokerPort = (broker.address() as AddressInfo).port
   const close = await startDelayingProxy({ port, brokerPort, brokerId: 1, roundTripMs: 7 })
-  onTestFinished(() => {
-    close()
+  onTestFinished(async () => {
+    await close()
     broker.close()
   })
   const timers = vi.spyOn(globalThis, 'setTimeout')
