@@ -349,7 +349,6 @@ export class Channel {
       this.#fail(exchange, 'malformed', message, error)
       return
     }
-    if (this.#options.idleCloseMs !== undefined && !this.#isAwaited) this.#closeIn(this.#options.idleCloseMs)
     this.#closeIfLeft()
   }
 
@@ -392,6 +391,8 @@ export class Channel {
 
   #release(exchange: Exchange): void {
     exchange.timer?.cancel()
+    const { idleCloseMs } = this.#options
+    if (idleCloseMs !== undefined && this.#link !== undefined && !this.#isAwaited) this.#closeIn(idleCloseMs)
     if (exchange.id === null || this.#inFlight.has(exchange)) return
     const ofId = this.pending.get(exchange.id)
     if (ofId?.delete(exchange) && ofId.size === 0) this.pending.delete(exchange.id)

@@ -138,6 +138,21 @@ describe('the sockets for transactions', () => {
     await grow(3)
   })
 
+  test('a further socket also closes if its last request expired during the pause of a quota', async () => {
+    const { grow, hold, held, commit, answerAll, clock, open } = await setUp()
+    await grow(2)
+    expect([await hold('a'), await hold('b')]).toEqual([0, 1])
+    const throttled = held.pop()
+    throttled?.request.answer(endTxnAnswer(0, 1_000))
+    await throttled?.outcome
+    const expiring = commit('b', 100)
+    await clock.advance(100)
+    expect(await expiring).toMatchObject({ kind: 'timeout', written: false })
+    await answerAll()
+    await clock.advance(60_000)
+    expect(open()).toBe(1)
+  })
+
   test.each(['refuse', 'ignore'] as const)('roles share a socket if the broker chooses to %s more', async (next) => {
     const { round, grow, greeting, dialled, clock } = await setUp()
     await round(1)
