@@ -120,35 +120,14 @@ export class Loop {
   }
 
   /** The next records of any partition. Undefined when all partitions have reached their ends. */
-  next(): Promise<Taken | undefined> {
-    return this.#whenReady((first) => this.#take(first, this.#reading.fetcher.budget.room(this.#plan.maxMessages)))
+  async next(): Promise<Taken | undefined> {
+    const first = await this.#firstReady()
+    return first && (await this.#take(first, this.#reading.fetcher.budget.room(this.#plan.maxMessages)))
   }
 
   /** As `next`, with the records of all ready partitions that fit one batch. It lists only partitions that gave records. */
-  nextOfAll(): Promise<readonly Taken[] | undefined> {
-    return this.#whenReady(() => this.#takeAll())
-  }
-
-  async #whenReady<T>(take: (first: OpenPartition) => Promise<T>): Promise<T | undefined> {
-    for (;;) {
-      this.#signal.throwIfAborted()
-      // Without a group no send can move the loop, and a transaction that awaits the loop would wait for itself.
-      if (this.#group !== undefined) await withSignal(this.#owner.sendsSettled(), this.#signal)
-      // The signal may have aborted since, and its wake-up would be missed.
-      this.#signal.throwIfAborted()
-      for (const cursor of this.#changed) this.#throwIfSendFailed(cursor)
-      const [partition] = this.#ready
-      // While batches keep coming, only quiet partitions need a commit of their own.
-      const due = [...this.#changed].filter(({ isCommitDue, buffer }) => isCommitDue && !buffer.isReady)
-      this.#changed.clear()
-      if (due.length > 0) await this.#commit(due)
-      else if (partition !== undefined) return await take(partition)
-      else if (this.#unfinished.size === 0) return undefined
-      else await this.#change.wait()
-    }
-  }
-
-  async #takeAll(): Promise<readonly Taken[]> {
+  async nextOfAll(): Promise<readonly Taken[] | undefined> {
+    if ((await this.#firstReady()) === undefined) return undefined
     const ready = [...this.#ready]
     const starting = ready.filter(({ mustCommitStart }) => mustCommitStart)
     // More partitions may become ready during the commit, so the next call makes the batch.
@@ -167,6 +146,24 @@ export class Loop {
       if (batch.length === 0 || this.#signal.aborted) throw error
     }
     return batch
+  }
+
+  async #firstReady(): Promise<OpenPartition | undefined> {
+    for (;;) {
+      this.#signal.throwIfAborted()
+      // Without a group no send can move the loop, and a transaction that awaits the loop would wait for itself.
+      if (this.#group !== undefined) await withSignal(this.#owner.sendsSettled(), this.#signal)
+      // The signal may have aborted since, and its wake-up would be missed.
+      this.#signal.throwIfAborted()
+      for (const cursor of this.#changed) this.#throwIfSendFailed(cursor)
+      const [partition] = this.#ready
+      // While batches keep coming, only quiet partitions need a commit of their own.
+      const due = [...this.#changed].filter(({ isCommitDue, buffer }) => isCommitDue && !buffer.isReady)
+      this.#changed.clear()
+      if (due.length > 0) await this.#commit(due)
+      else if (partition !== undefined || this.#unfinished.size === 0) return partition
+      else await this.#change.wait()
+    }
   }
 
   async #take(partition: OpenPartition, room: Room): Promise<Taken> {
