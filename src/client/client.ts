@@ -10,7 +10,7 @@ import { type CoordinationError, coordinationError, retriableError, withBrokerAd
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
 import { checkWork } from '../base/option-checks.js'
 import { waitAtMost } from '../base/runtime.js'
-import { batchesOf } from '../consumer/batches.js'
+import { batchesOf, nextBatch } from '../consumer/batches.js'
 import type { ReadBatch } from '../consumer/messages.js'
 import { type ReadOptions, readPlanOf, type TableOptions } from '../consumer/options.js'
 import { plainOwner } from '../consumer/owner.js'
@@ -450,7 +450,8 @@ export class CoordinationClient implements AsyncDisposable {
    */
   read(topics: string | readonly string[], options: ReadOptions = {}): AsyncIterableIterator<ReadBatch> {
     this.#throwIfClosed()
-    return batchesOf(plainOwner(this.#services, {}, this.#closing.signal), readPlanOf('client.read', topics, options))
+    const owner = plainOwner(this.#services, {}, this.#closing.signal)
+    return batchesOf(owner, readPlanOf('client.read', topics, options), nextBatch)
   }
 
   /**

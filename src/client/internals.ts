@@ -4,7 +4,7 @@
  * The package does not export this file, so users see none of it.
  */
 
-export { batchesOf } from '../consumer/batches.js'
+export { batchesOf, nextBatch } from '../consumer/batches.js'
 export { Commits } from '../consumer/commits.js'
 export type { TimedRecord } from '../consumer/fetch/fetch-buffer.js'
 export { isOtherTopic } from '../consumer/fetch/log-change.js'

@@ -13,15 +13,9 @@ const left = new Error('The loop was left')
 /** Gives one batch, or none if the loop only moved. Undefined at the loop's end. */
 type NextBatch<Batch> = (loop: Loop, plan: ReadPlan) => Promise<Batch[] | undefined>
 
-/** With a group in the plan, each batch is a `GroupBatch`. */
-export function batchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<ReadBatch> {
+export function batchesOf<T>(owner: ReadOwner, plan: ReadPlan, next: NextBatch<T>): AsyncIterableIterator<T> {
   const loop = new Loop(owner, plan)
-  return leavable(iterate(loop, plan, nextBatch), () => loop.end(left))
-}
-
-export function combinedBatchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<CombinedBatch> {
-  const loop = new Loop(owner, plan)
-  return leavable(iterate(loop, plan, nextCombinedBatch), () => loop.end(left))
+  return leavable(iterate(loop, plan, next), () => loop.end(left))
 }
 
 async function* iterate<Batch>(loop: Loop, plan: ReadPlan, next: NextBatch<Batch>): AsyncGenerator<Batch> {
@@ -37,7 +31,8 @@ async function* iterate<Batch>(loop: Loop, plan: ReadPlan, next: NextBatch<Batch
   }
 }
 
-async function nextBatch(loop: Loop, plan: ReadPlan): Promise<(ReadBatch | GroupBatch)[] | undefined> {
+/** With a group in the plan, each batch is a `GroupBatch`. */
+export async function nextBatch(loop: Loop, plan: ReadPlan): Promise<(ReadBatch | GroupBatch)[] | undefined> {
   const taken = await loop.next()
   if (taken === undefined || taken.records.length === 0) return taken && []
   const { topic, partition } = taken.buffer.source
@@ -46,7 +41,7 @@ async function nextBatch(loop: Loop, plan: ReadPlan): Promise<(ReadBatch | Group
   return [plan.groupId === undefined ? batch : { ...batch, offsets: offsetsOf(plan.groupId, [taken]) }]
 }
 
-async function nextCombinedBatch(loop: Loop, plan: ReadPlan): Promise<CombinedBatch[] | undefined> {
+export async function nextCombinedBatch(loop: Loop, plan: ReadPlan): Promise<CombinedBatch[] | undefined> {
   const parts = await loop.nextOfAll()
   if (parts === undefined || parts.length === 0) return parts && []
   const messages = parts.flatMap(({ buffer, records }) => {

@@ -300,8 +300,10 @@ describe('the option', () => {
     const plain: GroupReadOptions = group
     const widened: ReadOptions & typeof group = group
     const combined: CombinedReadOptions = across
+    const inVariable = { groupId: 'copier', acrossPartitions: true }
     expectTypeOf(leadership.read('in', across)).toEqualTypeOf<Loop<CombinedBatch>>()
     expectTypeOf(leadership.read('in', combined)).toEqualTypeOf<Loop<CombinedBatch>>()
+    expectTypeOf(leadership.read('in', inVariable)).toEqualTypeOf<Loop<GroupBatch | CombinedBatch>>()
     expectTypeOf(leadership.read('in', plain)).toEqualTypeOf<Loop<GroupBatch>>()
     expectTypeOf(leadership.read('in', widened)).toEqualTypeOf<Loop<GroupBatch>>()
     expectTypeOf(leadership.read('in', JSON.parse('{"groupId":"g"}'))).toEqualTypeOf<Loop<GroupBatch>>()

@@ -2,7 +2,7 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { uncharged } from '../../base/loop-time.js'
-import { batchesOf, Commits, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
+import { batchesOf, Commits, nextBatch, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import type { ConsumedMessage, GroupBatch, GroupReadOptions, RecordPosition } from '../../index.js'
 import type { Traffic } from '../member/traffic.js'
@@ -146,7 +146,7 @@ export function openShard(term: ShardTerm): OpenShard {
       if (hasLoopEndedForMove) throw moving.reason
       try {
         const plan = { ...readPlanOf('shard.read', topics, options), partitions: [number] }
-        const batches = batchesOf(owner, plan)
+        const batches = batchesOf(owner, plan, nextBatch)
         // As in `batchesOf`: the variable of a `for await` would keep the last batch while the loop waits.
         const held: Batch[] = []
         const hold = ({ done, value }: IteratorResult<unknown>): boolean => {

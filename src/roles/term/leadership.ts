@@ -6,7 +6,7 @@ import { badValueError } from '../../base/config-errors.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { isAbortOf } from '../../base/linked-signal.js'
 import { noOptions } from '../../base/option-checks.js'
-import { batchesOf, combinedBatchesOf } from '../../consumer/batches.js'
+import { batchesOf, nextBatch, nextCombinedBatch } from '../../consumer/batches.js'
 import type { CombinedBatch, CombinedReadOptions } from '../../consumer/combined.js'
 import type { GroupBatch, ReadBatch } from '../../consumer/messages.js'
 import type { AnyReadOptions, GroupReadOptions, ReadOptions, TableOptions } from '../../consumer/options.js'
@@ -166,6 +166,11 @@ export class Leadership implements AsyncDisposable {
   ): AsyncIterableIterator<GroupBatch>
   /** The same loop, but a batch holds the messages of all ready partitions. It never waits for more. */
   read(topics: string | readonly string[], options: CombinedReadOptions): AsyncIterableIterator<CombinedBatch>
+  /** If `acrossPartitions` has the type `boolean`, as in a variable without `as const`, a batch may be of either kind. */
+  read(
+    topics: string | readonly string[],
+    options: GroupReadOptions & { readonly acrossPartitions: boolean },
+  ): AsyncIterableIterator<GroupBatch | CombinedBatch>
   /** Without `acrossPartitions`, each batch holds messages of one partition. */
   read(topics: string | readonly string[], options: GroupReadOptions): AsyncIterableIterator<GroupBatch>
   /** Reads like `client.read`. The loop also throws the reason of `leadership.signal` when that aborts. */
@@ -173,7 +178,7 @@ export class Leadership implements AsyncDisposable {
   read(topics: string | readonly string[], options: AnyReadOptions = {}): AsyncIterableIterator<unknown> {
     this.#reader ??= termReader(this.#term)
     const plan = readPlanOf('leadership.read', topics, options)
-    return options.acrossPartitions === true ? combinedBatchesOf(this.#reader, plan) : batchesOf(this.#reader, plan)
+    return batchesOf<unknown>(this.#reader, plan, options.acrossPartitions === true ? nextCombinedBatch : nextBatch)
   }
 
   /**
