@@ -2,6 +2,7 @@
 import { badValueError } from '../base/config-errors.js'
 import { noOptions } from '../base/option-checks.js'
 import { hideCredentials } from '../base/thrown.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import { internalsOf } from '../client/internals.js'
 import { Fleet } from '../fleet/index.js'
 import { internalsOfFleet } from '../fleet/internals.js'
@@ -72,7 +73,11 @@ export function runHostOf(behaviour: Behaviour, { client, secret }: ConnectOptio
       throw badValueError('definition', definition.name, 'one that testEntities was given')
     return connected.set(definition, definition.connect({ client, secret })).get(definition)
   }
-  return { behaviour, calling: new Map(), entitiesOf }
+  const [{ runtime, diagnostics }, { fleet }] = [internals.services, behaviour]
+  const limit = new WarningLimit({ runtime, everyMs: 60_000 })
+  const warn: RunHost['warn'] = (kind, entity, text) =>
+    limit.allows(kind) && diagnostics.alert({ fleet }, `A message of '${entity}' of '${fleet}' ${text}`)
+  return { behaviour, calling: new Map(), entitiesOf, warn }
 }
 
 export function entitiesOf(

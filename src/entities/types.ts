@@ -31,8 +31,8 @@ export interface MethodTurn<Body = never> extends ReceiveTurn<TimerBody | Body> 
   /** The brokers' time, in ms since 1970. Timers use the same clock. */
   readonly now: number
   /**
-   * An inner call is its own transaction, so move value by messages. If an inner call changes state, give it an `id` from
-   * this method's input. Returns the entities of a definition, for such calls.
+   * An inner call is its own transaction, so move value by messages. If it changes state, give it an `id` from this
+   * method's input. Make none in a `catch` or `finally` that throws. Returns the entities of a definition, for such calls.
    */
   of<Definition extends Readonly<Record<'name', string>>>(definition: Definition): EntitiesOf<Definition>
   /**

@@ -51,6 +51,17 @@ const payOr =
     })
   }
 const refund: Body = (turn) => x(turn).deposit(10)
+const rethrowing =
+  (body: Body): Body =>
+  async (turn) => {
+    try {
+      return await body(turn)
+    } catch (error) {
+      await Promise.resolve()
+      throw error
+    }
+  }
+const voucher: Body = (turn) => turn.of(Middle).get('vouchers').deposit(10)
 const via = (name: string, body: Body): Body => {
   const method = script((_, turn) => body(turn))
   return (turn) => turn.of(Middle).get(name).run(method)
@@ -287,6 +298,17 @@ describe('a message', () => {
     expect([await world.balancesAfter(110_000), givenUp]).toEqual([[-10, 10], 0])
   })
 
+  test.each([100, 28_500])('uses no attempt if Kafka goes away during a commit after %d ms', async (ms) => {
+    const world = await bank(1)
+    await world.balancesAfter(0)
+    void world.start('message', async (turn) => {
+      if (runs.length === 1) await pause(ms + 1_000).then(() => world.link.cut())
+      await pay(turn)
+    })
+    void pause(70_000).then(() => world.link.heal())
+    expect([await world.balancesAfter(110_000), givenUp]).toEqual([[-10, 10], 0])
+  })
+
   test.each([1, 2])('uses no attempt for an outage behind %d other entities', async (depth) => {
     const world = await bank(1)
     await world.downFor(100_000)
@@ -311,7 +333,7 @@ describe('a call', () => {
   test.each<[string, Body]>([
     ['one after another', pay],
     ['at once', (turn) => Promise.all([x(turn).deposit(-10), y(turn).deposit(4), y(turn).deposit(6)])],
-    ['with a read after the failure', payOr((turn) => x(turn).balance())],
+    ['in helpers that rethrow', (turn) => Array.from({ length: 50 }).reduce<Body>(rethrowing, pay)(turn)],
   ])('with inner calls %s is repeated through an outage', async (_, body) => {
     const world = await bank()
     await world.downFor(65_000)
@@ -352,6 +374,22 @@ describe('a call', () => {
       },
       0,
     ],
+    ['gives a voucher', () => payOr(voucher), -10],
+    ['gives a voucher without awaiting it', () => payOr(async (turn) => void voucher(turn)), -10],
+    ['reads after the failure', () => payOr((turn) => x(turn).balance()), -10],
+    ['awaits an outside refund', () => payOr(() => pause(50)), -10],
+    ['awaits a timer of 0 ms', () => payOr(() => pause(0)), -10],
+    ['awaits an immediate', () => payOr(() => new Promise((done) => setImmediate(done))), -10],
+    ['awaits a tick', () => payOr(() => new Promise((done) => process.nextTick(done))), -10],
+    [
+      'refunds outside after a refusal, and then meets the outage',
+      () =>
+        payOr(
+          (turn) => pause(50).then(() => y(turn).echo(1)),
+          (turn) => turn.of(Middle).get('stock').withdraw(1),
+        ),
+      -10,
+    ],
     ['replaces the error', () => (turn) => pay(turn).catch(() => Promise.reject(new Error('No'))), -10],
   ])('that %s rejects after one run', async (_, bodyOf, balance) => {
     const world = await bank()
@@ -371,6 +409,17 @@ describe('a call', () => {
     })
     const outcome = await clock.settle(ending(call))
     expect([await clock.settle(brief.get('x').balance()), outcome]).toEqual([-10, 'TRANSPORT'])
+  })
+
+  test.each([7, 40, 110, 330, 700, 1_300])('that loops over calls with commits of %d ms runs once', async (ms) => {
+    const world = await bank()
+    await world.balancesAfter(0)
+    cluster.rule({ api: 'EndTxn', times: 1_000_000 }, { do: 'delay', ms })
+    const call = world.start('call', async (turn) => {
+      await pause(30_000 - 20.3 * ms)
+      for (;;) await y(turn).deposit(1)
+    })
+    expect([await failure(call), runs.length]).toMatchObject([{ innerCallsStand: true }, 1])
   })
 
   test('whose inner call hangs rejects after one run', async () => {
@@ -402,7 +451,8 @@ test('with the default lease and timeout and steady calls, 20 crashes of an inne
   const payer = processOf('a', { leaseMs: 30_000 })
   const accounts = await served(payer, {}, Lasting)
   await served(payer, {}, Middle)
-  const method = script((_, turn) => pay(turn))
+  const atOnce: Body = async (turn) => void (await Promise.all([x(turn).deposit(-10), y(turn).deposit(10)]))
+  const methods = [pay, rethrowing(pay), rethrowing(atOnce)].map((body) => script((_, turn) => body(turn)))
   const calls: Promise<unknown>[] = []
   let owner = await crashable('s0', Savings, 30_000)
   for (let crashes = 1; crashes <= 20; crashes++) {
@@ -410,7 +460,7 @@ test('with the default lease and timeout and steady calls, 20 crashes of an inne
     // The odd length lets the crashes fall on all parts of a lease.
     for (let step = 0; step < 31; step++) {
       if (step === 5 + (crashes % 5)) owner.crash()
-      calls.push(ending(accounts.get(`payer-${step}`).run(method)))
+      calls.push(ending(accounts.get(`payer-${step}`).run(methods[(step + crashes) % 3] ?? 0)))
       await clock.advance(1_700)
     }
     void ending(owner.member.client.close())

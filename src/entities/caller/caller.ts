@@ -384,6 +384,9 @@ export class Caller {
   /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
   #probe(call: WaitingCall, inner: InnerCall): Flight {
     const note = (found: Obstacle): void => {
+      const now = this.#client.services.runtime.monotonicNow()
+      const since = found === 'outage' ? (inner.outage?.since ?? now) : undefined
+      inner.outage = { since, longestMs: Math.max(inner.outage?.longestMs ?? 0, now - (since ?? now)) }
       inner.findings = [...inner.findings.slice(-1), found]
       inner.isProbing = false
     }
@@ -412,6 +415,7 @@ export class Caller {
       const { run, inner } = call.outer
       if (!hasReturned && !call.state.hasCalled && !mayHaveEffect(call)) run.release(inner)
       else run.idMs = Math.min(run.idMs, this.#behaviour?.settings.idMs ?? 2 * this.#waiting.limitMs)
+      if (inner.effect !== 'none' && this.#behaviour) run.checkAge(inner, call.id, this.#behaviour.settings.idMs)
     }
     if (call.onEnd !== undefined) for (const notify of call.onEnd) notify()
     if (this.#waiting.size > 0) return call

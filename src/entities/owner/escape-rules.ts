@@ -20,22 +20,21 @@ export interface InnerCall {
   findings: readonly Obstacle[]
   /** The newest probe has had no reply yet. */
   isProbing?: boolean
-  /** `begun` is the number of inner calls that the run had begun by then. */
-  failure?: { readonly error: unknown; readonly begun: number }
+  /** Since when all probes have found an outage, in monotonic ms, and the longest such time. */
+  outage?: { readonly since: number | undefined; readonly longestMs: number }
+  /** `begun` is the number of inner calls that the run had begun by then. `hasAged`: the event loop has gone on since. */
+  failure?: { readonly error: unknown; readonly begun: number; hasAged?: boolean }
 }
 
-type Filter = (call: InnerCall) => boolean | undefined
-
 /** Undefined if no inner call has failed with this error of the library. */
-export function sequelOf(calls: readonly InnerCall[], error: unknown): Sequel | undefined {
+export function sequelOf(calls: readonly InnerCall[], error: unknown, timeoutMs: number): Sequel | undefined {
   const failed = calls.find(({ failure }) => failure?.error === error)
   if (failed === undefined || !isCoordinationError(error)) return undefined
   const obstacle = obstacleOf(failed)
   const usesAttempt = obstacle === 'slow' || (obstacle === 'other' && !isOfOutage(error))
-  if (hasCompensated(calls, error)) return { usesAttempt, hasNewIds: true, repeatsCall: false }
-  if (obstacle === 'slow') return { usesAttempt, hasNewIds: false, repeatsCall: false }
-  if (obstacle === 'outage') return { usesAttempt, hasNewIds: false, repeatsCall: !mayHaveUndone(calls) }
-  return { usesAttempt, hasNewIds: usesAttempt, repeatsCall: false }
+  if (compensationIn(calls, error)) return { usesAttempt, hasNewIds: true, repeatsCall: false }
+  if (obstacle === 'outage') return { usesAttempt, hasNewIds: false, repeatsCall: mayRepeat(calls, failed, timeoutMs) }
+  return { usesAttempt, hasNewIds: usesAttempt && obstacle !== 'slow', repeatsCall: false }
 }
 
 /** An outage in either of the last two probes counts, because an owner that has just taken over has had no time to be slow. */
@@ -45,27 +44,35 @@ function obstacleOf({ findings, isProbing, phase, failure }: InnerCall): Obstacl
   return isProbing || findings.includes('outage') ? 'outage' : (findings.at(-1) ?? 'other')
 }
 
-/** Whether a run has undone a call. If the library's error has ended it, a quick failure that it has got over does not count. */
-export function hasCompensated(calls: readonly InnerCall[], error: unknown): boolean {
-  const isLast: Filter = (one) =>
+/** A repeat skips the calls that were undone. Whatever a run or its callee has done after a failure may be an undo. */
+function mayRepeat(calls: readonly InnerCall[], failed: InnerCall, timeoutMs: number): boolean {
+  // A commit, or a probe that is on its way, looks like an outage for a moment.
+  const hasLasted = calls.some(({ outage }) => outage && outage.longestMs >= Math.min(2_000, timeoutMs / 4))
+  const hasGoneOn = calls.some(({ failure }) => failure && (failure.hasAged || failure.begun < calls.length))
+  const reached = calls.filter((one) => (one.failure || one.findings.length > 0) && obstacleOf(one) !== 'outage')
+  return (hasLasted || failed.phase !== 'timedOut') && !hasGoneOn && reached.every((one) => one.effect !== 'possible')
+}
+
+/** The entity that a run has changed between a failure and the throw of this error. A retry of the call is no change. */
+export function changedAfter(calls: readonly InnerCall[], error: unknown): string | undefined {
+  const failed = calls.find(({ failure }) => failure?.error === error)
+  const later = calls.slice(failed?.failure?.begun).filter(({ digest }) => digest !== failed?.digest)
+  const change = later.find((one) => one.effect === (one.failure || one.phase === 'open' ? 'possible' : 'committed'))
+  return (compensationIn(calls, error) ?? change)?.target
+}
+
+/**
+ * The first call that changes an entity which the run had also changed before a failure that no retry has mended. If the
+ * library's error has ended the run, a quick failure that it has got over does not count.
+ */
+export function compensationIn(calls: readonly InnerCall[], error: unknown): InnerCall | undefined {
+  const isLast = (one: InnerCall): boolean =>
     one.failure?.error === error || one.phase === 'timedOut' || obstacleOf(one) === 'outage'
-  return undoes(calls, isCoordinationError(error) ? isLast : () => true, ({ effect }) => effect === 'committed')
-}
-
-/** Whether this run, or a method that it has called, may have undone a call. A repeat would skip that call. */
-function mayHaveUndone(calls: readonly InnerCall[]): boolean {
-  const hasReachedOwner: Filter = (one) => (one.failure || one.findings.length > 0) && obstacleOf(one) !== 'outage'
-  const changes: Filter = ({ effect }) => effect !== 'none'
-  return calls.some((one) => one.effect === 'possible' && hasReachedOwner(one)) || undoes(calls, () => true, changes)
-}
-
-/** Whether the run changes one entity both before and after a failure that `counts`, and that no retry has mended. */
-function undoes(calls: readonly InnerCall[], counts: Filter, changes: Filter): boolean {
-  const firstAfterFailure = new Set(
-    unmendedIn(calls)
-      .filter(counts)
-      .map(({ failure }) => failure?.begun),
-  )
+  const lastCommitOf = new Map<string, number>()
+  for (const [at, { effect, digest }] of calls.entries()) if (effect === 'committed') lastCommitOf.set(digest, at)
+  const unmended = calls.filter(({ digest, failure }) => failure && (lastCommitOf.get(digest) ?? -1) < failure.begun)
+  const failures = isCoordinationError(error) ? unmended.filter(isLast) : unmended
+  const firstAfterFailure = new Set(failures.map(({ failure }) => failure?.begun))
   const firstChangeOf = new Map<string, number>()
   const failedDigests = new Set<string>()
   let lastFailureAt = 0
@@ -74,20 +81,11 @@ function undoes(calls: readonly InnerCall[], counts: Filter, changes: Filter): b
     const wasChangedBefore = (firstChangeOf.get(call.target) ?? at) < lastFailureAt
     // The retry of a failed call undoes nothing. A failed undo is not noted, so that its retry counts.
     if (wasChangedBefore && !failedDigests.has(call.digest)) {
-      if (changes(call)) return true
+      if (call.effect === 'committed') return call
       continue
     }
     if (call.failure !== undefined) failedDigests.add(call.digest)
-    if (changes(call) && !firstChangeOf.has(call.target)) firstChangeOf.set(call.target, at)
+    if (call.effect === 'committed' && !firstChangeOf.has(call.target)) firstChangeOf.set(call.target, at)
   }
-  return false
-}
-
-/** The failed calls, except those for which an equal call has begun after the failure and has committed. */
-function unmendedIn(calls: readonly InnerCall[]): readonly InnerCall[] {
-  const lastCommitOf = new Map<string, number>()
-  for (const [at, { effect, digest }] of calls.entries()) if (effect === 'committed') lastCommitOf.set(digest, at)
-  return calls.filter(
-    ({ digest, failure }) => failure !== undefined && (lastCommitOf.get(digest) ?? -1) < failure.begun,
-  )
+  return undefined
 }

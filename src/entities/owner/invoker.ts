@@ -71,11 +71,11 @@ export class Invoker {
 
   /** A local caller must get what a remote one gets. @throws `SCHEMA` */
   #copy(request: CallRequest, result: unknown): unknown {
-    return result === undefined ? undefined : JSON.parse(encodeJson(this.#namesOf(request), 'result', result))
+    return result === undefined ? undefined : JSON.parse(encodeJson(this.namesOf(request), 'result', result))
   }
 
   #thrown(request: CallRequest, thrown: unknown): Ended {
-    const names = this.#namesOf(request)
+    const names = this.namesOf(request)
     const error = thrownByMethod(thrown)
     const isExpected = isMeantForCaller(thrown)
     const isNews = !isExpected && this.#alerts.allows(request.method)
@@ -88,12 +88,11 @@ export class Invoker {
   /** The call is not refused, because a parameter with a default does not count in a function's `length`. */
   #warnOfOptions({ method }: CallRequest): void {
     if (!this.#optionsWarning.allows()) return
-    const fleet = this.#fleet
-    const message = `${method} of '${fleet}' seems to take no input, but got { id } as its input; to pass an idempotency key, call ${method}(undefined, { id })`
-    this.#services.diagnostics.alert({ fleet }, message)
+    const message = `${method} of '${this.#fleet}' seems to take no input, but got { id } as its input; to pass an idempotency key, call ${method}(undefined, { id })`
+    this.#services.diagnostics.alert({ fleet: this.#fleet }, message)
   }
 
-  #namesOf({ entity }: CallRequest): EntityNames {
+  namesOf({ entity }: CallRequest): EntityNames {
     return { fleet: this.#fleet, entity }
   }
 }

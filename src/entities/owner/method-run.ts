@@ -11,12 +11,12 @@ import type { MethodHooks, Sequel } from '../../fleet/durable/turns/methods.js'
 import { controlOf } from '../../fleet/durable/turns/turn.js'
 import type { TurnControl } from '../../fleet/durable/turns/turn-control.js'
 import { runningMethod } from '../../fleet/durable/turns/turn-queue.js'
-import { abortedError } from '../../fleet/durable/turns/update.js'
+import { abortedError, appended } from '../../fleet/durable/turns/update.js'
 import type { CallRequest } from '../../format/fleet/call.js'
 import { checkIsData, instructionIn } from '../../format/fleet/method-body.js'
 import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { Behaviour, Method } from '../behaviour.js'
-import { hasCompensated, type InnerCall, sequelOf } from './escape-rules.js'
+import { changedAfter, compensationIn, type InnerCall, sequelOf } from './escape-rules.js'
 import { keepEntity, resetEntity } from './forgetting.js'
 
 /** The context that the runs of one served definition share. */
@@ -25,6 +25,8 @@ export interface RunHost {
   /** By entity, the run that has made an inner call and has not ended. */
   readonly calling: Map<string, MethodRun>
   entitiesOf(definition: unknown): unknown
+  /** Warns of what a message of the entity has done. Each kind has its own limit. */
+  warn(kind: 'undo' | 'idMs', entity: string, text: string): void
 }
 
 /** Calls that nobody awaits can form an endless chain. A longer call cycle ends at its deadlines. */
@@ -73,7 +75,7 @@ export class MethodRun implements MethodHooks {
   }
 
   hasCompensated(error: unknown): boolean {
-    return hasCompensated(this.calls ?? [], error)
+    return compensationIn(this.calls ?? [], error) !== undefined
   }
 
   /** Returns a promise only if the method does. */
@@ -120,8 +122,7 @@ export class MethodRun implements MethodHooks {
       phase: 'open',
       findings: [],
     }
-    this.calls ??= []
-    this.calls.push(call)
+    this.calls = appended(this.calls ?? [], call)
     return call
   }
 
@@ -133,16 +134,25 @@ export class MethodRun implements MethodHooks {
   follow(call: InnerCall, answer: Promise<unknown>): Promise<unknown> {
     return answer.catch((error: unknown) => {
       call.failure = { error, begun: this.calls?.length ?? 0 }
+      // A tick that a promise job queues runs after all further promise jobs, and before any timer or I/O.
+      process.nextTick(Object.assign, call.failure, { hasAged: true })
       throw error
     })
+  }
+
+  /** Call it when an inner call with this id may have taken effect. `idMs` is that of the called entity. */
+  checkAge({ target, origin }: InnerCall, id: string | undefined, idMs: number): void {
+    const ageMs = this.control.ageOfCall(`${target} ${id}`, id !== origin)
+    if (ageMs < idMs) return
+    const text = `called '${target}' ${Math.floor(ageMs / 1_000)} s after an earlier run may have made the same call. The called entity's idMs is ${idMs}, so the call may have taken effect twice. Raise that idMs above your longest outage, backoff and backlog`
+    this.#host.warn('idMs', this.turn.name, text)
   }
 
   /** Call it when an inner call has ended without an effect. */
   release(call: InnerCall): void {
     call.effect = 'none'
     call.phase = 'ended'
-    this.#unused ??= []
-    this.#unused.push(call.origin)
+    this.#unused = appended(this.#unused ?? [], call.origin)
   }
 
   givenUpError(): Error {
@@ -171,7 +181,12 @@ export class MethodRun implements MethodHooks {
 
   #threw(error: unknown): never {
     this.#end()
-    if (!this.control.isGivenUp) this.sequel = this.calls && sequelOf(this.calls, error)
+    if (this.control.isGivenUp) throw error
+    this.sequel = sequelOf(this.calls ?? [], error, this.#host.behaviour.settings.timeoutMs)
+    const target = this.sequel && !this.#request && changedAfter(this.calls ?? [], error)
+    const next = this.sequel?.hasNewIds ? 'repeats each inner call that lacks your own id' : 'skips even an undone call'
+    const text = `changed '${target}' after an inner call had failed, and then threw. Its next run ${next}. Call no entity in a catch or finally that throws: let the error escape, or send a message that undoes the work, and return`
+    if (target) this.#host.warn('undo', this.turn.name, text)
     throw error
   }
 

@@ -175,7 +175,7 @@ export class Owner {
     if (!dequeue(work)) return
     const ended = this.#host.calling.has(work.request.entity) ? { ...overdue, why: behindMethod } : overdue
     if (!this.#mustStoreFailure(work)) return void this.#end(work, ended)
-    const message = `A call to ${named(this.#namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`
+    const message = `A call to ${named(this.#invoker.namesOf(work.request))} had no effect: its deadline passed before it began; look for a slow method of that entity`
     this.#storeFailure(work, raisedByLibrary(retriableError(message)), { ...ended, isSettled: true })
   }
 
@@ -183,7 +183,7 @@ export class Owner {
   #refusalOf(request: CallRequest, work: Work): CallOutcome | undefined {
     if (this.#readOf(request) !== undefined) return undefined
     const run = runBehind(this.#host, request)
-    if (run !== undefined && run.origin === request.within?.at(-1)) return callCycle(this.#namesOf(request))
+    if (run !== undefined && run.origin === request.within?.at(-1)) return callCycle(this.#invoker.namesOf(request))
     if (run !== undefined) this.#refuseIfStuck(work, request, Math.min(cycleMs, request.deadline - this.now))
     // The id may be known from a member that has the method.
     return (this.#methodOf(request) ?? request.id) === undefined ? this.#unknown(request) : undefined
@@ -192,12 +192,12 @@ export class Owner {
   #refuseIfStuck(work: Work, request: CallRequest, afterMs: number): void {
     work.cycleTimer = this.#services.runtime.setTimer(afterMs, () => {
       const isStuck = runBehind(this.#host, request)?.openCalls.some(({ origin }) => request.within?.includes(origin))
-      if (isStuck && dequeue(work)) this.#settle(work, callCycle(this.#namesOf(request)))
+      if (isStuck && dequeue(work)) this.#settle(work, callCycle(this.#invoker.namesOf(request)))
     })
   }
 
   #overload(request: CallRequest): CallOutcome {
-    const why = `Too many calls wait for ${named(this.#namesOf(request))} or for its owner; retry later`
+    const why = `Too many calls wait for ${named(this.#invoker.namesOf(request))} or for its owner; retry later`
     this.#participation.calls.noteFailed(request.entity, why, this.#services.runtime.monotonicNow())
     // The failure of a call in doubt would have to be stored, and so would need a permit too.
     return request.isInDoubt ? { outcome: 'retry', why } : failed(overloadError(why))
@@ -231,7 +231,7 @@ export class Owner {
       if (work.step !== step) return
       work.hasStoredFailure = false
       if (error instanceof Ended) end(error.outcome)
-      else end(work.run?.control.hasCaused(error) ? failed(error) : outcomeOfError(this.#namesOf(request), error))
+      else end(work.run?.control.hasCaused(error) ? failed(error) : outcomeOf(this.#invoker.namesOf(request), error))
     }
     work.hasStoredFailure = false
     try {
@@ -316,10 +316,6 @@ export class Owner {
     const error = unknownMethodError(fleet, String(method), [...methods.keys(), ...reads.keys()])
     return { ...failed(error), isSettled: true }
   }
-
-  #namesOf({ entity }: CallRequest): EntityNames {
-    return { fleet: this.#host.behaviour.fleet, entity }
-  }
 }
 
 function join(work: Work, request: CallRequest, done: Done): Work | undefined {
@@ -349,7 +345,7 @@ function callCycle(names: EntityNames): CallOutcome {
 }
 
 /** For an error that the method has not caused. */
-function outcomeOfError(names: EntityNames, error: unknown): CallOutcome {
+function outcomeOf(names: EntityNames, error: unknown): CallOutcome {
   if (isCoordinationError(error, 'CONFIG') && error.option === 'update') return callCycle(names)
   const { status } = httpErrorOf(error)
   if (status < 502 || isFinalRefusal(error)) return failed(error)

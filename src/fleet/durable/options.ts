@@ -86,7 +86,7 @@ export interface DurableOptions<Stored, Body = unknown> {
    * unchanged.
    */
   readonly codec?: StateCodec<Stored> | undefined
-  /** For how long the `id` of a call is remembered, in ms. Default 600000. */
+  /** For how long the `id` of a call is remembered, in ms. Keep it above any outage, backoff and backlog. Default 600000. */
   readonly idMs?: number | undefined
   /** How many ids one entity may remember. At this limit, the entity refuses calls with new ids. Default 500000. */
   readonly maxIds?: number | undefined

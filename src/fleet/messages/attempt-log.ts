@@ -34,6 +34,7 @@ type AnnouncedMessage = MessageKey & Pick<PendingMessage, 'ref'>
 /** The due time comes from another broker than `uncleanAt`, and that one's clock may be ahead. */
 const clockSlackMs = 1_000
 const withdrawalsPerWrite = 1_000
+const maxDatedCalls = 100
 
 export class AttemptLog {
   readonly #options: AttemptLogOptions
@@ -43,10 +44,14 @@ export class AttemptLog {
   readonly #announced = new Map<string, AnnouncedMessage>()
   /** The ids of the messages whose last `store` has failed. */
   readonly #unstored = new Set<string>()
+  /** By message and by the id of an inner call, when that call may first have been made, by the brokers' clock. */
+  readonly #callDates = new Map<string, Map<string, number>>()
+  readonly #beganAt: number
   #isStopped = false
 
   constructor(options: AttemptLogOptions) {
     this.#options = options
+    this.#beganAt = options.membership.brokerNow()
   }
 
   /** Call `load` first. */
@@ -140,8 +145,21 @@ export class AttemptLog {
     this.#announced.set(message.id, message)
   }
 
+  /** As in `Update`. No record dates an earlier owner's calls: they get the due time, or the takeover if that was clean. */
+  ageOfCall(message: PendingMessage, id: string, mayHaveRun: boolean): number {
+    const [now, hasFailed] = [this.#options.membership.brokerNow(), this.of(message).failures > 0]
+    // A named timer may have been set in this term, for a time before it.
+    const isInherited = mayHaveRun && message.ref.dueAt < this.#beganAt && (hasFailed || !message.isNamed)
+    const ranAt = hasFailed || this.#options.uncleanAt !== undefined ? message.ref.dueAt : this.#beganAt
+    const dates = this.#callDates.get(message.id) ?? new Map<string, number>()
+    const date = dates.get(id) ?? (isInherited ? ranAt : now)
+    if (dates.size < maxDatedCalls) this.#callDates.set(message.id, dates.set(id, date))
+    return now - date
+  }
+
   /** Call it when the message is no longer pending. */
   forget(id: string): void {
+    this.#callDates.delete(id)
     this.#known.delete(id)
     this.#announced.delete(id)
     this.#unstored.delete(id)

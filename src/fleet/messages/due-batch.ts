@@ -139,10 +139,14 @@ export class DueBatch implements Delivery {
 
   /** The result of `receive` is passed on, because an update warns of a returned state. */
   #receive(message: LoadedMessage, state: never, turn: EntityTurn): unknown {
-    const { runtime, receive, retry, slots } = this.#context
+    const { runtime, receive, retry, slots, attempts } = this.#context
     const update = UpdateTurn.updateOf(turn)
     this.#calls += 1
     this.#last = update
+    // Only an entity's first message can have run at an earlier owner. A later round has other derived ids.
+    const isFirst = this.#owner.lastRun === 0
+    update.ageOfCall = (id, isOwnId) =>
+      attempts.ageOfCall(message, id, isFirst && (this.round === 0 || (isOwnId && this.attempt > 1)))
     this.#owner.lastRun = ++this.#context.inbox.runs
     this.#owner.lastRunId = update.messageId = message.id
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body

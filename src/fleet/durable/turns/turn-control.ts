@@ -21,6 +21,10 @@ export class TurnControl {
     return caller.delivery && `${messageId}/${caller.delivery.round}`
   }
 
+  ageOfCall(id: string, isOwnId: boolean): number {
+    return (this.isOpen && this.#update.ageOfCall?.(id, isOwnId)) || 0
+  }
+
   /** Whether the function has neither returned nor thrown. */
   get isOpen(): boolean {
     return this.#update.isTurnOpen

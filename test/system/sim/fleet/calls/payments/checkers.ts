@@ -89,7 +89,7 @@ function wrongAttempts(facts: Facts): readonly string[] {
   })
 }
 
-function wrongOutcome({ number }: Payment, facts: Facts): readonly string[] {
+function wrongOutcome({ number, recovery }: Payment, facts: Facts): readonly string[] {
   const { outcomes, committed, runs, counts, plan } = facts
   const outcome = outcomes.get(number)
   if (outcome === undefined) return ['has not settled']
@@ -100,10 +100,11 @@ function wrongOutcome({ number }: Payment, facts: Facts): readonly string[] {
   const isEarly = afterMs < 2 * plan.leaseMs + payTimeoutMs - marginMs - 1
   return runs.flatMap((run, index) => {
     const isLast = index === runs.length - 1
-    const met = hasRefunded(run) ? 'a refund' : run.met
-    if (met === 'a refund' || met === 'a busy owner') {
+    const hasGoneOn = recovery !== 'none' && run.met !== undefined
+    const met = hasRefunded(run) ? 'a refund' : hasGoneOn && run.met !== 'a busy owner' ? 'a further call' : run.met
+    if (met === 'a refund' || met === 'a busy owner' || met === 'a further call') {
       // A caller repeats a call that a crash or a move has ended.
-      if (isCutOff(run, facts) || (met === 'a busy owner' && plan.move !== undefined)) return []
+      if (isCutOff(run, facts) || (met !== 'a refund' && plan.move !== undefined)) return []
       counts.note(`payment: call rejected after ${met}`)
       return isLast && result === undefined ? [] : [`was repeated after ${met}`]
     }

@@ -34,6 +34,8 @@ const troubles: readonly Plan['trouble'][] = [
   'Kafka away',
 ]
 const recoveries: readonly Payment['recovery'][] = ['none', 'read', 'retry', 'refund', 'refund and time out']
+/** Only a call without a recovery is repeated after an outage, so a plan has more of those. */
+const plain: readonly Payment['recovery'][] = ['none', 'none']
 
 export function planOf(seed: number): Plan {
   const random = seededRandom(seed ^ 0x6a09e667)
@@ -49,7 +51,7 @@ export function planOf(seed: number): Plan {
     keepsId: pick(true, true, false),
     move: by && { by, afterMs: (0.7 + random() * pick(0.4, 1.5)) * payTimeoutMs },
     payments: (['message', 'timer', 'call'] as const)
-      .flatMap((by) => recoveries.map((recovery) => ({ by, recovery })))
+      .flatMap((by) => [...recoveries, ...(by === 'call' ? plain : [])].map((recovery) => ({ by, recovery })))
       .map((payment, number) => ({ ...payment, number })),
   }
 }

@@ -1,0 +1,196 @@
+/** The warnings for a message whose inner calls may be doubled or skipped. No client here has a logger. */
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import type { MethodTurn } from '../../src/entities/types.js'
+import { testEntities } from '../../src/testing/index.js'
+import { clock, pause, until } from '../support/memory.js'
+import { Account, defineAccount, idMs, processOf, script, served, useAccounts } from './accounts.js'
+
+useAccounts()
+
+type Body = (turn: MethodTurn) => Promise<unknown>
+
+const Bank = defineAccount({ name: 'bank' })
+const Shipping = defineAccount({ name: 'shipping' })
+const at = (turn: MethodTurn, name: string) => turn.of(Bank).get(name)
+const charge: Body = (turn) => at(turn, 'card').deposit(10)
+const chargeWithId: Body = (turn) => at(turn, 'card').deposit(10, { id: 'order-1' })
+const book: Body = (turn) => turn.of(Shipping).get('van').deposit(1)
+let printed: string[]
+const warningsOf = (words: string): string[] => printed.filter((text) => text.includes(words))
+
+beforeEach(() => {
+  printed = []
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => void printed.push(String(text)))
+  onTestFinished(() => spy.mockRestore())
+})
+
+const sending = (name: string, body: Body): number => {
+  const method = script((_, turn) => body(turn))
+  return script((_, turn) => turn.send(Account.message(name).run(method)))
+}
+
+async function shop(settings: object = {}) {
+  const Orders = defineAccount(settings)
+  const member = (name: string) => processOf(name, { logger: undefined, leaseMs: 30_000 })
+  const [first, other] = [member('a'), member('other')]
+  const orders = await served(first, {}, Orders)
+  const [bank, shipping] = [await served(other, {}, Bank), await served(other, {}, Shipping)]
+  return {
+    send: (body: Body, name = 'carol') => clock.settle(orders.get('desk').run(sending(name, body))),
+    charged: () => clock.settle(bank.get('card').balance()),
+    async downFor(ms: number) {
+      await clock.settle(shipping.fleet.leave())
+      void pause(ms).then(() => shipping.fleet.join())
+    },
+    async deploy(gapMs = 0) {
+      await clock.settle(first.client.close())
+      await clock.advance(gapMs)
+      await served(member('b'), {}, Orders)
+    },
+  }
+}
+
+describe('a change after a failed inner call', () => {
+  const words = 'after an inner call had failed'
+  const checkout =
+    (onError: Body): Body =>
+    async (turn) => {
+      await charge(turn)
+      await book(turn).catch((error: unknown) => onError(turn).then(() => Promise.reject(error)))
+    }
+  const locked: Body = async (turn) => {
+    await at(turn, 'lock').deposit(1)
+    try {
+      await charge(turn)
+      await book(turn)
+    } finally {
+      await at(turn, 'lock').deposit(-1)
+    }
+  }
+
+  test.each<[string, Body, number, string]>([
+    ['a lock in finally', locked, 20, "'bank/lock'.*repeats each inner call"],
+    ['an audit entry', checkout((turn) => at(turn, 'card').echo('failed')), 20, "'bank/card'.*repeats each"],
+    ['a voucher', checkout((turn) => at(turn, 'voucher').deposit(10)), 10, "'bank/voucher'.*skips"],
+    [
+      'a refund before a further failure',
+      checkout((turn) =>
+        at(turn, 'card')
+          .deposit(-10)
+          .then(() => book(turn)),
+      ),
+      10,
+      "'bank/card'.*repeats each",
+    ],
+  ])('warns of %s, and names the entity and the way out', async (_, body, charged, pattern) => {
+    const world = await shop()
+    await world.downFor(40_000)
+    await world.send(body)
+    await clock.advance(50_000)
+    expect([await world.charged(), warningsOf(words)]).toEqual([
+      charged,
+      [expect.stringMatching(`^A message of 'carol' of 'accounts' changed ${pattern}.*send a message that undoes`)],
+    ])
+  })
+
+  test('warns at most once a minute', async () => {
+    const world = await shop()
+    await world.downFor(300_000)
+    await world.send(locked)
+    await clock.advance(310_000)
+    expect([await world.charged(), warningsOf(words).length]).toEqual([100, 4])
+  })
+
+  test.each<[string, Body]>([
+    ['lets the error escape', checkout(async () => undefined)],
+    ['reads', checkout((turn) => at(turn, 'card').balance())],
+    ['retries the call', checkout(book)],
+    ['calls at once', (turn) => Promise.all([book(turn), charge(turn)])],
+    ['changes an entity and returns', (turn) => book(turn).catch(() => charge(turn))],
+  ])('does not warn of a message that %s', async (_, body) => {
+    const world = await shop()
+    await world.downFor(40_000)
+    await world.send(body)
+    await clock.advance(50_000)
+    expect([await world.charged(), warningsOf('A message of')]).toEqual([10, []])
+  })
+})
+
+describe('a run that comes after idMs', () => {
+  const late = [
+    expect.stringMatching(`^A message of 'carol' of 'accounts' called 'bank/card' .* idMs is ${idMs}.*Raise`),
+  ]
+  const hang = (): Promise<never> => new Promise(() => undefined)
+
+  test.each<[string, Body, number[], boolean, number, unknown[]]>([
+    ['a long backoff', charge, [idMs], false, 20, late],
+    ['a long backoff, with an own id', chargeWithId, [idMs], false, 20, late],
+    ['a long backoff and a deploy', charge, [idMs], true, 20, late],
+    ['two backoffs that add up', charge, [40_000, 40_000], false, 20, late],
+    ['a short backoff', charge, [40_000], false, 10, []],
+    ['a short backoff and a deploy', charge, [40_000], true, 10, []],
+    ['a long backoff, with a read', (turn) => at(turn, 'card').balance(), [idMs], false, 0, []],
+  ])('a slow inner call and %s', async (_, first, pausesMs, isDeployed, charged, warnings) => {
+    const world = await shop({ retry: { pausesMs } })
+    const slow = script(hang)
+    await world.send(async (turn) => {
+      await first(turn)
+      if (turn.attempt <= pausesMs.length) await turn.of(Shipping).get('van').run(slow)
+    })
+    await clock.advance(35_000)
+    if (isDeployed) await world.deploy()
+    await clock.advance(idMs + 10_000)
+    expect([await world.charged(), warningsOf('idMs')]).toEqual([charged, warnings])
+  })
+
+  test('an outage warns', async () => {
+    const world = await shop()
+    await world.downFor(idMs + 40_000)
+    await world.send((turn) => charge(turn).then(() => book(turn)))
+    await clock.advance(idMs + 80_000)
+    expect([await world.charged(), warningsOf('idMs')]).toEqual([20, late])
+  })
+
+  test.each([true, false])('a backlog warns only after a deploy (%s)', async (isDeployed) => {
+    const world = await shop({ concurrency: 4 })
+    for (let order = 0; order < 40; order++)
+      await world.send((turn) => charge(turn).then(() => pause(20_000)), `order-${order}`)
+    if (isDeployed) await world.deploy()
+    await clock.advance(idMs + 50_000)
+    expect(warningsOf('idMs')).toHaveLength(isDeployed ? 1 : 0)
+  })
+
+  test('the first run of a message that has waited behind a postponed one does not warn', async () => {
+    const world = await shop()
+    let runs = 0
+    await world.send(async (turn) => (++runs === 1 ? turn.postpone({ afterMs: 2 * idMs }) : chargeWithId(turn)))
+    await world.send(charge)
+    await until(() => runs === 1)
+    await world.deploy()
+    await clock.advance(2 * idMs + 5_000)
+    expect([await world.charged(), warningsOf('idMs')]).toEqual([20, []])
+  })
+
+  test('a timer that is set for the past does not warn', async () => {
+    const world = await shop()
+    await clock.advance(idMs + 5_000)
+    const timer = Account.timer.run(script((_, turn) => charge(turn)))
+    const setting = script((_, turn) => turn.setTimer('pay', timer, { at: turn.now - 10 * idMs }))
+    await world.send(async (turn) => turn.send(Account.message('dave').run(setting)))
+    await clock.advance(1_000)
+    expect([await world.charged(), warningsOf('idMs')]).toEqual([10, []])
+  })
+
+  test.each<[string, Body, number, unknown[]]>([
+    ['an own id has expired', chargeWithId, 20, late],
+    ['new ids were due in any case', charge, 20, []],
+  ])("after the method's own error in testEntities, %s", async (_, first, charged, warnings) => {
+    const Orders = defineAccount({ retry: { pausesMs: [idMs + 1_000] } })
+    const world = await testEntities([Orders, Bank])
+    onTestFinished(world.close)
+    const body: Body = (turn) => first(turn).then(() => turn.attempt > 1 || Promise.reject(new Error('No')))
+    await world.of(Orders).get('desk').run(sending('carol', body))
+    await world.advance(idMs + 2_000)
+    expect([await world.of(Bank).get('card').balance(), warningsOf('idMs')]).toEqual([charged, warnings])
+  })
+})
