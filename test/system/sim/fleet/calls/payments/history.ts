@@ -36,7 +36,7 @@ export interface Run {
   readonly results: Partial<Record<Entry['kind'], number>>
   /** Unset if `give` has not failed, or if the library may rightly see either of two reasons. */
   met?: Obstacle | undefined
-  /** A move has ended it after its refund, and before its timeout. */
+  /** It was aborted during its read or its refund, or a move has ended it between its refund and its timeout. */
   isAborted?: boolean
 }
 
