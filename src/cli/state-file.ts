@@ -1,9 +1,11 @@
 /** Reads the file of `fleet state --set`, and refuses one that cannot be the state that its author means. */
+import { isUtf8 } from 'node:buffer'
 import { readFile } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { thrownMessage } from '../base/errors.js'
 import { usageError } from './exit-codes.js'
-import { decodeText } from './text-file.js'
+import { printMessage } from './output/print-message.js'
+import { decodeText, utf16In } from './text-file.js'
 
 const textOrNumber = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g
 
@@ -28,5 +30,9 @@ export async function readStateFile(file: string): Promise<object> {
     .match(textOrNumber)
     ?.find((token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
   if (rounded !== undefined) throw refusal(`has the number ${rounded}, which JavaScript would round; write it as text`)
+  if (isUtf8(bytes) || utf16In(bytes) !== undefined) return state
+  const words = [...new Set(text.match(/[^\s"]{0,20}\P{ASCII}[^\s"]{0,20}/gu))].slice(0, 5).join('", "')
+  const guess = `--set ${JSON.stringify(file)} is not UTF-8, so it was read as Windows-1252, which gives "${words}"`
+  printMessage(`${guess}. If that is wrong, save it as UTF-8 and set the state again`)
   return state
 }

@@ -2,6 +2,8 @@
  * Reads text files as editors and shells save them: UTF-8 with or without a byte order mark, UTF-16 of PowerShell, or Windows-1252.
  */
 
+import { isUtf8 } from 'node:buffer'
+
 /** The kind of UTF-16 that a byte order mark names. */
 export function utf16In([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
   if (first === 0xff && second === 0xfe) return 'utf-16le'
@@ -9,14 +11,9 @@ export function utf16In([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | 
 }
 
 export function decodeText(bytes: Uint8Array): string {
-  const utf16 = utf16In(bytes)
-  if (utf16 !== undefined) return new TextDecoder(utf16).decode(bytes)
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-  } catch {
-    // Without `stream`, Node.js 20 decodes Latin-1, which has control characters for € and Š.
-    return new TextDecoder('windows-1252').decode(bytes, { stream: true })
-  }
+  const encoding = utf16In(bytes) ?? (isUtf8(bytes) ? 'utf-8' : 'windows-1252')
+  // Without `stream`, Node.js 20 decodes Latin-1, which has control characters for € and Š.
+  return new TextDecoder(encoding).decode(bytes, { stream: encoding === 'windows-1252' })
 }
 
 /** The text without line ends and blank lines behind it, which editors and `echo` add and which belong to no value. */
