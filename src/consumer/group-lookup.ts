@@ -15,7 +15,7 @@ export interface GroupLookup {
   start(partition: number): Promise<StoredStart | undefined>
   /** When a shard last committed an offset, on the brokers' clock. */
   committedAt(partition: number): Promise<number | undefined>
-  bound(partition: number, which: 'earliest' | 'latest'): Promise<bigint>
+  bound(partition: number, which: 'earliest' | 'latest' | 'stable'): Promise<bigint>
 }
 
 export function groupLookup(services: Services, { groupId, ...place }: OffsetsPlace): GroupLookup {

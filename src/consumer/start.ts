@@ -50,6 +50,8 @@ export interface StoredStart extends PositionRow {
   readonly isOurs?: boolean
   /** One of our readers committed it on another cluster, and a mirror has copied it with its metadata. */
   readonly isMirrored?: boolean
+  /** Where our readers on this cluster stood, if a mirrored offset differs from that. */
+  readonly ownOffset?: bigint | undefined
 }
 
 /** Undefined if the group has neither an offset nor a position. Waits while consumers of the group run. */
@@ -63,27 +65,32 @@ export async function storedStart(
   if (positionsTopic !== undefined) group.mayForgetOffsets().catch(() => undefined)
   const { offset, leaderEpoch = -1, metadata } = await group.stableOffset(source)
   const topicId = topicIdOf(cluster, source.topic)
+  const positionIn = async (topic: string): Promise<PositionRow | undefined> =>
+    (await persist(cluster, source, () => reading.positions.ofGroup(topic, group.id))).get(nameOf(source))
   if (offset >= 0n) {
     const [word, clusterId, marked, copyTopic] = metadata?.split(' ') ?? []
     const isOurs = (word === 'mandate' || word === 'mandate-landmark') && clusterId === cluster.metadata.clusterId
     const firstPartitions = firstPartitionsIn(cluster, metadata)
     const isMirrored = /^mandate(-landmark|-count)? /.test(metadata ?? '') && clusterId !== cluster.metadata.clusterId
-    if (!isOurs) return { offset, leaderEpoch, topicId, isOurs, isMirrored, firstPartitions }
+    // An export may lack the permission to read positions.
+    const own = isMirrored && positionsTopic ? await positionIn(positionsTopic).catch(() => undefined) : undefined
+    const ownOffset = own?.offset === offset || isOtherTopic(own?.topicId, topicId) ? undefined : own?.offset
+    if (ownOffset !== undefined)
+      warn(
+        `A mirror has overwritten the offset ${ownOffset} of the group '${group.id}' in ${nameOf(source)} with ${offset} from the cluster ${clusterId}. Reading continues there, and ${offset > ownOffset ? 'skips' : 'repeats'} the messages between them. Exclude the group from the mirror. To go back, stop the readers and run kafka-consumer-groups.sh --reset-offsets --to-offset ${ownOffset} for that partition`,
+      )
+    if (!isOurs) return { offset, leaderEpoch, topicId, isOurs, isMirrored, ownOffset, firstPartitions }
     const identity = word === 'mandate' ? { topicId: marked } : { topicId, landmark: landmarkIn(marked) }
     const stored = { offset, leaderEpoch, ...identity, isOurs, firstPartitions }
     if (copyTopic === undefined || copyTopic !== positionsTopic) return stored
     // A reset by Kafka's tools has no mark, so a position beyond this offset is of a commit that the group has lost.
-    const position = await persist(cluster, source, async () =>
-      (await group.mayForgetOffsets())
-        ? (await reading.positions.ofGroup(copyTopic, group.id)).get(nameOf(source))
-        : undefined,
-    )
+    const mayForget = await persist(cluster, source, () => group.mayForgetOffsets())
+    const position = mayForget ? await positionIn(copyTopic) : undefined
     return position !== undefined && position.topicId === stored.topicId && position.offset > offset ? position : stored
   }
   if (offset === resetToEarliest) return await chosenStart(cluster, source, 'earliest')
   if (positionsTopic === undefined) return undefined
-  const positions = await persist(cluster, source, () => reading.positions.ofGroup(positionsTopic, group.id))
-  const position = positions.get(nameOf(source))
+  const position = await positionIn(positionsTopic)
   if (position === undefined) return undefined
   if (!isOtherTopic(position.topicId, topicId)) {
     warn(
