@@ -53,14 +53,20 @@ async function disaster(options: FeedOptions = {}, isLoop = false): Promise<stri
   return text
 }
 
-function reset(fleet: string, offset: bigint, metadata: string | null = null, only = [0, 1]): Promise<unknown> {
+function reset(
+  fleet: string,
+  offset: bigint,
+  metadata: string | null = null,
+  only = [0, 1],
+  topic = 'in',
+): Promise<unknown> {
   const partitions = only.map((partition) => ({ partition, offset, metadata }))
   return ask({
     api: 'OffsetCommit',
     groupId: `mandate-feed-${fleet}`,
     generationId: -1,
     memberId: '',
-    topics: [{ topic: 'in', partitions }],
+    topics: [{ topic, partitions }],
   })
 }
 
@@ -160,9 +166,9 @@ test('the offsets of another cluster are of no use, also where topics have no id
 /** The timestamps of the records that `writeAt` has put into each partition of `in`. */
 type Times = readonly (readonly number[])[]
 
-function writeAt(times: Times): void {
+function writeAt(times: Times, topic = 'in'): void {
   for (const [partition, some] of times.entries())
-    for (const at of some) cluster.append('in', partition, { records: [{ ...recordOf('x'), timestamp: BigInt(at) }] })
+    for (const at of some) cluster.append(topic, partition, { records: [{ ...recordOf('x'), timestamp: BigInt(at) }] })
 }
 
 /** Gives the topic another id and the same records, as on another cluster. */
@@ -173,12 +179,15 @@ function mirror(times: Times): void {
 }
 
 /** Does what the command in the feed's error does. */
-async function obey(fleet: string, refusal: unknown, times: Times): Promise<void> {
-  expect(refusal).toMatchObject(refused)
+async function obey(fleet: string, refusal: unknown, times: Times, topic = 'in'): Promise<void> {
+  expect(refusal).toMatchObject({
+    code: 'CONFIG',
+    message: expect.stringContaining(`-${fleet} --topic ${topic} --reset`),
+  })
   const at = Date.parse(/--to-datetime (\S+)/.exec(Object(refusal).message)?.[1] ?? '')
   for (const [partition, some] of times.entries()) {
     const first = [...some, at].findIndex((time) => time >= at)
-    await reset(fleet, BigInt(first), '', [partition])
+    await reset(fleet, BigInt(first), '', [partition], topic)
   }
 }
 
@@ -222,6 +231,113 @@ describe('a restore on a mirrored cluster', { timeout: 60_000 }, () => {
     await imported(await disaster())
     await reset('copy', 14n, metadata)
     expect(await run('copy')).toBe(12)
+  })
+})
+
+describe('a restore on a mirror that renames the topic', { timeout: 60_000 }, () => {
+  const times = withApplied([[100, 101], [102]])
+  const bothCommands =
+    /copy of 'in', run `.* --to-datetime 1970-01-01T00:00:00.100Z .*truly new, run `.* --to-earliest /
+
+  /** The backup has applied four of the seven records of `in`, which `topic` has too. */
+  async function restoreBeside(topic: string): Promise<void> {
+    await applyFour()
+    writeAt([[100, 101], [102]])
+    await imported((await exported({}, 'accounts')).text)
+    cluster.createTopic(topic, { partitions: 2 })
+    writeAt(times, topic)
+  }
+
+  test.each([
+    { topic: 'primary.in', hasOriginal: false, isSynced: false },
+    { topic: 'primary.in', hasOriginal: false, isSynced: true },
+    { topic: 'primary.in', hasOriginal: true, isSynced: false },
+    { topic: 'eu.primary.in', hasOriginal: true, isSynced: true },
+    { topic: 'primary_in', hasOriginal: false, isSynced: false },
+    { topic: 'replica', hasOriginal: false, isSynced: true },
+  ])(
+    'is refused, and the command for a copy applies each record once: %o',
+    async ({ topic, hasOriginal, isSynced }) => {
+      await restoreBeside(topic)
+      if (!hasOriginal) cluster.deleteTopic('in')
+      if (isSynced) await reset('copy', 3n, 'mandate other AAAA __coordination_fleet partitions=2', [0, 1], topic)
+      const refusal = await run('copy', { from: 'earliest' }, false, topic)
+      expect(Object(refusal).message).toMatch(bothCommands)
+      await obey('copy', refusal, times, topic)
+      expect(await run('copy', {}, false, topic)).toBe(7)
+    },
+  )
+
+  test('a topic that is truly new is fed whole after a reset to its oldest record', async () => {
+    await restoreBeside('eu.in')
+    await reset('copy', 0n, '', [0, 1], 'eu.in')
+    expect(await run('copy', {}, false, 'eu.in')).toBe(11)
+  })
+
+  test.each(['login', 'in.eu'])('%s is new while the cluster has the fed topic', async (topic) => {
+    await restoreBeside(topic)
+    expect(await run('copy', { from: 'earliest' }, false, topic)).toBe(11)
+  })
+
+  test('a new topic needs no permission for the fed topics on the cluster of the backup', async () => {
+    await restoreBeside('new')
+    cluster.rule(
+      { when: ({ request }) => request.api === 'Metadata' && request.topics?.includes('in') === true },
+      { do: 'answer', errorCode: 29 },
+    )
+    expect(await run('copy', { from: 'earliest' }, false, 'new')).toBe(11)
+  })
+
+  test('a later backup has no offsets for the original, whose records it has applied from the copy', async () => {
+    await restoreBeside('primary.in')
+    await obey('copy', await run('copy', {}, false, 'primary.in'), times, 'primary.in')
+    await run('copy', {}, false, 'primary.in')
+    await imported((await exported({}, 'copy')).text, { fleet: 'back' })
+    expect(await run('back')).toMatchObject(refused)
+  })
+})
+
+test("a backup has the feed's own position, and not the offset that a mirror has put over it", async () => {
+  await applyFour()
+  writeTen()
+  await reset('accounts', 7n, 'mandate other AAAA __coordination_fleet partitions=2')
+  await imported((await exported({}, 'accounts')).text)
+  expect(await run('copy')).toBe(14)
+})
+
+describe('an export with the default timeout', { timeout: 60_000 }, () => {
+  test.each([false, true])('waits a few seconds in all for open transactions (live: %s)', async (isLive) => {
+    await applyFour()
+    const topics = ['second', 'third', 'fourth']
+    for (const topic of topics) {
+      cluster.createTopic(topic, { partitions: 1 })
+      write(0, ['x'], topic)
+      await run('accounts', { from: 'earliest' }, false, topic)
+    }
+    for (const topic of topics) await openTransaction(topic, { topic, partition: 0, values: ['x'] })
+    const before = clock.wallNow()
+    const { text, feedProblems } = await exported({ isLive }, 'accounts')
+    expect(clock.wallNow() - before).toBeLessThan(isLive ? 8_000 : 5_000)
+    expect(feedProblems).toEqual(topics.map(() => expect.stringMatching(/lacks the time .* an open transaction/)))
+    expect(entriesOf(text).at(-1)).toMatchObject({
+      feeds: { length: 4 },
+      fedTopics: { in: expect.any(Number), second: null, third: null, fourth: null },
+    })
+  })
+
+  test('waits longer for a topic that is only slow', async () => {
+    await applyFour()
+    writeAt([[100]])
+    const until = clock.wallNow() + 15_000
+    cluster.rule(
+      {
+        when: ({ request }) =>
+          request.api === 'Fetch' && clock.wallNow() < until && request.topics.some(({ topic }) => topic === 'in'),
+      },
+      { do: 'answer', errorCode: 6 },
+    )
+    const { text } = await exported({}, 'accounts')
+    expect(entriesOf(text).at(-1)).toMatchObject({ fedTopics: { in: 100 } })
   })
 })
 

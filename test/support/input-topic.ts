@@ -38,7 +38,7 @@ export function offsetsAt(offset: bigint): Pick<ServedRequest<'OffsetCommit'>, '
 /** Opens a transaction of another program with records, or with an offset of the group. Resolves with the function that ends it. */
 export async function openTransaction(
   transactionalId: string,
-  content: bigint | { readonly partition: number; readonly values: readonly string[] },
+  content: bigint | { readonly topic?: string; readonly partition: number; readonly values: readonly string[] },
 ): Promise<(committed: boolean) => Promise<unknown>> {
   const pair = await clock.settle(cluster.mint(transactionalId))
   const identity = { transactionalId, ...pair }
@@ -46,9 +46,9 @@ export async function openTransaction(
     await ask({ api: 'AddOffsetsToTxn', ...identity, ...group })
     await ask({ api: 'TxnOffsetCommit', ...identity, ...offsetsAt(content) })
   } else {
-    const { partition, values } = content
-    await ask({ api: 'AddPartitionsToTxn', ...identity, topics: [{ topic: 'in', partitions: [partition] }] })
-    cluster.append('in', partition, {
+    const { topic = 'in', partition, values } = content
+    await ask({ api: 'AddPartitionsToTxn', ...identity, topics: [{ topic, partitions: [partition] }] })
+    cluster.append(topic, partition, {
       ...pair,
       baseSequence: 0,
       transactional: true,

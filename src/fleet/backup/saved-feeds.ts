@@ -31,9 +31,9 @@ export async function saveFeeds(
   known?: readonly FeedRow[],
 ): Promise<SavedFeeds & { readonly problems: readonly string[] }> {
   const { services } = client
-  const ask = <T>(what: string, question: (deadline: Abortable) => Promise<T>): Promise<T> => {
+  const ask = <T>(what: string, question: (deadline: Abortable) => Promise<T>, ms = timeoutMs): Promise<T> => {
     const done = new AbortController()
-    const asking = client.ask({ timeoutMs }, what, (deadline) => question({ ...deadline, signal: done.signal }))
+    const asking = client.ask({ timeoutMs: ms }, what, (deadline) => question({ ...deadline, signal: done.signal }))
     return asking.finally(() => done.abort())
   }
   const records = [...(known ?? [])]
@@ -44,11 +44,15 @@ export async function saveFeeds(
   const read = `The read of '${pass.topic}'`
   const { lastImport } = await readTopicHead(services.cluster, pass.topic, (request) => ask(read, request), maxSearches)
   const groups = new Map(records.flatMap((one) => (one.kind === 'source' ? [[one.topic, one.groupId]] : [])))
-  // A feed that has not run since the import still stands where that backup has it.
-  const feeds = (lastImport?.origin?.feeds ?? []).filter(({ topic }) => !groups.has(topic))
   const times = new Map(Object.entries(lastImport?.origin?.fedTopics ?? {}))
+  const added = [...groups.keys()].filter((topic) => !times.has(topic))
+  // A feed that has not run since the import still stands where that backup has it, unless a mirror's copy was fed instead.
+  const isFed = (topic: string): boolean => groups.has(topic) || added.some((one) => one.endsWith(`.${topic}`))
+  const feeds = (lastImport?.origin?.feeds ?? []).filter(({ topic }) => !isFed(topic))
   const problems: string[] = []
-  for (const [topic, groupId] of groups) {
+  // Another program's transaction may stay open for minutes, so all topics wait together, and briefly.
+  const openTransactionMs = Math.min(3_000, timeoutMs)
+  const save = async ([topic, groupId]: [string, string]): Promise<void> => {
     const what = `A request about the feed of '${topic}' in the group '${groupId}'`
     let lacks = `the offsets of the feed of '${topic}', so a restored feed must be told where to begin`
     times.set(topic, null)
@@ -56,14 +60,20 @@ export async function saveFeeds(
       const feed = await ask(what, (deadline) => saveFeed(services, topic, groupId, lastImport && records, deadline))
       feeds.push(feed)
       lacks = `the time of the oldest unapplied record of '${topic}', which a restore on another cluster needs`
-      const firsts = await ask(what, ({ signal }) =>
-        Promise.all(feed.offsets.map((offset, at) => timeAt(services, at, offset, { ...pass, topic, signal }))),
-      )
+      const areOpen = await ask(what, ({ signal }) => {
+        const { bound } = groupLookup(services, { topic, groupId, signal, noteStall: () => undefined })
+        return Promise.all(feed.offsets.map(async (_, at) => (await bound(at, 'latest')) > (await bound(at, 'stable'))))
+      })
+      const readTimes = ({ signal }: Abortable): Promise<number[]> =>
+        Promise.all(feed.offsets.map((offset, at) => timeAt(services, at, offset, { ...pass, topic, signal })))
+      const blocked = `The read of '${topic}', which has an open transaction,`
+      const firsts = await (areOpen.includes(true) ? ask(blocked, readTimes, openTransactionMs) : ask(what, readTimes))
       times.set(topic, Math.min(startedAt, ...firsts))
     } catch (error) {
       problems.push(`The backup is complete, but lacks ${lacks}: ${reasonOf(error)}. Fix that and export again`)
     }
   }
+  await Promise.all([...groups].map(save))
   // The feeds of release 0.6.0 write no record to the state topic, but their shards store positions.
   const hasNoOlderFeed = (): Promise<boolean> =>
     ask('The read of positions', async () => {
@@ -96,7 +106,7 @@ async function saveFeed(
   const offsets = stored.map((start, partition) => {
     if (records?.some((one) => startCovers(one, topic, partition)) === false) return null
     if (start === undefined) return isAdded(stored, partition) ? '0' : null
-    return isOtherTopic(start.topicId, topicId) ? '0' : String(start.offset)
+    return isOtherTopic(start.topicId, topicId) ? '0' : String(start.ownOffset ?? start.offset)
   })
   return { topic, groupId, clusterId: services.metadata.clusterId, topicId, offsets }
 }

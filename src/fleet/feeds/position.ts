@@ -17,7 +17,7 @@ import {
 import { encodeFeedRecord, type FeedRow, startCovers } from '../../format/fleet/feed-records.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
-import { topicIdOf } from '../../kafka/requests/source.js'
+import { persist, type Source, topicIdOf } from '../../kafka/requests/source.js'
 import type { Shard } from '../shards/shard.js'
 import {
   decideStart,
@@ -122,6 +122,7 @@ async function factsOf(
   const lookup = groupLookup(services, { topic, groupId, signal, noteStall })
   try {
     const starts = await Promise.all(partitions.map(lookup.start))
+    const originals = starts.length === 0 ? [] : await originalsOf(context, { topic, partition: 0, signal, noteStall })
     const ids = { clusterId: services.metadata.clusterId, topicId: topicIdOf(services.cluster, topic) }
     const entries = partitions.map(async (partition, at): Promise<[number, StartFacts]> => {
       const [earliest, latest, committedAt] = await Promise.all([
@@ -131,12 +132,25 @@ async function factsOf(
       ])
       const offset = savedOffset(saved, { ...ids, partition, earliest, latest })
       const ofGroup = { stored: starts[at], committedAt, isAdded: isAdded(starts, partition) }
-      return [partition, { fleet, topic, groupId, importedAt, origin, saved, offset, ...ofGroup }]
+      return [partition, { fleet, topic, groupId, importedAt, origin, saved, offset, originals, ...ofGroup }]
     })
     return new Map(await Promise.all(entries))
   } finally {
     noteStall(undefined)
   }
+}
+
+/** MirrorMaker 2 renames `deposits` to `primary.deposits`. Other mirrors choose any name, so a missing topic counts too. */
+async function originalsOf({ services, topic, lastImport: { origin } }: Imported, source: Source): Promise<string[]> {
+  const { cluster, metadata } = services
+  const fed = Object.keys(origin?.fedTopics ?? {}).sort((a, b) => b.length - a.length)
+  const named = fed.find((one) => topic === one || topic.endsWith(`.${one}`))
+  if (named !== undefined) return named === topic ? [] : [named]
+  // A topic that this client may not describe is taken to exist only on the cluster of the backup.
+  const isSameCluster = origin?.feeds.some(({ clusterId }) => clusterId === metadata.clusterId)
+  const lookUp = (one: string) => persist(cluster, source, () => metadata.fetchMetadata(one, cluster.deadline(1)))
+  const kinds = (await Promise.all(fed.map(lookUp))).map(({ kind }) => kind)
+  return fed.filter((_, at) => kinds[at] === 'absent' || (kinds[at] === 'refused' && !isSameCluster))
 }
 
 /** The starts lie close behind the import, so this read is short however much the fleet has written since. */

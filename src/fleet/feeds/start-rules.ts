@@ -24,6 +24,8 @@ export interface StartFacts {
   /** When a shard last committed to the group. */
   readonly committedAt: number | undefined
   readonly isAdded: boolean
+  /** The fed topics of which this one, which the backup does not name, may be a mirror's copy. */
+  readonly originals: readonly string[]
 }
 
 export type StartDecision =
@@ -61,13 +63,11 @@ export function decideStart(facts: StartFacts): StartDecision {
   return fits ? keep : { kind: 'refuse', why: offset }
 }
 
-function isNewTopic({ origin, topic, groupId, fleet }: StartFacts): boolean {
+function isNewTopic({ origin, topic, groupId, fleet, originals }: StartFacts): boolean {
   const topics = Object.keys(origin?.fedTopics ?? {})
   // An empty list may be of members of release 0.6.0, whose feeds an export finds only under the default group.
-  return (
-    origin?.hasAllFedTopics === true &&
-    (topics.length > 0 ? !topics.includes(topic) : groupId === defaultGroupOf(fleet))
-  )
+  const isUnlisted = topics.length > 0 ? !topics.includes(topic) : groupId === defaultGroupOf(fleet)
+  return origin?.hasAllFedTopics === true && isUnlisted && originals.length === 0
 }
 
 export function sharesGroup({ saved, groupId, origin, fleet }: StartFacts): boolean {
@@ -98,20 +98,25 @@ export function isAdded(stored: readonly (StoredStart | undefined)[], partition:
 }
 
 export function unknownStartError(facts: StartFacts, partition: number, why: string): Error {
-  const { fleet, topic, groupId } = facts
-  const [flags, effect] = resetFor(facts)
-  const command = `kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${topic} --reset-offsets ${flags} --execute`
-  const message = `The feed does not know where to begin in ${nameOf({ topic, partition })}, because '${fleet}' was imported, and ${why}. Run \`${command}\` to begin at ${effect}; see docs/operations/backup.md#tell-a-feed-where-to-begin`
+  const { fleet, topic, groupId, originals } = facts
+  const run = ([flags, effect]: Reset): string =>
+    `\`kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${topic} --reset-offsets ${flags} --execute\` to begin at ${effect}`
+  const advice =
+    originals.length === 0
+      ? `Run ${run(isNewTopic(facts) ? resetOfNew : resetByTime(facts, [topic]))}`
+      : `If the topic is a mirror's copy of '${originals.join("' or '")}', run ${run(resetByTime(facts, originals))}. If the topic is truly new, run ${run(resetOfNew)}`
+  const message = `The feed does not know where to begin in ${nameOf({ topic, partition })}, because '${fleet}' was imported, and ${why}. ${advice}; see docs/operations/backup.md#tell-a-feed-where-to-begin`
   return coordinationError('CONFIG', message, { option: 'groupId' })
 }
 
-function resetFor(facts: StartFacts): readonly [flags: string, effect: string] {
-  const { origin, topic } = facts
-  if (isNewTopic(facts)) return ['--to-earliest', 'the oldest record, because the backup has applied none']
-  const noted = origin?.fedTopics?.[topic]
+type Reset = readonly [flags: string, effect: string]
+const resetOfNew: Reset = ['--to-earliest', 'the oldest record, because the backup has applied none']
+
+function resetByTime({ origin }: StartFacts, topics: readonly string[]): Reset {
+  const noted = topics.map((topic) => origin?.fedTopics?.[topic])
   const resetTo = (at?: number): string => `--to-datetime ${at === undefined ? 'TIME' : dateOf(at).toISOString()}`
-  if (typeof noted === 'number')
-    return [resetTo(noted), 'the oldest record that the backup had not applied. That may repeat records']
+  if (noted.every((at) => typeof at === 'number'))
+    return [resetTo(Math.min(...noted)), 'the oldest record that the backup had not applied. That may repeat records']
   const risk = 'That may repeat or skip records, so choose an earlier time if the feed was behind'
   return [resetTo(origin?.startedAt), `the time of the backup. ${risk}`]
 }
