@@ -115,17 +115,21 @@ describeWithKafka('backups beside earlier releases', { nodes: 1, transactionVers
   test.each([
     ['imports', current],
     ['finds the import of', withFedTopics],
-  ])('this build %s a backup of release 0.8.0, and keeps its complete list of fed topics', async (_, importer) => {
-    const [source, topic, added] = [freshName('source'), await topicWith(5), await topicWith(3)]
-    await feed(withFedTopics, source, topic, 4)
-    await write(topic, 5, 10)
-    const { name } = await copy(source, withFedTopics, importer)
-    const { end } = await copy(name, current, withFedTopics)
-    expect(Object.keys(Object(end).fedTopics)).toEqual([topic])
-    expect(end).toMatchObject({ hasAllFedTopics: true })
-    expect(await feed(current, name, topic, 9)).toEqual(numbers(10))
-    expect(await feed(current, name, added, 2)).toEqual(numbers(3))
-  })
+  ])(
+    'this build %s a backup of release 0.8.0, keeps its list of fed topics, and hands it back',
+    async (_, importer) => {
+      const [source, topic, added] = [freshName('source'), await topicWith(5), await topicWith(3)]
+      await feed(withFedTopics, source, topic, 4)
+      await write(topic, 5, 10)
+      const { name } = await copy(source, withFedTopics, importer)
+      const { name: back, end } = await copy(name, current, withFedTopics)
+      expect(Object.keys(Object(end).fedTopics)).toEqual([topic])
+      expect(end).toMatchObject({ hasAllFedTopics: true })
+      expect(await feed(current, name, topic, 9)).toEqual(numbers(10))
+      expect(await feed(current, name, added, 2)).toEqual(numbers(3))
+      expect(await feed(withFedTopics, back, topic, 9)).toEqual(numbers(10))
+    },
+  )
 
   test('a mirrored offset is refused, the printed command skips nothing, and a new topic is fed', async () => {
     const [source, topic, added] = [freshName('source'), await topicWith(5), await topicWith(3)]
