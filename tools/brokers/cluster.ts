@@ -38,6 +38,8 @@ export interface KafkaClusterOptions extends KafkaKind {
   readonly hasJvmDefaults?: boolean
   /** Whole ms that a proxy in this process adds to each round trip between two brokers. Clients and controllers are not delayed. */
   readonly delayMs?: number | undefined
+  /** 16 bytes in URL-safe base64, for KRaft. Default: one id for all clusters. */
+  readonly clusterId?: string
   /** Gives the start up. */
   readonly signal?: AbortSignal
 }
@@ -118,7 +120,7 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
       jvmArguments: options.jvmArguments ?? [],
       hasJvmDefaults: options.hasJvmDefaults ?? false,
       settings: zooKeeper === undefined ? settings : forZooKeeper(settings, zooKeeper.port),
-      formatArguments: [...feature, ...scramUsers(options.saslUsers)],
+      formatArguments: ['-t', options.clusterId ?? defaultClusterId, ...feature, ...scramUsers(options.saslUsers)],
       zooKeeper,
     })
   })
@@ -267,13 +269,12 @@ interface BrokerOptions {
   readonly jvmArguments: readonly string[]
   readonly hasJvmDefaults: boolean
   readonly settings: Readonly<Record<string, string>>
-  /** Arguments of StorageTool beside those that name the cluster. */
+  /** Arguments of StorageTool beside the file of settings. */
   readonly formatArguments: readonly string[]
   readonly zooKeeper: ZooKeeperProcess | undefined
 }
 
-/** Any value does, as long as all nodes of a cluster have it: 16 bytes in URL-safe base64. */
-const clusterId = 'bWFuZGF0ZS1jbHVzdGVyLQ'
+const defaultClusterId = 'bWFuZGF0ZS1jbHVzdGVyLQ'
 
 class BrokerProcess extends ServerProcess implements KafkaNode {
   readonly id: number
@@ -304,7 +305,7 @@ class BrokerProcess extends ServerProcess implements KafkaNode {
         .map(([name, value]) => `${name}=${value}\n`)
         .join(''),
     )
-    const format = this.#needsFormat ? ['format', '-t', clusterId, '-c', properties, ...formatArguments] : []
+    const format = this.#needsFormat ? ['format', '-c', properties, ...formatArguments] : []
     this.#needsFormat = false
     this.spawn(['BrokerUnderWatch', properties, folder, ...format])
     await this.watch(ready)
