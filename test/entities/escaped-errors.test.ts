@@ -341,6 +341,31 @@ describe('a call', () => {
     expect([await world.balancesAfter(0), runs.length]).toEqual([[-10, 10], 3])
   })
 
+  test.each([false, true])(
+    'that finds no owner in its last seconds is repeated (in one process: %s)',
+    async (isTogether) => {
+      const world = await bank(undefined, isTogether)
+      await world.downFor(35_000)
+      await clock.settle(world.start('call', (turn) => pause(28_500).then(() => pay(turn))))
+      expect([await world.balancesAfter(0), runs.length]).toEqual([[-10, 10], 2])
+    },
+  )
+
+  test('whose inner owner crashes in its last seconds is repeated', async () => {
+    const world = await bank()
+    const Stock = defineAccount({ name: 'stock', idMs: 600_000 })
+    const owner = await crashable('first', Stock, 30_000)
+    await crashable('standby', Stock, 30_000)
+    const call = world.start('call', async (turn) => {
+      const stock = turn.of(Stock)
+      const items = Array.from({ length: 20 }, (_, at) => stock.get(`item-${at}`))
+      await Promise.all(items.map((item) => item.deposit(1)))
+      if (runs.length === 1) await pause(28_500).then(owner.crash)
+      return Promise.all(items.map((item) => item.deposit(1)))
+    })
+    expect([await clock.settle(call), runs.length > 1]).toEqual([Array(20).fill(2), true])
+  })
+
   test('is repeated while Kafka is away from the inner owner', async () => {
     const world = await bank()
     await world.balancesAfter(0)
@@ -411,16 +436,20 @@ describe('a call', () => {
     expect([await clock.settle(brief.get('x').balance()), outcome]).toEqual([-10, 'TRANSPORT'])
   })
 
-  test.each([7, 40, 110, 330, 700, 1_300])('that loops over calls with commits of %d ms runs once', async (ms) => {
-    const world = await bank()
-    await world.balancesAfter(0)
-    cluster.rule({ api: 'EndTxn', times: 1_000_000 }, { do: 'delay', ms })
-    const call = world.start('call', async (turn) => {
-      await pause(30_000 - 20.3 * ms)
-      for (;;) await y(turn).deposit(1)
-    })
-    expect([await failure(call), runs.length]).toMatchObject([{ innerCallsStand: true }, 1])
-  })
+  const loops = [7, 40, 110, 330, 700].flatMap((ms) => [[ms, false] as const, [ms, true] as const])
+  test.each([...loops, [1_300, false] as const])(
+    'that loops over calls with commits of %d ms runs once (in one process: %s)',
+    async (ms, isTogether) => {
+      const world = await bank(undefined, isTogether)
+      await world.balancesAfter(0)
+      cluster.rule({ api: 'EndTxn', times: 1_000_000 }, { do: 'delay', ms })
+      const call = world.start('call', async (turn) => {
+        await pause(30_000 - 20.3 * ms)
+        for (;;) await y(turn).deposit(1)
+      })
+      expect([await failure(call), runs.length]).toMatchObject([{ innerCallsStand: true }, 1])
+    },
+  )
 
   test('whose inner call hangs rejects after one run', async () => {
     const world = await bank()

@@ -383,22 +383,23 @@ export class Caller {
 
   /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
   #probe(call: WaitingCall, inner: InnerCall): Flight {
-    const note = (found: Obstacle): void => {
+    const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
+    const note = (found: Obstacle, hasNoOwner = hop === undefined && !owner?.serves(call.entity)): void => {
       const now = this.#client.services.runtime.monotonicNow()
       const since = found === 'outage' ? (inner.outage?.since ?? now) : undefined
-      inner.outage = { since, longestMs: Math.max(inner.outage?.longestMs ?? 0, now - (since ?? now)) }
+      inner.outage = { since, longestMs: Math.max(inner.outage?.longestMs ?? 0, now - (since ?? now)), hasNoOwner }
       inner.findings = [...inner.findings.slice(-1), found]
       inner.isProbing = false
     }
     const reply: RemoteAttempt['reply'] = (ended, clock) => {
       const isThere = call.attempt?.isSent === true || call.state.why.startsWith(stillQueued)
-      if (clock === undefined || ended === undefined || ended instanceof Error || ended.isDown) note('outage')
+      if (clock === undefined) note('outage', true)
+      else if (ended === undefined || ended instanceof Error || ended.isDown) note('outage')
       else note(ended.isBusy && isThere ? 'slow' : 'other')
     }
     if (inner.isProbing) note('outage')
     inner.isProbing = true
     const request = { ...requestOf(call), input: undefined, deadline: expired }
-    const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
     const flight: Flight = { isSent: false, cancel: undefined }
     if (hop !== undefined) this.#members.send({ hop, request, flight, reply, silent: () => undefined })
     else if (owner !== undefined) owner.begin(request, (ended) => reply(ended, owner), false)

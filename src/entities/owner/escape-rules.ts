@@ -20,8 +20,8 @@ export interface InnerCall {
   findings: readonly Obstacle[]
   /** The newest probe has had no reply yet. */
   isProbing?: boolean
-  /** Since when all probes have found an outage, in monotonic ms, and the longest such time. */
-  outage?: { readonly since: number | undefined; readonly longestMs: number }
+  /** Since when all probes have found an outage, in monotonic ms, and the longest such time. `hasNoOwner` is of the last probe. */
+  outage?: { readonly since: number | undefined; readonly longestMs: number; readonly hasNoOwner?: boolean }
   /** `begun` is the number of inner calls that the run had begun by then. `hasAged`: the event loop has gone on since. */
   failure?: { readonly error: unknown; readonly begun: number; hasAged?: boolean }
 }
@@ -46,11 +46,12 @@ function obstacleOf({ findings, isProbing, phase, failure }: InnerCall): Obstacl
 
 /** A repeat skips the calls that were undone. Whatever a run or its callee has done after a failure may be an undo. */
 function mayRepeat(calls: readonly InnerCall[], failed: InnerCall, timeoutMs: number): boolean {
+  const isCertain = failed.phase !== 'timedOut' || failed.outage?.hasNoOwner === true
   // A commit, or a probe that is on its way, looks like an outage for a moment.
   const hasLasted = calls.some(({ outage }) => outage && outage.longestMs >= Math.min(2_000, timeoutMs / 4))
   const hasGoneOn = calls.some(({ failure }) => failure && (failure.hasAged || failure.begun < calls.length))
   const reached = calls.filter((one) => (one.failure || one.findings.length > 0) && obstacleOf(one) !== 'outage')
-  return (hasLasted || failed.phase !== 'timedOut') && !hasGoneOn && reached.every((one) => one.effect !== 'possible')
+  return (isCertain || hasLasted) && !hasGoneOn && reached.every((one) => one.effect !== 'possible')
 }
 
 /** The entity that a run has changed between a failure and the throw of this error. A retry of the call is no change. */

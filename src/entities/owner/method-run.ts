@@ -113,11 +113,10 @@ export class MethodRun implements MethodHooks {
     const unused = unusedAt < 0 ? undefined : this.#unused?.splice(unusedAt, 1)[0]
     if (unused === undefined) this.#counts.set(digest, count + 1)
     this.#host.calling.set(this.turn.name, this)
-    const [origin, target] = [unused ?? `${digest}.${count}`, `${fleet}/${entity}`]
     const call: InnerCall = {
-      origin,
+      origin: unused ?? `${digest}.${count}`,
       digest,
-      target,
+      target: `${fleet}/${entity}`,
       effect: isRead ? 'none' : 'possible',
       phase: 'open',
       findings: [],
