@@ -52,7 +52,7 @@ const layers = {
   'services/connect.ts': `${withServices} kafka/wire/** version.ts`,
   'producer/': `${withServices} ${recordBuffer}`,
   'consumer/fetch/': 'base/ kafka/requests/',
-  'consumer/': `${withServices} consumer/fetch/ producer/{records,call,tracked-offsets}.ts`,
+  'consumer/': `${withServices} consumer/fetch/ producer/{records,call,tracked-offsets}.ts node:buffer`,
   'roles/': withServices,
   'roles/observe/': inRoles,
   'roles/term/': `${inRoles} {consumer,producer}/ ${recordBuffer}`,

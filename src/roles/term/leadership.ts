@@ -162,14 +162,20 @@ export class Leadership implements AsyncDisposable {
   read(
     topics: string | readonly string[],
     // Options of the type `any` take the first overload, so that one must give batches of one partition.
-    options: GroupReadOptions & { readonly acrossPartitions?: false | undefined },
+    options: GroupReadOptions & {
+      /** If false or absent, each batch holds messages of one partition. */
+      readonly acrossPartitions?: false | undefined
+    },
   ): AsyncIterableIterator<GroupBatch>
   /** The same loop, but a batch holds the messages of all ready partitions. It never waits for more. */
   read(topics: string | readonly string[], options: CombinedReadOptions): AsyncIterableIterator<CombinedBatch>
   /** If `acrossPartitions` has the type `boolean`, as in a variable without `as const`, a batch may be of either kind. */
   read(
     topics: string | readonly string[],
-    options: GroupReadOptions & { readonly acrossPartitions: boolean },
+    options: GroupReadOptions & {
+      /** If true, each batch holds the messages of all ready partitions. */
+      readonly acrossPartitions: boolean
+    },
   ): AsyncIterableIterator<GroupBatch | CombinedBatch>
   /** Without `acrossPartitions`, each batch holds messages of one partition. */
   read(topics: string | readonly string[], options: GroupReadOptions): AsyncIterableIterator<GroupBatch>
