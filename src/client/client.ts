@@ -173,7 +173,8 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * Tries once to lead the role, without waiting for a leader to finish. If another member leads, or is ahead in the
    * queue, this member leaves the queue again, and the call resolves with undefined. So does a call for a role that this
-   * client already leads or waits for. A member that died during its takeover only delays the call.
+   * client already leads or waits for. A member that died during its takeover only delays the call. After a
+   * leader's crash and a change of the partition's leader, the call can wait for two leases.
    *
    * A loop of `tryAcquire` therefore never gets a rank in the queue, and any member that waits in `acquire` or `lead`
    * goes first. To wait for your turn, use `acquire`.

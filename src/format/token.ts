@@ -70,11 +70,10 @@ export class FencingToken {
   }
 
   /**
+   * Fence a database with `term`, and not by this order, because the later of two leaders may have the smaller token.
+   *
    * Compares two tokens by producer id and then by epoch, and returns -1, 0 or 1. Every port of the format sorts tokens
    * this way.
-   *
-   * Do not fence by this order, because the later of two leaders may have the smaller token. Compare their terms
-   * instead.
    */
   static compare(a: FencingToken, b: FencingToken): -1 | 0 | 1 {
     if (a.producerId !== b.producerId) return a.producerId < b.producerId ? -1 : 1
@@ -83,8 +82,8 @@ export class FencingToken {
   }
 
   /**
-   * Whether this token sorts above `other` in the order of `compare`. That does not make it the newer one: compare
-   * terms to find that out.
+   * Fence a database with `term`, and not with this method. It says whether this token sorts above `other` in the
+   * order of `compare`, which does not make it the newer one.
    */
   supersedes(other: FencingToken): boolean {
     return FencingToken.compare(this, other) > 0
