@@ -7,7 +7,7 @@ import { metadataOf, watched, world } from './support.js'
 const request = { api: 'Metadata', topics: [] } as const
 const silent = () => new Promise<never>(() => undefined)
 
-test('a silent broker costs half a second, and the next one is asked', async () => {
+test('the next broker is asked if the first does not respond within 500 ms', async () => {
   const { connection, runtime } = world()
   connection.next('Metadata', silent)
   const asked = watched(askAnyBroker(connection, runtime, request, { expiresAt: runtime.monotonicNow() + 5_000 }))
@@ -18,7 +18,7 @@ test('a silent broker costs half a second, and the next one is asked', async () 
   expect(connection.of('Metadata')).toHaveLength(2)
 })
 
-test('a failure of the only broker asked is the caller’s, at once', async () => {
+test('the call rejects at once if the only broker asked so far fails', async () => {
   const { connection, runtime } = world()
   connection.next('Metadata', unreachable)
   const asked = watched(askAnyBroker(connection, runtime, request, { expiresAt: runtime.monotonicNow() + 5_000 }))

@@ -46,7 +46,7 @@ describe('finding a coordinator', () => {
     expect(cluster.connection.of('FindCoordinator')).toHaveLength(2)
   })
 
-  test.each([14, 15, 16])('answered %d, as for seconds on a fresh cluster, is asked again', async (errorCode) => {
+  test.each([14, 15, 16])('is retried on error %d, which a new cluster returns for some seconds', async (errorCode) => {
     const cluster = world()
     const nobody = { errorCode, errorMessage: null, node: { id: -1, host: '', port: -1 } }
     cluster.connection.next('FindCoordinator', nobody, nobody).always('EndTxn', { errorCode: 0 })
@@ -56,7 +56,7 @@ describe('finding a coordinator', () => {
     expect(cluster.connection.of('FindCoordinator')).toHaveLength(3)
   })
 
-  test('answered 53 is UNAUTHORIZED, at once', async () => {
+  test('fails at once with UNAUTHORIZED on error 53', async () => {
     const cluster = world()
     cluster.connection.always('FindCoordinator', { errorCode: 53, errorMessage: null, node })
     const asked = ask(cluster)
@@ -64,7 +64,7 @@ describe('finding a coordinator', () => {
     expect(asked.now().error).toMatchObject({ code: 'UNAUTHORIZED', kafkaCode: 53 })
   })
 
-  test('that nobody answers ends at the bound, and nothing was applied', async () => {
+  test('fails at the deadline if no broker is reachable, and reports that nothing was applied', async () => {
     const cluster = world()
     cluster.connection.always('FindCoordinator', unreachable)
     const asked = ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 3_000 })
@@ -76,7 +76,7 @@ describe('finding a coordinator', () => {
 })
 
 describe('a request to a coordinator', () => {
-  test.each([15, 16])('answered %d goes to whoever is found then', async (errorCode) => {
+  test.each([15, 16])('is retried at the new coordinator after error %d', async (errorCode) => {
     const cluster = world()
     cluster.connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node })
     cluster.connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node: otherNode })
@@ -87,7 +87,7 @@ describe('a request to a coordinator', () => {
     expect(cluster.connection.of('EndTxn').map((seen) => seen.node)).toEqual([node, otherNode])
   })
 
-  test('whose connection broke goes to whoever is found then, and remembers that an answer was lost', async () => {
+  test('looks up the coordinator again after a broken connection, and reports the lost response', async () => {
     const cluster = world()
     cluster.connection.next('EndTxn', lost, unreachable, { errorCode: 0 })
     const asked = ask(cluster)
@@ -97,7 +97,7 @@ describe('a request to a coordinator', () => {
     expect(cluster.coordinators.lastErrorAt(key)).toBeLessThanOrEqual(cluster.runtime.monotonicNow())
   })
 
-  test('that was never written remembers no doubt', async () => {
+  test('reports no lost response and no earlier effect if its first attempt was never sent', async () => {
     const cluster = world()
     cluster.connection.next('EndTxn', unreachable, { errorCode: 0 })
     const asked = ask(cluster)
@@ -105,7 +105,7 @@ describe('a request to a coordinator', () => {
     expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { answerLost: false, appliedBefore: false } })
   })
 
-  test('has a deadline of its own within the bound', async () => {
+  test('gives each attempt the request timeout, capped by the deadline', async () => {
     const cluster = world()
     cluster.connection.always('EndTxn', 'silent')
     const deadline = cluster.runtime.monotonicNow() + 2_500
@@ -117,7 +117,7 @@ describe('a request to a coordinator', () => {
     expect(Math.max(...cluster.connection.of('EndTxn').map(({ options }) => options.expiresAt))).toBe(deadline)
   })
 
-  test('answered 51 without end stops at the bound and names the code', async () => {
+  test('retries error 51 until the deadline, and then reports that code', async () => {
     const cluster = world()
     cluster.connection.always('EndTxn', { errorCode: 51 })
     const asked = ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 1_000 })
@@ -144,7 +144,7 @@ describe('a request to a coordinator', () => {
   test.each([
     ['authentication', 'UNAUTHORIZED'],
     ['unsupported', 'UNSUPPORTED'],
-  ] as const)('over a connection that can never be had (%s) is %s at once', async (fails, code) => {
+  ] as const)('turns a permanent connection failure (%s) into %s at once', async (fails, code) => {
     const cluster = world()
     cluster.connection.always('EndTxn', { fails, written: false })
     const asked = ask(cluster)
@@ -153,7 +153,7 @@ describe('a request to a coordinator', () => {
   })
 })
 
-test('what is told of an unanswered request keeps the error that ended its repetition', () => {
+test('an unanswered request is reported with the error that ended its retries', () => {
   const refusal = coordinationError('UNAUTHORIZED', 'no', { operation: 'Write', resource: 'x' })
   const sendings = { answerLost: true, mayBeApplied: true, lastErrorCode: undefined }
   expect(transportError(new Unanswered('no', sendings, refusal))).toBe(refusal)

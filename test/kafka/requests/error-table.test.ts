@@ -53,14 +53,14 @@ describe('the error table', () => {
     expect(known.toSorted()).toEqual(kafkaErrors.map(({ code, name }) => `${name} (${code})`).toSorted())
   })
 
-  test('gives up on no code that Kafka calls retriable, save with a reason', () => {
+  test('treats no retriable Kafka error as permanent, except those listed with a reason', () => {
     const permanent = kafkaErrors
       .filter(({ code, retriable }) => retriable && apis.some((api) => dispositionOf(api, code) === 'permanent'))
       .map(({ code }) => code)
     expect(permanent).toEqual([...permanentThoughRetriable.keys()])
   })
 
-  test('takes no error for success, save a topic that exists already', () => {
+  test('treats no error as success, except TOPIC_ALREADY_EXISTS from CreateTopics', () => {
     const taken = kafkaErrors.flatMap(({ code }) =>
       apis.filter((api) => code !== 0 && dispositionOf(api, code) === 'ok').map((api) => `${api} ${code}`),
     )
@@ -107,7 +107,7 @@ describe('the error table', () => {
     expect(codes.map((code) => dispositionOf(api, code))).toEqual(codes.map(() => disposition))
   })
 
-  test('gives up on a code of a later Kafka, and shows its number', () => {
+  test('treats an unknown error code as permanent, and shows its number', () => {
     expect(dispositionOf('Produce', 9_999)).toBe('permanent')
     expect(kafkaErrorName(9_999)).toBe('unknown Kafka error (9999)')
     expect(kafkaErrorName(90)).toBe('PRODUCER_FENCED (90)')

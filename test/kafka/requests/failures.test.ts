@@ -31,7 +31,7 @@ describe('transportError', () => {
     expect(transportError(error)).toBe(error)
   })
 
-  test('leaves a fault of the library as it is, for no repetition fixes it', () => {
+  test('leaves a programming error as it is, because no retry fixes it', () => {
     const fault = new TypeError('undefined is not a function')
     expect(transportError(fault)).toBe(fault)
   })

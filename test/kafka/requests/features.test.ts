@@ -23,7 +23,7 @@ describe("the cluster's transaction.version", () => {
     expect(await transactionVersionAsker(cluster)(deadline)).toBe(expected)
   })
 
-  test('is asked for again where a broker of the list is away', async () => {
+  test('is requested again after a connection failure or a lost response', async () => {
     const cluster = world()
     const { connection, runtime } = cluster
     connection.next('ApiVersions', unreachable, lost, version(2))
@@ -37,7 +37,7 @@ describe("the cluster's transaction.version", () => {
     expect(connection.of('ApiVersions')).toHaveLength(3)
   })
 
-  test('is not asked for beyond the bound, and the last failure is told', async () => {
+  test('is not requested after the deadline, and the error has the last failure as its cause', async () => {
     const cluster = world()
     const { connection, runtime } = cluster
     connection.always('ApiVersions', unreachable)

@@ -22,7 +22,7 @@ describe('metadata', () => {
     expect((await metadata.leaderOf('jobs', 0, at(9_999)))?.node).toEqual(otherNode)
   })
 
-  test('asks another broker where one names a leader again that was found wrong, and does not leave each one at once', async () => {
+  test('switches to another broker if one repeats a stale leader, but not twice in quick succession', async () => {
     const { connection, metadata, runtime } = world()
     const askAgain = async (): Promise<void> => {
       metadata.forget('jobs', 0)
@@ -44,7 +44,7 @@ describe('metadata', () => {
     expect(connection.resets).toHaveLength(2)
   })
 
-  test('remembers epochs over an answer that the topic is missing, and a leader over a look that names an earlier one', async () => {
+  test('ignores a leader with an older epoch, even after a response that the topic is missing', async () => {
     const { connection, metadata } = world()
     const say = (leaderId: number, leaderEpoch: number): void => {
       const topic = topicOf('jobs', leaderId)
@@ -63,7 +63,7 @@ describe('metadata', () => {
     expect(await leader()).toBeUndefined()
   })
 
-  test('takes no leader of an earlier epoch from a broker that was away, but one of a topic that was made again', async () => {
+  test('ignores a leader with an older epoch, unless the topic was recreated', async () => {
     const { connection, metadata } = world()
     const say = (leaderId: number, leaderEpoch: number, topicId: string): void => {
       const topic = topicOf('jobs', leaderId)
@@ -83,7 +83,7 @@ describe('metadata', () => {
     expect(await leader()).toEqual({ node, leaderEpoch: 0 })
   })
 
-  test('knows no leader of a partition without one, of one that does not exist, and of a topic that does not', async () => {
+  test('returns no leader for a leaderless partition, a missing partition or a missing topic', async () => {
     const { connection, metadata } = world()
     connection.next('Metadata', { ...metadataOf([]), topics: [topicOf('jobs', -1)] })
     expect(await metadata.leaderOf('jobs', 0, at(9_999))).toBeUndefined()
@@ -92,7 +92,7 @@ describe('metadata', () => {
     expect(await metadata.leaderOf('gone', 0, at(9_999))).toBeUndefined()
   })
 
-  test('shares an answer in flight, and forgets it when it failed', async () => {
+  test('shares a request in flight, and does not cache its failure', async () => {
     const { connection, metadata, runtime } = world()
     connection.next('Metadata', unreachable)
     const both = [1, 2].map(() => watched(metadata.leaderOf('jobs', 0, at(9_999))))
@@ -102,7 +102,7 @@ describe('metadata', () => {
     expect(await metadata.leaderOf('jobs', 0, at(9_999))).toMatchObject({ node })
   })
 
-  test('counts the partitions of a topic anew after five minutes, and sooner when one is wanted that is not there', async () => {
+  test('refreshes the partition count after five minutes, or sooner if a caller needs more partitions', async () => {
     const { connection, metadata, runtime } = world()
     const count = (atLeast: number): Promise<unknown> => metadata.partitionCountOf('jobs', atLeast, at(999_999))
     expect(await count(0)).toBe(4)

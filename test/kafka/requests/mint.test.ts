@@ -26,7 +26,7 @@ function description(values: Partial<TransactionDescription> = {}): { transactio
 }
 
 describe('a plain mint', () => {
-  test('asks with -1/-1 for an idle channel, once, in the tick of the call', async () => {
+  test('is sent once and synchronously, with producer id and epoch -1, only if the channel is idle', async () => {
     const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
     const turn = await minting.takeTurn(role, 'challenge', deadline)
@@ -71,7 +71,7 @@ describe('a plain mint', () => {
   test.each([
     [53, 'UNAUTHORIZED'],
     [50, 'CONFIG'],
-  ])('answered %d is %s', async (errorCode, code) => {
+  ])('turns error %d into %s', async (errorCode, code) => {
     const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
     const turn = await minting.takeTurn(role, 'challenge', deadline)
@@ -80,7 +80,7 @@ describe('a plain mint', () => {
 })
 
 describe('a mint as a compare-and-swap', () => {
-  test('sends the expected pair until it is answered: a repetition answers the same new pair', async () => {
+  test('retries with the same expected pair until it gets the new pair', async () => {
     const { connection, coordinators, runtime } = world()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
@@ -91,13 +91,13 @@ describe('a mint as a compare-and-swap', () => {
     expect(connection.of('InitProducerId').every(({ channel }) => channel === 'mint')).toBe(true)
   })
 
-  test.each([47, 49, 90])('answered %d: somebody else minted', async (errorCode) => {
+  test.each([47, 49, 90])('returns no pair on error %d: another producer bumped the epoch', async (errorCode) => {
     const { connection, coordinators } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
     expect(await mintExpecting(coordinators, role, pair, 30_000, deadline)).toBeUndefined()
   })
 
-  test('unanswered says so at the bound', async () => {
+  test('rejects with Unanswered if no response comes by the deadline', async () => {
     const { connection, coordinators, runtime } = world()
     connection.always('InitProducerId', 'silent')
     const minted = watched(
@@ -134,7 +134,7 @@ describe('a lookup', () => {
     expect(coordinators.lastErrorAt({ keyType: 'transaction', key: role })).toBeUndefined()
   })
 
-  test.each([14, 15, 16])('answered %d is repeated at whoever coordinates then', async (errorCode) => {
+  test.each([14, 15, 16])('is retried at the new coordinator after error %d', async (errorCode) => {
     const { connection, minting, runtime } = world()
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node })
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node: otherNode })
@@ -145,14 +145,14 @@ describe('a lookup', () => {
     expect(connection.of('DescribeTransactions').map((seen) => seen.node)).toEqual([node, otherNode])
   })
 
-  test('answered 53 is UNAUTHORIZED, and the turn is given back', async () => {
+  test('fails with UNAUTHORIZED on error 53, and releases its turn', async () => {
     const { connection, minting } = world()
     connection.next('DescribeTransactions', description({ errorCode: 53 }), description())
     await expect(minting.describeTransaction(role, deadline)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
     expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: true })
   })
 
-  test('that is never answered ends at the bound', async () => {
+  test('fails at the deadline if no response comes', async () => {
     const { connection, minting, runtime } = world()
     connection.always('DescribeTransactions', 'silent')
     const described = watched(minting.describeTransaction(role, { expiresAt: runtime.monotonicNow() + 2_500 }))
@@ -187,7 +187,7 @@ describe('turns on the mint channel', () => {
     expect(runtime.pendingTimers).toBe(0)
   })
 
-  test('are prepared for by the next in line alone, when the one before it mints', async () => {
+  test('let only the next waiter prepare, once the current holder mints', async () => {
     const { connection, minting, runtime } = world()
     connection.always('InitProducerId', { errorCode: 0, ...pair })
     const prepared: string[] = []
@@ -205,7 +205,7 @@ describe('turns on the mint channel', () => {
     expect(prepared).toEqual(['second'])
   })
 
-  test('are given up at the bound, and whoever comes next is served', async () => {
+  test('time out at the deadline, and the next waiter is served', async () => {
     const { minting, runtime } = world()
     const first = await minting.takeTurn(role, 'challenge', deadline)
     const late = watched(minting.takeTurn(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))

@@ -16,7 +16,7 @@ describe('the number of partitions', () => {
     [3, { code: 'REFUSED', kafkaCode: 3 }],
     [29, { code: 'REFUSED', kafkaCode: 29 }],
     [17, { code: 'REFUSED', kafkaCode: 17 }],
-  ])('of a topic that Metadata answers with %d', async (errorCode, expected) => {
+  ])('fails with REFUSED if Metadata returns error %d', async (errorCode, expected) => {
     const { metadata, connection, runtime } = world()
     connection.always('Metadata', ({ request }) => ({
       brokers: [node],
@@ -29,7 +29,7 @@ describe('the number of partitions', () => {
     expect(count.now().error).toMatchObject(expected)
   })
 
-  test('of a topic that a broker has not heard of yet is asked for again, and of a missing one only at first', async () => {
+  test('is requested again for an unknown topic, but a topic already found missing fails at once', async () => {
     const { metadata, connection, runtime } = world()
     const missing = { brokers: [node], clusterId: null, controllerId: 1, topics: [topicOf('jobs', 1, 3)] }
     connection.next('Metadata', missing, missing)
@@ -70,7 +70,7 @@ describe('the number of partitions', () => {
     expect(connection.of('Metadata')).toHaveLength(2)
   })
 
-  test('that nobody answers in time is TRANSPORT', async () => {
+  test('fails with TRANSPORT if no broker is reachable by the deadline', async () => {
     const { metadata, connection, runtime } = world()
     connection.always('Metadata', unreachable)
     const count = watched(partitionCountOf({ metadata, runtime }, 'jobs', 0, { expiresAt: 9_999 }))

@@ -50,7 +50,7 @@ describe('producing', () => {
   })
 
   test.each([6, 3, 5, 74, 19, 20, 7, 2, 56])(
-    'answered %d finds the leader again and repeats the same batch',
+    'looks up the leader again after error %d, and retries the same batch',
     async (code) => {
       const cluster = world()
       cluster.connection.next('Metadata', metadataOf(['jobs'], node), metadataOf(['jobs'], otherNode))
@@ -64,7 +64,7 @@ describe('producing', () => {
     },
   )
 
-  test('repeats only what was not answered', async () => {
+  test('retries only the partitions that failed', async () => {
     const cluster = world()
     cluster.connection.next(
       'Produce',
@@ -84,7 +84,7 @@ describe('producing', () => {
     ).toEqual([1])
   })
 
-  test('to a partition without a leader waits for one, and ends at its bound with nothing written', async () => {
+  test('to a partition without a leader waits until the deadline, and sends nothing', async () => {
     const cluster = world()
     cluster.connection.always('Metadata', ({ request }) => ({
       ...metadataOf(request.topics),
@@ -97,7 +97,7 @@ describe('producing', () => {
     expect(cluster.connection.of('Metadata').length).toBeLessThan(12)
   })
 
-  test('without an answer says at its bound that it may be appended', async () => {
+  test('reports that the batch may have been appended if no response comes by the deadline', async () => {
     const cluster = world()
     cluster.connection.always('Produce', 'silent')
     const produced = produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 2_500 })
@@ -105,7 +105,7 @@ describe('producing', () => {
     expect(produced.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: true }])
   })
 
-  test('waits past its bound for what was sent before it, and sends nothing more', async () => {
+  test('waits past the deadline for a response in flight, but does not retry', async () => {
     const cluster = world()
     const { runtime } = cluster
     cluster.connection.next('Produce', async (seen) => {
@@ -138,7 +138,7 @@ describe('producing', () => {
     expect(cluster.runtime.pendingTimers).toBe(0)
   })
 
-  test('tells the broker to give up on its replicas before the request gives up on the broker', async () => {
+  test('gives the broker a replication timeout that is shorter than the request timeout', async () => {
     const cluster = world()
     cluster.connection.always('Produce', produceAnswer(0))
     produce(cluster, [plain('jobs')])
@@ -157,7 +157,7 @@ describe('producing', () => {
     [29, 'UNAUTHORIZED'],
     [45, 'TRANSPORT'],
     [9_999, 'TRANSPORT'],
-  ])('answered %d is final: %s', async (code, expected) => {
+  ])('treats error %d as permanent: %s', async (code, expected) => {
     const cluster = world()
     cluster.connection.always('Produce', produceAnswer(code))
     const produced = produce(cluster, [plain('jobs')])
@@ -165,7 +165,7 @@ describe('producing', () => {
     expect(produced.now().value).toMatchObject([{ kind: 'permanent', error: { code: expected } }])
   })
 
-  test('over a connection that can never be had rejects at once', async () => {
+  test('rejects at once if authentication fails', async () => {
     const cluster = world()
     cluster.connection.always('Produce', { fails: 'authentication', written: false })
     const produced = produce(cluster, [plain('jobs')])

@@ -52,7 +52,7 @@ function missing(brokers = 3, { holds = brokers, internalOn = [] as readonly num
 }
 
 describe('a cluster that cannot be reached', () => {
-  test('is told with what was in the way, and nothing is sent after the deadline', async () => {
+  test('gives TRANSPORT with the cause, and gets no request after the deadline', async () => {
     const cluster = world()
     const { runtime } = cluster
     const started = runtime.monotonicNow()
@@ -86,7 +86,7 @@ describe('a topic that exists', () => {
   test.each([
     ['with ZooKeeper, a minute after an outage', [{ apiKey: 6, minVersion: 0, maxVersion: 7 }], 60_000],
     ['with KRaft, soon after an outage', [], 1_000],
-  ])('is believed to be gone %s', async (_, apis, doubtedMs) => {
+  ])('is reported as missing only after a grace period: %s', async (_, apis, doubtedMs) => {
     const cluster = world()
     cluster.connection.always('ApiVersions', { errorCode: 0, apis, features: new Map() })
     cluster.connection.always('Metadata', { ...absent(topic), brokers: [], controllerId: -1 })
@@ -99,7 +99,7 @@ describe('a topic that exists', () => {
     expect(ensured.now().error).toMatchObject({ code: 'TOPIC', setting: 'existence' })
   })
 
-  test('is not called missing to an observer while a controller with ZooKeeper may not have told of it', async () => {
+  test('is not reported as missing to an observer just after an outage of a ZooKeeper cluster', async () => {
     const cluster = world()
     const apis = [{ apiKey: 6, minVersion: 0, maxVersion: 7 }]
     cluster.connection.always('ApiVersions', { errorCode: 0, apis, features: new Map() })
@@ -111,7 +111,7 @@ describe('a topic that exists', () => {
     expect(await cluster.runtime.settle(lazy.find(undefined))).toBe('reader')
   })
 
-  test('and fits is taken as it is, and nothing is made', async () => {
+  test('is used as it is if its settings fit, without CreateTopics', async () => {
     const cluster = world()
     cluster.connection.always('DescribeConfigs', configs())
     const ensured = ensure(cluster)
@@ -134,7 +134,7 @@ describe('a topic that exists', () => {
     for (const word of [topic, setting, found, wanted]) expect(String(ensured.now().error)).toContain(word)
   })
 
-  test("with times of producers is refused where the broker's are needed", async () => {
+  test('with CreateTime is refused if LogAppendTime is required, and otherwise gets a warning', async () => {
     const cluster = world()
     cluster.connection.always('DescribeConfigs', configs(['message.timestamp.type', 'CreateTime']))
     const [needed, liked] = [ensure(cluster, { needsAppendTime: true }), ensure(cluster)]
@@ -195,7 +195,7 @@ describe('a topic that is missing', () => {
     [5, undefined, 3, '2'],
     [5, 5, 5, '2'],
   ])(
-    'is made: %d brokers, wish %s, replication %d, min.insync.replicas %s',
+    'is created: %d brokers, requested replication %s, actual replication %d, min.insync.replicas %s',
     async (brokers, wished, factor, inSync) => {
       const cluster = missing(brokers)
       const ensured = ensure(cluster, { replicationFactor: wished })
@@ -243,7 +243,7 @@ describe('a topic that is missing', () => {
     })
   })
 
-  test('is not made where that is forbidden: TOPIC', async () => {
+  test('fails with TOPIC and is not created if create is false', async () => {
     const cluster = missing()
     const ensured = ensure(cluster, { create: false })
     // A broker may not have heard yet of a topic that was made just now.
@@ -254,7 +254,7 @@ describe('a topic that is missing', () => {
     expect(cluster.connection.of('CreateTopics')).toEqual([])
   })
 
-  test('and made by somebody else meanwhile (36) is taken', async () => {
+  test('is used if another client created it meanwhile (error 36)', async () => {
     const cluster = missing()
     cluster.connection.next('CreateTopics', { errorCode: 36, errorMessage: 'exists' })
     cluster.connection.next('Metadata', absent(topic), metadataOf([]), absent(topic), metadataOf([topic]))
@@ -273,7 +273,7 @@ describe('a topic that is missing', () => {
     expect(cluster.connection.of('CreateTopics')).toMatchObject([{ node: 'seed' }, { node: { id: 1 } }])
   })
 
-  test('whose making was not answered is looked for before it is made again', async () => {
+  test('is still set up if the response to CreateTopics is lost', async () => {
     const cluster = missing()
     cluster.connection.next('CreateTopics', lost)
     const ensured = ensure(cluster)
@@ -300,7 +300,7 @@ describe('a topic that is missing', () => {
     [29, 'UNAUTHORIZED'],
     [31, 'UNAUTHORIZED'],
     [38, 'TOPIC'],
-  ])('and may not be made (%d) is %s', async (errorCode, code) => {
+  ])('turns error %d from CreateTopics into %s', async (errorCode, code) => {
     const cluster = missing()
     cluster.connection.next('CreateTopics', { errorCode, errorMessage: 'no' })
     const ensured = ensure(cluster)
@@ -314,7 +314,7 @@ describe('a cluster that refuses settings', () => {
     cluster.connection.of('CreateTopics').map(({ request }) => [...request.configs.keys()])
   const refusal = (errorMessage: string | null) => ({ errorCode: 44, errorMessage })
 
-  test('gets a topic without the one that it names, and the others are kept', async () => {
+  test('gets the topic without the setting that its error names, and with all others', async () => {
     const cluster = missing()
     const message = "Config property 'segment.bytes' with value '16777216' is lower than the minimum allowed value"
     cluster.connection.next('CreateTopics', refusal(message))
@@ -326,7 +326,7 @@ describe('a cluster that refuses settings', () => {
   })
 
   test.each(['segment.ms must be at least 600000', null])(
-    'and accepts longer segments gets them: %s',
+    'gets a retry with a longer segment.ms: %s',
     async (message) => {
       const cluster = missing()
       cluster.connection.next('CreateTopics', refusal(message))
@@ -342,7 +342,7 @@ describe('a cluster that refuses settings', () => {
     ['no text', null],
     ['a general text', 'Request parameters do not satisfy the configured policy.'],
     ['a list of what is allowed', 'Only cleanup.policy and message.timestamp.type may be set'],
-  ])('with %s: gives up those that save time first, and the append times last', async (_, message) => {
+  ])('with %s: the tuning settings are dropped first, and LogAppendTime last', async (_, message) => {
     const cluster = missing()
     cluster.connection.next('CreateTopics', ...Array.from({ length: 7 }, () => refusal(message)))
     const ensured = ensure(cluster)
@@ -366,7 +366,7 @@ describe('a cluster that refuses settings', () => {
     expect(ensured.now().value?.warnings).toHaveLength(6)
   })
 
-  test('with a text that repeats the request: keeps the append times and the replicas in sync', async () => {
+  test('with an error that echoes the request: LogAppendTime and min.insync.replicas are kept', async () => {
     const cluster = missing()
     const refused = refusal('Refused: {message.timestamp.type=LogAppendTime, min.insync.replicas=2, segment.ms=60000}')
     cluster.connection.next('CreateTopics', refused, refused)
@@ -378,7 +378,7 @@ describe('a cluster that refuses settings', () => {
   })
 
   test.each(['Metadata', 'CreateTopics'] as const)(
-    'and a name with _ at %s: says how to choose another',
+    'and a topic name with _ in %s: the error says how to choose another name',
     async (api) => {
       const cluster = missing()
       if (api === 'CreateTopics') cluster.connection.always(api, { errorCode: 17, errorMessage: null })
@@ -389,7 +389,7 @@ describe('a cluster that refuses settings', () => {
     },
   )
 
-  test('and the policy too: TOPIC, with its words', async () => {
+  test('and even cleanup.policy: the TOPIC error quotes the broker', async () => {
     const cluster = missing()
     cluster.connection.always('CreateTopics', refusal('topics are made by the platform team'))
     const ensured = ensure(cluster)
@@ -400,7 +400,7 @@ describe('a cluster that refuses settings', () => {
 })
 
 describe('a cluster that does not answer', () => {
-  test('is TRANSPORT at the deadline', async () => {
+  test('gives TRANSPORT at the deadline', async () => {
     const cluster = world()
     cluster.connection.always('Metadata', unreachable)
     const ensured = ensure(cluster)
@@ -424,7 +424,7 @@ describe('a cluster that does not answer', () => {
   test.each([
     ['authentication', 'UNAUTHORIZED'],
     ['unsupported', 'UNSUPPORTED'],
-  ] as const)('for good (%s) is %s at once', async (fails, code) => {
+  ] as const)('because of a permanent failure (%s) gives %s at once', async (fails, code) => {
     const cluster = world()
     cluster.connection.always('Metadata', { fails, written: false })
     const ensured = ensure(cluster)

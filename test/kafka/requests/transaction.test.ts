@@ -48,7 +48,7 @@ const sequencesOf = ({ connection }: World): number[] =>
   connection.of('Produce').map(({ request }) => request.topics[0]?.partitions[0]?.batch.baseSequence ?? -1)
 
 describe('the order of requests (I11)', () => {
-  test('nothing is produced before its partition was enlisted with 0, and EndTxn comes last', async () => {
+  test('Produce follows a successful AddPartitionsToTxn, and EndTxn comes last', async () => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0, 100n))
     connection.next('EndTxn', { errorCode: 0 })
@@ -58,7 +58,7 @@ describe('the order of requests (I11)', () => {
     expect(connection.of('EndTxn')[0]?.request).toMatchObject({ ...pair, transactionalId: role, committed: true })
   })
 
-  test('while AddPartitionsToTxn is answered 51 it is sent again eight times at once and then later and later, and nothing else', async () => {
+  test('on error 51, AddPartitionsToTxn is retried eight times at once, then with backoff, and Produce waits', async () => {
     const { connection, runtime, transaction } = begin()
     connection.next('AddPartitionsToTxn', ...Array.from({ length: 15 }, () => addAnswer(51)), addAnswer(0))
     connection.next('Produce', produceAnswer(0))
@@ -72,7 +72,7 @@ describe('the order of requests (I11)', () => {
     expect(connection.order.lastIndexOf('AddPartitionsToTxn')).toBeLessThan(connection.order.indexOf('Produce'))
   })
 
-  test('a partition is enlisted once, and its instant is that before the first sending', async () => {
+  test('a partition is added once, and its recorded time is that of the first attempt', async () => {
     const { connection, runtime, transaction } = begin()
     connection
       .next('AddPartitionsToTxn', addAnswer(51), addAnswer(51), addAnswer(0))
@@ -124,7 +124,7 @@ describe('the order of requests (I11)', () => {
 })
 
 describe('records and offsets', () => {
-  test('go out side by side, once the partitions were added', async () => {
+  test('are sent concurrently, once the partitions were added', async () => {
     const { connection, transaction, runtime } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('AddOffsetsToTxn', { errorCode: 0 })
     connection.next('TxnOffsetCommit', offsetCommitAnswer(0)).next('Produce', async (seen) => {
@@ -139,7 +139,7 @@ describe('records and offsets', () => {
     expect(written.now().value).toEqual([[{ baseOffset: 100n, count: 2 }]])
   })
 
-  test('are refused together, with what the broker refused of both and of every group', async () => {
+  test('fail with one error that lists the refused records and the refused offsets of every group', async () => {
     const { connection, transaction, runtime } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('AddOffsetsToTxn', { errorCode: 0 })
     connection.next('Produce', produceAnswer(87)).always('TxnOffsetCommit', offsetCommitAnswer(12))
@@ -155,7 +155,7 @@ describe('records and offsets', () => {
     })
   })
 
-  test('have settled both when one has failed, and a refused token stands for all', async () => {
+  test('fail only after both have settled, and fencing takes precedence over other errors', async () => {
     const { connection, transaction, runtime } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('AddOffsetsToTxn', { errorCode: 0 })
     connection.next('Produce', produceAnswer(87))
@@ -214,14 +214,14 @@ describe('AddPartitionsToTxn', () => {
     expect(sent.now().state).toBe('fulfilled')
   })
 
-  test.each([47, 49, 90])('answered %d is a refused token', async (errorCode) => {
+  test.each([47, 49, 90])('reports error %d as fenced', async (errorCode) => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(errorCode))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.of('Produce')).toEqual([])
   })
 
-  test('whose answer was lost is sent again and taints nothing', async () => {
+  test('is retried after a lost response, without tainting the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', lost, addAnswer(0)).next('Produce', produceAnswer(0))
     const sent = watched(transaction.send([entry], deadline))
@@ -230,7 +230,7 @@ describe('AddPartitionsToTxn', () => {
     expect(epoch.taint).toBeUndefined()
   })
 
-  test('that never left this process leaves nothing to end', async () => {
+  test('that was never sent needs no EndTxn', async () => {
     const { connection, runtime, transaction } = begin()
     connection.always('AddPartitionsToTxn', unreachable)
     const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 300 }))
@@ -240,7 +240,7 @@ describe('AddPartitionsToTxn', () => {
     expect(connection.of('EndTxn')).toEqual([])
   })
 
-  test('is not sent at all after the bound', async () => {
+  test('is not sent after the deadline', async () => {
     const { connection, runtime, transaction } = begin()
     const error = await failed(transaction.send([entry], { expiresAt: runtime.monotonicNow() }))
     expect(reasonOf(error)).toEqual({ kind: 'failed' })
@@ -249,7 +249,7 @@ describe('AddPartitionsToTxn', () => {
 })
 
 describe('Produce (I9)', () => {
-  test('without an answer is sent again byte for byte, and answered late it is success without taint', async () => {
+  test('is retried with the same batch after a lost response or a timeout, and success leaves the epoch untainted', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', lost, 'silent', produceAnswer(0, 40n))
     const sent = watched(transaction.send([entry], deadline))
@@ -261,7 +261,7 @@ describe('Produce (I9)', () => {
     expect(epoch.taint).toBeUndefined()
   })
 
-  test('never answered taints the epoch, and its sequence numbers are not given to others', async () => {
+  test('that gets no response taints the epoch, and its sequence numbers are not reused', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', 'silent')
     const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 1_500 }))
@@ -271,7 +271,7 @@ describe('Produce (I9)', () => {
     expect(epoch.sequences.get('jobs-1')).toBe(2)
   })
 
-  test('that was never written frees its numbers and taints nothing', async () => {
+  test('that was never sent frees its sequence numbers and does not taint the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', unreachable)
     const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 500 }))
@@ -281,7 +281,7 @@ describe('Produce (I9)', () => {
     expect(epoch.sequences.get('jobs-1')).toBe(0)
   })
 
-  test('is not written after the bound, so that a late send costs its transaction and not the term', async () => {
+  test('is not sent after the deadline: the send fails, but the epoch is not tainted', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     const shortly = { expiresAt: runtime.monotonicNow() + 500 }
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
@@ -296,7 +296,7 @@ describe('Produce (I9)', () => {
     expect(epoch.sequences.get('jobs-1')).toBe(2)
   })
 
-  test('refused frees its numbers for other bytes and names the records at fault', async () => {
+  test('that is refused frees its sequence numbers and names the records at fault', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(87, -1n, [1]), produceAnswer(0))
     const error = await failed(transaction.send([entry], deadline))
@@ -306,7 +306,7 @@ describe('Produce (I9)', () => {
     expect(sequencesOf({ connection } as World)).toEqual([0, 0])
   })
 
-  test('refused after a lost answer is doubt: the epoch is tainted', async () => {
+  test('that is refused after a lost response taints the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', lost, produceAnswer(10))
     const sent = watched(transaction.send([entry], deadline))
@@ -315,27 +315,27 @@ describe('Produce (I9)', () => {
     expect(epoch.taint).toContain('lost')
   })
 
-  test('answered with a duplicate of unknown offset (46) is no success', async () => {
+  test('fails and taints the epoch on a duplicate with an unknown offset (error 46)', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(46))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'failed' })
     expect(epoch.taint).toBeDefined()
   })
 
-  test.each([47, 49, 90])('answered %d is a refused token', async (errorCode) => {
+  test.each([47, 49, 90])('reports error %d as fenced', async (errorCode) => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(errorCode))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
   })
 
-  test('answered 48 asks by one AddPartitionsToTxn: 90 is a refused token', async () => {
+  test('checks error 48 with one AddPartitionsToTxn, and reports its error 90 as fenced', async () => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0), addAnswer(90)).next('Produce', produceAnswer(48))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.order).toEqual(['AddPartitionsToTxn', 'Produce', 'AddPartitionsToTxn'])
   })
 
-  test('answered 48 with a good AddPartitionsToTxn after it is sent once more, the same bytes', async () => {
+  test('is retried with the same batch after error 48 if AddPartitionsToTxn then succeeds', async () => {
     const { connection, transaction, epoch } = begin()
     connection.always('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(48), produceAnswer(0, 9n))
     expect(await transaction.send([entry], deadline)).toEqual([[9n, 10n]])
@@ -344,7 +344,7 @@ describe('Produce (I9)', () => {
     expect(epoch.taint).toBeUndefined()
   })
 
-  test('answered 48 twice ends the transaction with doubt', async () => {
+  test('fails and taints the epoch on a second error 48', async () => {
     const { connection, transaction, epoch } = begin()
     connection.always('AddPartitionsToTxn', addAnswer(0)).always('Produce', produceAnswer(48))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'failed' })
@@ -352,7 +352,7 @@ describe('Produce (I9)', () => {
     expect(epoch.taint).toBeDefined()
   })
 
-  test('unanswered beside one that was answered 48 taints, though the question about 48 is cut short', async () => {
+  test('taints the epoch if one partition gets no response and another gets error 48', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     const other = { topic: 'jobs', partition: 2, records: [record('c')] }
     connection.always('AddPartitionsToTxn', addAnswer(0))
@@ -380,7 +380,7 @@ describe('Produce (I9)', () => {
     ])
   })
 
-  test('splits what is too long for one batch, in order, with sequences that go on', async () => {
+  test('splits records that exceed one batch, in order and with consecutive sequence numbers', async () => {
     const { connection, transaction } = begin()
     let base = 0n
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', (seen) => {
@@ -420,7 +420,7 @@ describe('a write that may still arrive (I9)', () => {
     expect(connection.of('EndTxn')).toEqual([])
   })
 
-  test("costs no mint if somebody has taken over, because it would abort that one's transaction", async () => {
+  test("causes no epoch bump after a takeover, which would abort the successor's transaction", async () => {
     const { connection, transaction } = await unanswered()
     connection.next('DescribeTransactions', lookup(pair.producerEpoch + 2))
     expect(reasonOf(await failed(transaction.end(false, deadline)))).toEqual({ kind: 'fenced' })
@@ -440,7 +440,7 @@ describe('a write that may still arrive (I9)', () => {
     expect(connection.order.slice(-3)).toEqual(['InitProducerId', 'DescribeTransactions', 'InitProducerId'])
   })
 
-  test('does not take the epoch that its own refused mint has raised for a take-over', async () => {
+  test('does not mistake the epoch bump of its own refused mint for a takeover', async () => {
     const { connection, runtime, transaction } = await unanswered()
     connection.next('DescribeTransactions', lookup(pair.producerEpoch), lookup(pair.producerEpoch + 1, 'CompleteAbort'))
     connection.next('InitProducerId', { errorCode: 16, producerId: -1n, producerEpoch: -1 })
@@ -450,7 +450,7 @@ describe('a write that may still arrive (I9)', () => {
     expect(connection.of('InitProducerId')).toHaveLength(1)
   })
 
-  test('costs no mint after a slow lookup, during which somebody may have taken over', async () => {
+  test('causes no epoch bump if a takeover happens during a slow lookup', async () => {
     const { connection, runtime, transaction } = await unanswered()
     const slow = () => sleep(runtime, 900).then(() => lookup(pair.producerEpoch))
     connection.next('DescribeTransactions', slow, lookup(pair.producerEpoch + 2))
@@ -471,7 +471,7 @@ describe('a write that may still arrive (I9)', () => {
     expect(connection.of('InitProducerId')).toHaveLength(1)
   })
 
-  test('leaves a commit done, though its groups cannot be fenced afterwards', async () => {
+  test('does not fail a successful commit, even if its groups cannot be fenced afterwards', async () => {
     const { connection, runtime, transaction } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', lost, offsetCommitAnswer(0))
     connection.next('EndTxn', { errorCode: 0 }).always('DescribeTransactions', lost)
@@ -490,7 +490,7 @@ describe('EndTxn (I9)', () => {
     return begun
   }
 
-  test('answered at the second sending is done, and taints the epoch', async () => {
+  test('succeeds on a retry after a lost response, and taints the epoch', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.next('EndTxn', lost, { errorCode: 0 })
     const ended = watched(transaction.end(true, deadline))
@@ -499,7 +499,7 @@ describe('EndTxn (I9)', () => {
     expect(epoch.taint).toContain('lost')
   })
 
-  test('never answered leaves a commit unknown, never failed', async () => {
+  test('that gets no response reports commit-unknown, not a failure', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.always('EndTxn', 'silent')
     const ended = watched(transaction.end(true, { expiresAt: runtime.monotonicNow() + 2_500 }))
@@ -508,7 +508,7 @@ describe('EndTxn (I9)', () => {
     expect(epoch.taint).toBeDefined()
   })
 
-  test.each([47, 90, 49, 48])('lost and then answered %d leaves a commit unknown', async (errorCode) => {
+  test.each([47, 90, 49, 48])('reports commit-unknown on error %d after a lost response', async (errorCode) => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.next('EndTxn', lost, { errorCode })
     const ended = watched(transaction.end(true, deadline))
@@ -518,7 +518,7 @@ describe('EndTxn (I9)', () => {
   })
 
   test.each([15, 16])(
-    'answered %d and then 90 leaves a commit unknown: the first may have been kept',
+    'reports commit-unknown on error %d and then 90, because the first attempt may have been applied',
     async (errorCode) => {
       const { connection, runtime, transaction } = await sent()
       connection.next('EndTxn', { errorCode }, { errorCode: 90 })
@@ -529,7 +529,7 @@ describe('EndTxn (I9)', () => {
   )
 
   test.each(['authentication', 'unsupported'] as const)(
-    'lost, with a connection that can then never be had (%s), leaves a commit unknown and taints',
+    'reports commit-unknown and taints the epoch if a lost response is followed by a permanent failure (%s)',
     async (fails) => {
       const { connection, runtime, transaction, epoch } = await sent()
       connection.next('EndTxn', lost).always('EndTxn', { fails, written: false })
@@ -540,7 +540,7 @@ describe('EndTxn (I9)', () => {
     },
   )
 
-  test('lost, with a coordinator that may then not be looked up, leaves a commit unknown and taints', async () => {
+  test('reports commit-unknown and taints the epoch if a lost response is followed by a denied FindCoordinator', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.next('EndTxn', lost)
     connection.always('FindCoordinator', { errorCode: 53, errorMessage: null, node: { id: -1, host: '', port: -1 } })
@@ -550,13 +550,13 @@ describe('EndTxn (I9)', () => {
     expect(epoch.taint).toBeDefined()
   })
 
-  test.each([47, 90, 49])('answered %d at first is certain: a refused token', async (errorCode) => {
+  test.each([47, 90, 49])('reports error %d on the first attempt as fenced', async (errorCode) => {
     const { connection, transaction } = await sent()
     connection.next('EndTxn', { errorCode })
     expect(reasonOf(await failed(transaction.end(true, deadline)))).toEqual({ kind: 'fenced' })
   })
 
-  test('that never left this process is no unknown commit', async () => {
+  test('that was never sent reports a failure, not commit-unknown', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.always('EndTxn', unreachable)
     const ended = watched(transaction.end(true, { expiresAt: runtime.monotonicNow() + 500 }))
@@ -565,7 +565,7 @@ describe('EndTxn (I9)', () => {
     expect(epoch.taint).toBeUndefined()
   })
 
-  test('of an abort that was answered 48 means that something else ended it: tainted, and not repeated', async () => {
+  test('taints the epoch and is not retried if an abort gets error 48', async () => {
     const { connection, transaction, epoch } = await sent()
     connection.next('EndTxn', { errorCode: 48 })
     await transaction.end(false, deadline)
@@ -573,7 +573,7 @@ describe('EndTxn (I9)', () => {
     expect(connection.of('EndTxn')).toHaveLength(1)
   })
 
-  test('of an abort with nothing but offsets that was answered 48 taints too', async () => {
+  test('taints the epoch if the abort of a transaction with only offsets gets error 48', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(0))
     connection.next('EndTxn', { errorCode: 48 })
@@ -582,7 +582,7 @@ describe('EndTxn (I9)', () => {
     expect(epoch.taint).toContain('(48)')
   })
 
-  test('is repeated on 51, and found again on 16', async () => {
+  test('is retried on error 51, and looks up the coordinator again on error 16', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     const found = connection.of('FindCoordinator').length
     connection.next('EndTxn', { errorCode: 51 }, { errorCode: 16 }, { errorCode: 51 }, { errorCode: 0 })
@@ -596,7 +596,7 @@ describe('EndTxn (I9)', () => {
 })
 
 describe('TxnOffsetCommit (I9)', () => {
-  test('that was never sent, because AddOffsetsToTxn was not answered, leaves the epoch as an addition does', async () => {
+  test('that was never sent, because AddOffsetsToTxn timed out, sets additionLost and does not taint the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.always('AddOffsetsToTxn', 'silent')
     const committed = watched(transaction.sendOffsets(offsets, { expiresAt: runtime.monotonicNow() + 2_500 }))
@@ -622,7 +622,7 @@ describe('TxnOffsetCommit (I9)', () => {
     expect(epoch.taint).toContain('TxnOffsetCommit')
   })
 
-  test('refused for a partition names it', async () => {
+  test('names the partition that was refused', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(12))
     const error = await failed(transaction.sendOffsets(offsets, deadline))
@@ -633,13 +633,13 @@ describe('TxnOffsetCommit (I9)', () => {
     expect(epoch.taint).toBeUndefined()
   })
 
-  test('answered 90 is a refused token', async () => {
+  test('reports error 90 as fenced', async () => {
     const { connection, transaction } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(90))
     expect(reasonOf(await failed(transaction.sendOffsets(offsets, deadline)))).toEqual({ kind: 'fenced' })
   })
 
-  test('goes to the coordinator of the group, which is found by the group', async () => {
+  test('looks up the group coordinator by the group id', async () => {
     const { connection, transaction } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(0))
     await transaction.sendOffsets(offsets, deadline)
@@ -650,7 +650,7 @@ describe('TxnOffsetCommit (I9)', () => {
   })
 })
 
-test('a batch that was made ahead and never sent uses no sequence number up', async () => {
+test('a batch that was prepared but never sent consumes no sequence number', async () => {
   const cluster = begin()
   const { connection, epoch, transaction } = cluster
   connection.next('AddPartitionsToTxn', addAnswer(29), addAnswer(0)).next('Produce', produceAnswer(0))

@@ -131,7 +131,7 @@ describe('the option kafka', () => {
     expect(refusal).toMatchObject({ message: expect.stringContaining('kafkajs') })
   })
 
-  test('a subclass and a proxy of Kafka are kafkajs', () => {
+  test('a subclass and a proxy of Kafka are accepted', () => {
     class Sub extends Kafka {}
     for (const kafka of [new Sub({ brokers: ['h:1'] }), new Proxy(new Kafka({ brokers: ['h:1'] }), {})]) {
       expect(typeof openKafkaConnection({ kafka, runtime: systemRuntime }).request).toBe('function')
@@ -152,7 +152,7 @@ describe('connections', () => {
     expect(broker.sockets).toHaveLength(1)
   })
 
-  test('each channel has its own, Fetch included, without delay by Nagle', async () => {
+  test('each channel has its own socket, Fetch included, with TCP_NODELAY set', async () => {
     const emptyFetch = new WireWriter()
       .int32(0)
       .int16(0)
@@ -197,7 +197,7 @@ describe('connections', () => {
     expect([await first, await second]).toEqual([{ errorCode: 0 }, { errorCode: 1 }])
   })
 
-  test('a refused one is unreachable, certainly not written, and the next seed is asked next', async () => {
+  test('a refused connection fails as unreachable and unwritten, and the next request goes to the next seed', async () => {
     const gone = await startScriptedBroker()
     await gone.stop()
     const alive = await startScriptedBroker(answering)
@@ -244,7 +244,7 @@ describe('connections', () => {
     },
   )
 
-  test('one that the broker closes while nothing is in flight costs the next request nothing', async () => {
+  test('one that the broker closes while idle is reopened for the next request', async () => {
     const { broker, send, sockets } = await setUp({ script: answering })
     await send()
     const closed = new Promise<void>((resolve) => sockets[0]?.once('close', () => resolve()))
@@ -299,7 +299,7 @@ describe('connections', () => {
     expect(await work).toEqual({ errorCode: 3 })
   })
 
-  test('the seed is left for the next one, and closed once it has answered what it was asked', async () => {
+  test('leaveSeed switches to the next seed, and closes the old connection after its last response', async () => {
     const [first, second] = [await startScriptedBroker(), await startScriptedBroker()]
     for (const broker of [first, second]) cleanUps.push(() => broker.stop())
     const brokers = [first, second].map(({ port }) => `127.0.0.1:${port}`)
@@ -319,7 +319,7 @@ describe('connections', () => {
     await closed
   })
 
-  test('a seed that is still being dialled is not left, so that a slow one is not dialled again and again', async () => {
+  test('leaveSeed keeps a seed that is still connecting, so that a slow one is not redialled', async () => {
     const { broker, connection } = await setUp({ script: () => {} })
     const ask = () => connection.request('seed', 'work', endTxn, { expiresAt: systemRuntime.monotonicNow() + 5_000 })
     const both = [ask()]
@@ -359,7 +359,7 @@ describe('connections', () => {
     expect(complaints).toEqual([])
   })
 
-  test('kafkajs sets no timer but that of the dial, and none once a link is open', async () => {
+  test('kafkajs sets only the connection timer, and none once the connection is open', async () => {
     const { send } = await setUp({ script: answering })
     const timers = watchKafkajsTimers()
     for (let count = 0; count < 20; count += 1) await send()
@@ -378,7 +378,7 @@ describe('connections', () => {
     expect(await timers.left()).toEqual([])
   })
 
-  test('one that is not there within the connectionTimeout is unreachable', async () => {
+  test('one that does not open within connectionTimeout is unreachable', async () => {
     const runtime = new ManualClock()
     const { send } = await setUp({ runtime, config: { socketFactory: () => new Socket(), connectionTimeout: 700 } })
     const request = send()
@@ -437,7 +437,7 @@ describe('deadlines', () => {
     ['with a huge requestTimeout', { requestTimeout: 2 ** 31 - 1, connectionTimeout: 2 ** 31 - 1 }],
     ['with a requestTimeout that is not enforced', { enforceRequestTimeout: false }],
     ['with many retries', { retry: { retries: 1000, initialRetryTime: 1 } }],
-  ])('%s, a broker that never answers costs exactly the deadline', async (_, config) => {
+  ])('%s, a request to a silent broker times out exactly at its deadline', async (_, config) => {
     const runtime = new ManualClock()
     const { broker, send, complaints } = await setUp({ script: () => {}, runtime, config })
     const first = send('work', { expiresAt: runtime.monotonicNow() + 200 })
@@ -459,7 +459,7 @@ describe('deadlines', () => {
     ['with a huge requestTimeout', { requestTimeout: 2 ** 31 - 1 }],
     ['with a requestTimeout that is not enforced', { enforceRequestTimeout: false }],
   ])(
-    '%s, a broker that answers ApiVersions only costs exactly the deadline, and the next dial is afresh',
+    '%s, a request times out exactly at its deadline if only ApiVersions is answered, and the next one reconnects',
     async (_, config) => {
       const runtime = new ManualClock()
       const { broker, send, complaints } = await setUp({ runtime, config })
@@ -481,7 +481,7 @@ describe('deadlines', () => {
     },
   )
 
-  test('one that stands behind another that has time yet costs neither the channel nor the other', async () => {
+  test('a timeout behind a request that has time left affects neither that request nor the channel', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const first = send('work', { expiresAt: runtime.monotonicNow() + 900 })
@@ -498,7 +498,7 @@ describe('deadlines', () => {
     expect(broker.sockets).toHaveLength(1)
   })
 
-  test('one in front of others that were given longer leaves the channel to them, until the first of them is over', async () => {
+  test('a timeout ahead of requests with longer timeouts keeps the channel open until one of them expires', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const within = (ms: number): Promise<unknown> => send('work', { expiresAt: runtime.monotonicNow() + ms })
@@ -518,7 +518,7 @@ describe('deadlines', () => {
     await broker.allClosed()
   })
 
-  test('one that was given up in front of one that has time yet changes nothing for those behind', async () => {
+  test('requests that timed out earlier do not make a later timeout fail a request that has time left', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const within = (ms: number): Promise<unknown> => send('work', { expiresAt: runtime.monotonicNow() + ms })
@@ -536,7 +536,7 @@ describe('deadlines', () => {
     expect(await patient).toEqual({ errorCode: 3 })
   })
 
-  test('one that stands behind another whose time is over resets the channel', async () => {
+  test('the channel is reset when the oldest request times out too, after the one behind it', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const first = send('work', { expiresAt: runtime.monotonicNow() + 300 })
@@ -567,7 +567,7 @@ describe('deadlines', () => {
     expect(complaints).toEqual([])
   })
 
-  test('one that has passed already sends nothing and leaves the channel alone', async () => {
+  test('a request whose deadline has passed is not sent, and leaves the channel alone', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const waiting = send()
@@ -578,7 +578,7 @@ describe('deadlines', () => {
     expect(await waiting).toEqual({ errorCode: 0 })
   })
 
-  test('a process that was stopped during the dial does not write what is overdue', async () => {
+  test('a request that expired while the process was paused during the dial is not sent', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: () => {}, runtime })
     const overdue = send('work', { expiresAt: runtime.monotonicNow() + 100 })
@@ -736,7 +736,7 @@ describe('answers', () => {
     },
   )
 
-  test('a value that does not fit its field is the fault of the caller, and harms nobody else', async () => {
+  test('a value that does not fit its field fails only its own request, with a RangeError', async () => {
     const { broker, connection, node, send } = await setUp()
     const other = send()
     const wrong = connection.request(
@@ -751,7 +751,7 @@ describe('answers', () => {
     expect(await other).toEqual({ errorCode: 0 })
   })
 
-  test('a pause that the broker asks for is kept, within the deadlines', async () => {
+  test('throttling by the broker delays requests, and their deadlines still apply', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const first = send('mint')
@@ -772,8 +772,8 @@ describe('answers', () => {
   })
 })
 
-describe('a pause', () => {
-  test('that the broker asks for in the dial is kept', async () => {
+describe('throttling', () => {
+  test('that the broker asks for in ApiVersions delays the first request', async () => {
     const runtime = new ManualClock()
     const script: Script = (request) => {
       request.answer(request.api === 'ApiVersions' ? versionsAnswer(usualRanges, 300) : endTxnAnswer(0))
@@ -847,7 +847,7 @@ describe('SASL', () => {
     expect(await failureOf(send())).toMatchObject({ kind: 'authentication', written: false })
   })
 
-  test('a connection that breaks during it is unreachable, not refused', async () => {
+  test('a connection that breaks during authentication is unreachable, not refused', async () => {
     const script: Script = (request) => {
       if (!answerVersions(request)) request.socket.destroy()
     }
@@ -855,7 +855,7 @@ describe('SASL', () => {
     expect(await failureOf(send())).toMatchObject({ kind: 'unreachable', written: false })
   })
 
-  test('silence during it costs exactly the deadline', async () => {
+  test('a silent broker during authentication makes the request time out at its deadline', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime, config: { sasl, requestTimeout: 0 } })
     const silent = send()
@@ -901,7 +901,7 @@ describe('SASL', () => {
     }
   }
 
-  test('a refused renewal costs a new connection and no request', async () => {
+  test('a refused reauthentication opens a new connection, and no request fails', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: refusingScript([true, true]), runtime, config: { sasl } })
     await send()
@@ -910,7 +910,7 @@ describe('SASL', () => {
     expect(broker.sockets).toHaveLength(2)
   })
 
-  test('refused credentials are no final word once others were accepted', async () => {
+  test('refused credentials are not a permanent failure after an earlier successful log-in', async () => {
     const runtime = new ManualClock()
     const { send } = await setUp({ script: refusingScript([true, false, true]), runtime, config: { sasl } })
     await send()
@@ -921,7 +921,7 @@ describe('SASL', () => {
     expect(await send()).toEqual({ errorCode: 0 })
   })
 
-  test('a log-in server that is away fails the request and not the client', async () => {
+  test('an unreachable OAuth server fails the request, and the next request succeeds', async () => {
     let isAway = true
     const oauthBearerProvider = async () => {
       if (isAway) throw new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') })
@@ -948,7 +948,7 @@ describe('SASL', () => {
     expect(thrownText('refused quoted-later')).toBe('refused ***')
   })
 
-  test('a session without an end is never due', async () => {
+  test('a session without an expiry is never reauthenticated', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: saslScript(0n), runtime, config: { sasl } })
     await send()

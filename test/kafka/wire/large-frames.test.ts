@@ -4,7 +4,7 @@ import { LargeFrames } from '../../../src/kafka/wire/large-frames.js'
 
 const sizeOf = (bytes: Buffer): number => (bytes.length < 4 ? Number.POSITIVE_INFINITY : 4 + bytes.readInt32BE(0))
 
-test('frames of any size, in chunks of any size, arrive whole and in order by one way or the other', () => {
+test('frames of any size, in chunks of any size, arrive whole and in order', () => {
   const lengths = fc.array(fc.oneof(fc.integer({ min: 4, max: 99 }), fc.integer({ min: 65_000, max: 200_000 })))
   const chunkLengths = fc.array(fc.constantFrom(3, 1_000, 65_536, 300_000), { maxLength: 5 })
   let collected = 0

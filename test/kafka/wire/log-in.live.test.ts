@@ -55,7 +55,7 @@ describeWithOwnKafka('log-in', withSessions, (cluster) => {
     })
   }
 
-  test('a session that may not be renewed as another user costs a connection and no term', async () => {
+  test('the leader keeps its term when its SASL user changes', async () => {
     const credentials = { username: 'u1', password: 'p' }
     const terms = await clientWith(credentials, 'one').lead(freshName('role'), async (leadership) => {
       credentials.username = 'u2'
@@ -66,7 +66,7 @@ describeWithOwnKafka('log-in', withSessions, (cluster) => {
     expect(terms).toBeDefined()
   })
 
-  test('credentials that are refused for longer than a lease leave the role its contenders', async () => {
+  test('members lead again after their credentials were refused for longer than a lease', async () => {
     const credentials = { username: 'u1', password: 'p' }
     const role = freshName('role')
     const members = ['one', 'two'].map((memberId) => clientWith(credentials, memberId))
@@ -90,7 +90,7 @@ describeWithOwnKafka('log-in', withSessions, (cluster) => {
     expect(terms).toHaveLength(2)
   })
 
-  test('a first log-in that is refused is the last', async () => {
+  test('lead rejects with UNAUTHORIZED if the first log-in is refused', async () => {
     const client = clientWith({ username: 'u1', password: 'wrong' }, 'one')
     await expect(client.lead(freshName('role'), async () => undefined)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
   })

@@ -33,7 +33,7 @@ const logs = fc.array(fc.tuple(producer, kind), { maxLength: 60, size: 'max' })
 const bytesOf = (log: readonly (readonly [bigint, Kind])[]): Buffer =>
   Buffer.concat(log.map(([producerId, kind], offset) => batchAt(offset, producerId, kind)))
 
-test('for any log in answers of any size, the same records settle and all bytes are counted', () => {
+test('skipping markers settles the same records and counts all bytes, for any log and response size', () => {
   fc.assert(
     fc.property(logs, fc.integer({ min: 78, max: 3_000 }), (log, answerBytes) => {
       const bytes = bytesOf(log)
@@ -52,7 +52,7 @@ test('for any log in answers of any size, the same records settle and all bytes 
   )
 })
 
-test('for any log, a committed reader gets the same batches, also behind an abort whose records are gone', () => {
+test('skipping markers gives a committed reader the same batches, even after an abort whose records are gone', () => {
   fc.assert(
     fc.property(logs, (log) => {
       const abortedTransactions = log.flatMap(([producerId, kind], offset) =>
@@ -68,7 +68,7 @@ test('for any log, a committed reader gets the same batches, also behind an abor
   )
 })
 
-test('a run gives the first marker of each producer, and its last', () => {
+test('a run of markers is reduced to the first of each producer and the last of the run', () => {
   const batches = decodeBatches(commits(1_000), { bytes: 0 }, undefined, true)
   expect(batches.map(({ baseOffset }) => baseOffset)).toEqual([0n, 1n, 999n])
   expect(encodedBatches(commits(1_000), { bytes: 0 }, true)).toHaveLength(3)
@@ -90,7 +90,7 @@ test('a wrong bit in any marker of a run is found, as it is without skipping', (
   )
 })
 
-test('answers grow while they are markers and come quickly, and are small again for records', () => {
+test('the fetch size grows while responses are fast and hold only markers, and resets on records', () => {
   const usual = 1_000
   const after = (bytes: Buffer, askedBytes: number, tookMs: number): number => {
     const partitions = [{ batches: decodeBatches(bytes, { bytes: 0 }, undefined, true) }]

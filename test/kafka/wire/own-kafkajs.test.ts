@@ -6,7 +6,7 @@ vi.mock('kafkajs', () => {
   throw new Error('import() is not available')
 })
 
-test('a call ends with UNSUPPORTED and the ways out, and does not wait for a broker', async () => {
+test('a call rejects with UNSUPPORTED and a remedy if kafkajs cannot be imported', async () => {
   const client = new CoordinationClient({ kafka: { brokers: ['127.0.0.1:1'] } })
   onTestFinished(() => client.close())
   await expect(client.acquire('role')).rejects.toMatchObject({

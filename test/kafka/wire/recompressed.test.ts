@@ -20,7 +20,7 @@ test.each([
   expect(await read([packed(plain, codec, pack), plain])).toEqual(decodeBatches(Buffer.concat([plain, plain])))
 })
 
-test('a decoder that throws does not make a batch skippable', async () => {
+test('a decoder that throws is reported as a missing codec', async () => {
   const lz4 = (): never => {
     throw new Error('out of order')
   }
@@ -29,7 +29,7 @@ test('a decoder that throws does not make a batch skippable', async () => {
   ])
 })
 
-test('a batch that no member can read is only undecodable', async () => {
+test('a batch that decompresses to invalid records is undecodable, and no codec is reported missing', async () => {
   const [batch] = await read([packed(plain, 'lz4', () => compressFrameSync(Buffer.from('no records')))])
   expect(batch).toMatchObject({ records: [], undecodable: expect.any(String) })
   expect(batch?.missingCodec).toBeUndefined()

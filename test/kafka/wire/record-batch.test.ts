@@ -62,14 +62,14 @@ describe('CRC-32C', () => {
   const noise = createHash('shake128', { outputLength: 1_000_100 }).digest()
 
   // The least length that is divided, and those at which the division takes one more step.
-  test.each([4_096, 18_056, 34_440, 1_000_000])('of about %i bytes is the one that a table gives', (about) => {
+  test.each([4_096, 18_056, 34_440, 1_000_000])('of about %i bytes matches a table-based implementation', (about) => {
     for (let more = -9; more <= 9; more++) {
       const unaligned = noise.subarray(10 + more).subarray(0, about + more)
       expect(crc32c(unaligned)).toBe(crc.buf(unaligned, 0) >>> 0)
     }
   })
 
-  test('of any length is the one that a table gives', () => {
+  test('of any length matches a table-based implementation', () => {
     fc.assert(
       fc.property(fc.nat(60_000), fc.nat(60_000), (from, length) => {
         const part = noise.subarray(from, from + length)
@@ -231,7 +231,7 @@ describe('decoding', () => {
     expect(emptied.map(({ isEmptyMarker }) => isEmptyMarker)).toEqual([true, undefined, undefined])
   })
 
-  test('the key of an abort marker in a batch of data decides nothing', () => {
+  test('a data record with the key of an abort marker is not treated as a marker', () => {
     const looksLikeMarker = { key: Buffer.alloc(4), value: null, headers: [], timestamp: 0n }
     expect(decodeBatches(encodeBatch({ ...one, records: [looksLikeMarker] }))[0]?.control).toBeUndefined()
   })
@@ -254,7 +254,7 @@ describe('decoding', () => {
     expect(decoded?.undecodable).toContain(name)
   })
 
-  test('bytes that are no records, though whole, are undecodable and no more', () => {
+  test('invalid records with a valid checksum make the batch undecodable, and do not throw', () => {
     for (const [records, attributes, count] of [
       [Buffer.from('not gzip'), 0x11, 1],
       [Buffer.from('ff', 'hex'), 0x10, 1],

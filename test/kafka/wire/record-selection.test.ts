@@ -13,7 +13,7 @@ const record = fc.record({
   timestamp: fc.bigInt(0n, 2n ** 40n),
 })
 
-test('for any log and any offsets', () => {
+test('decoding only keys or selected offsets agrees with a full decoding, for any log', () => {
   const batches = fc.array(fc.array(record, { minLength: 1, maxLength: 8 }), { maxLength: 5 })
   fc.assert(
     fc.property(batches, fc.uniqueArray(fc.bigInt(0n, 50n)), (lists, offsets) => {

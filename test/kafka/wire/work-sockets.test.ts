@@ -102,7 +102,7 @@ describe('the sockets for transactions', () => {
     expect(dialled).toHaveLength(16)
   })
 
-  test('a retry follows a request that timed out and that the broker still holds', async () => {
+  test('a retry uses the same socket as the timed-out request that the broker still holds', async () => {
     const { grow, hold, held, clock } = await setUp()
     await grow(2)
     expect([await hold('a'), await hold('b'), await hold('late', 100)]).toEqual([0, 1, 0])
@@ -166,7 +166,7 @@ describe('the sockets for transactions', () => {
 })
 
 describe('a dial ahead', () => {
-  test('serves the first request, and then outlives its deadline', async () => {
+  test('serves the first request, and then stays open past its deadline', async () => {
     const { connection, node, within, broker, round, clock, dialled, open } = await setUp()
     connection.dialAhead?.(node, 'work', within(1_000))
     await broker.taken('ApiVersions')
@@ -206,7 +206,7 @@ describe('a dial ahead', () => {
   })
 })
 
-test('a cold start asks and dials together, and one role needs four sockets', async () => {
+test('a cold start sends requests and opens connections concurrently, and one role needs four sockets', async () => {
   const broker = await startDevBroker()
   const proxy = await startFrameProxy(broker.bootstrap)
   const settings = { logger: silentLogger, leaseMs: 600_000 }
