@@ -11,7 +11,7 @@ const ours = [topic, '__coordination_fleet', '__coordination_notes', '__coordina
 const patiently = { timeout: 180_000, interval: 500 }
 
 describeWithOwnKafka('a broker that is away', { nodes: 3, transactionVersion: 2 }, (cluster) => {
-  test('costs new topics no replica, and is announced until it is back', async () => {
+  test('does not reduce the replicas of new topics, and is reported until it is back', async () => {
     const away = cluster().nodes[2]
     const brokers = cluster().bootstrap.slice(0, 2)
     await away?.stop()

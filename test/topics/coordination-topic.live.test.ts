@@ -93,7 +93,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     expect(await existing(topic)).toBe(false)
   })
 
-  test('is never made by a Metadata request, although this broker would make a topic that is asked for', async () => {
+  test('is never created by a Metadata request, although the broker auto-creates topics', async () => {
     const topic = freshName('coordination')
     const proxy = await startFrameProxy(cluster().bootstrap)
     try {
@@ -120,7 +120,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     }
   })
 
-  test('that somebody made rightly is taken as it is', async () => {
+  test('that already exists with valid settings is used unchanged', async () => {
     const topic = await make({ 'cleanup.policy': 'compact' }, 5)
     const warnings: string[] = []
     const client = clientOf({ topic, logger: warningsTo(warnings) })
@@ -147,7 +147,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     })
   })
 
-  test('with another number of partitions than asked for is refused, and taken where none is', async () => {
+  test('is refused if its partition count differs from the option, and accepted without the option', async () => {
     const topic = await make({ 'cleanup.policy': 'compact' }, 4)
     const refusal = { code: 'TOPIC', topic, setting: 'partitions', found: '4', wanted: '16' }
     await expect(clientOf({ topic, partitions: 16 }).acquire('role')).rejects.toMatchObject(refusal)

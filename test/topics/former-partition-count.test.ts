@@ -18,12 +18,12 @@ describe('the former partition count', () => {
     }
   })
 
-  test('is not told by one role, and that there was one is', () => {
+  test('is reported with the misplaced role if that is the only role', () => {
     const [role] = rolesOf(3, 10).filter((one) => rolePartition(one, 12) !== 3)
     expect(formerCountOf(role === undefined ? [] : [role], 3, 12)).toMatchObject({ role })
   })
 
-  test('is none where every role lies where it belongs, and where one among many does not', () => {
+  test('is undefined if no role is misplaced, or only one among many', () => {
     const [stray = parseRole('stray')] = rolesOf(5, 12)
     for (const strays of [[], [stray]]) {
       expect(formerCountOf([...rolesOf(3, 12), ...strays], 3, 12)).toBeUndefined()

@@ -8,7 +8,7 @@ useCluster(withOrders)
 const everything = { notes: true, durable: ['wallets'], statePartitions: 1 }
 const dayMs = 86_400_000
 
-test('all new topics get the chosen retention, and `verify` has nothing against it', async () => {
+test('all new topics get the chosen retention, and `verify` accepts it', async () => {
   await clock.settle(newClient({ deleteRetentionMs: dayMs }).prepareTopic(everything))
   const { client, warnings } = watchedClient({ deleteRetentionMs: 2 * dayMs })
   await clock.settle(client.prepareTopic(everything))
@@ -36,7 +36,7 @@ test.each([
   expect(limitOf(new Map([['setting', value]]), 'setting')).toBe(limit)
 })
 
-test('a first read may take its time if the retention is -1', async () => {
+test('a slow first read causes no warning if the retention is -1', async () => {
   const configs = { 'cleanup.policy': 'compact', 'delete.retention.ms': '-1' }
   cluster.createTopic('__coordination_state', { partitions: 1, configs })
   await clock.settle(newClient().acquire('role'))

@@ -70,7 +70,7 @@ describe('the judgement', () => {
   }
   const log = [record('a', 0n), record('b', 1n, { outcome: 'aborted' }), record('c', 3n)]
 
-  test('finds nothing where all is well, with an unknown commit there or not', () => {
+  test('finds no fault in a correct log, whether or not a commit with an unknown outcome is in it', () => {
     expect(findings(history, log)).toEqual([])
     expect(findings(history, log.slice(0, 2))).toEqual([])
   })
@@ -150,7 +150,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     const clientOf = clientsOf(own)
 
     test.each(isLongForm ? harms : (['kill', 'pause'] as const))(
-      'gone by %s and back ends no term but for a lost answer',
+      'comes back after a %s, and only a lost response ends a term',
       async (harm) => {
         const cluster = own()
         const [node] = cluster.nodes
@@ -177,7 +177,7 @@ describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithOwnKafka('a broker that fails', { ...kind, overrides }, (own) => {
     const clientOf = clientsOf(own)
 
-    test.each(harms)('by %s ends no term but for a lost answer, and loses nothing acknowledged', async (harm) => {
+    test.each(harms)('by %s loses no acknowledged write, and only a lost response ends a term', async (harm) => {
       const cluster = own()
       const { bootstrap } = cluster
       const topic = await coordinationTopic(cluster)
@@ -219,30 +219,34 @@ describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
       await Promise.all([leader, standby, newcomer].map((client) => client.close()))
     })
 
-    testWhere(isLongForm, 'together with the broker that coordinates the role it leads, and both back', async () => {
-      const cluster = own()
-      const topic = await coordinationTopic(cluster)
-      const first = await busiestNode(cluster)
-      const second = cluster.nodes.find(({ id }) => id === (first.id % 3) + 1)
-      if (second === undefined) throw new Error('no second broker')
-      const role = await roleWhere(
-        cluster,
-        topic,
-        (id) => id === second.id,
-        (id) => id === first.id,
-      )
-      const leader = clientOf(topic, 'leader')
-      const standby = clientOf(topic, 'standby')
-      const play = await writing(leader, standby, cluster, [{ what: 'their role', role, guarded: ledBy(second.id) }])
-      const harmedAt = performance.now()
-      await Promise.all([first.kill(), second.kill()])
-      await Promise.all([first.start(), second.start()])
-      await play.goOn()
-      await play.judge('kill of leader and coordinator', play.longestGaps(harmedAt))
-      await Promise.all([leader, standby].map((client) => client.close()))
-    })
+    testWhere(
+      isLongForm,
+      'together with the coordinator of the role loses no acknowledged write once both are back',
+      async () => {
+        const cluster = own()
+        const topic = await coordinationTopic(cluster)
+        const first = await busiestNode(cluster)
+        const second = cluster.nodes.find(({ id }) => id === (first.id % 3) + 1)
+        if (second === undefined) throw new Error('no second broker')
+        const role = await roleWhere(
+          cluster,
+          topic,
+          (id) => id === second.id,
+          (id) => id === first.id,
+        )
+        const leader = clientOf(topic, 'leader')
+        const standby = clientOf(topic, 'standby')
+        const play = await writing(leader, standby, cluster, [{ what: 'their role', role, guarded: ledBy(second.id) }])
+        const harmedAt = performance.now()
+        await Promise.all([first.kill(), second.kill()])
+        await Promise.all([first.start(), second.start()])
+        await play.goOn()
+        await play.judge('kill of leader and coordinator', play.longestGaps(harmedAt))
+        await Promise.all([leader, standby].map((client) => client.close()))
+      },
+    )
 
-    test('leads on while leaders and coordinators move', async () => {
+    test('or hands over: writes go on while partition leaders and coordinators move', async () => {
       const cluster = own()
       const { bootstrap } = cluster
       const moves = rounds(3, 20)

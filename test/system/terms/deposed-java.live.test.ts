@@ -105,7 +105,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     const handed = knowsTransactionVersion2 ? ['is handed'] : []
-    test.each(handed)('by hand %s the token of a successor that minted once', async () => {
+    test.each(handed)('imitated with raw requests %s the token of a successor that minted only once', async () => {
       const { bootstrap } = cluster()
       const [role, guarded] = [freshName('by-hand'), await guardedTopic(bootstrap)]
       const [deposed, successor] = [await HandMade.open(bootstrap, role), await HandMade.open(bootstrap, role)]
@@ -122,7 +122,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     test.each(knowsTransactionVersion2 ? ['resigned', 'led'] : [])(
-      'that aborted its first transaction, after ours %s, is not handed the next token',
+      'is not handed the next token if it aborted its first transaction after our client %s',
       async (before) => {
         const { bootstrap } = cluster()
         const [role, guarded] = [freshName('aborted'), await guardedTopic(bootstrap)]
@@ -151,7 +151,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     )
 
     if (kind.transactionVersion === 2) {
-      test('would be handed the token of a successor that minted once, and its write would be there', async () => {
+      test('would get the token of a successor that minted only once, and could commit with it', async () => {
         const { bootstrap } = cluster()
         const role = freshName('java')
         const guarded = await guardedTopic(bootstrap)
@@ -183,7 +183,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       })
     }
 
-    test('that leads is described as such, and deposes nobody by leading again', async () => {
+    test('is described as the holder while it leads, and fences our leader when it mints again', async () => {
       const { bootstrap } = cluster()
       const role = freshName('java')
       const guarded = await guardedTopic(bootstrap)

@@ -93,7 +93,7 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
       tell(`${name}: ${lastEpoch - mintsOfAcquire} mints in ${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
     }
 
-    test('is deposed, in the middle of a transaction, by a term under another id', async () => {
+    test('is deposed in the middle of a transaction by a successor with a new producer id', async () => {
       const role = freshName('exhausted')
       const { bootstrap, clientOf, hastyMember } = stage()
       await exhaust(role)
@@ -130,7 +130,7 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
     })
 
     // The short form has the test above alone: each mints 32,765 times first.
-    testWhere(isLongForm, 'resigns under another id, and the next member leads at once', async () => {
+    testWhere(isLongForm, 'resigns, and the next member leads at once with a new producer id', async () => {
       const role = freshName('exhausted')
       const { bootstrap, clientOf } = stage()
       await exhaust(role)
@@ -247,7 +247,7 @@ describe.each(kinds({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
       await expectRisingTerms(stage(), role, [String(leadership.token), next.token])
     })
 
-    test('under a leader that was silent for longer: it is refused, and leads again in a greater term', async () => {
+    test('while its leader is idle fences that leader, which then leads again in a greater term', async () => {
       const { bootstrap, clientOf } = stage()
       const role = freshName('expired')
       const commands = await guardedTopic(bootstrap)

@@ -34,7 +34,7 @@ const suites = kinds({ nodes: 3 })
 
 describe.each(suites)('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('a leader of the coordination topic that moves', kind, (cluster) => {
-    test('takes nothing from leaders and observers, whatever its first high watermark', async () => {
+    test('ends no term and misleads no observer, even if its first high watermark is too low', async () => {
       const { bootstrap } = cluster()
       const ids = bootstrap.map((_, index) => index + 1)
       const topic = freshName('coordination')

@@ -23,7 +23,7 @@ const writerCount = 8
 
 describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithOwnKafka('a broker that crashes', { ...kind, overrides }, (cluster) => {
-    test('ends no term of a role that another coordinates', async () => {
+    test('ends no term of a role that another broker coordinates', async () => {
       const { bootstrap, nodes } = cluster()
       // Where the controllers have to find a leader first, Kafka takes longer than a request has.
       const controller = await activeController(cluster())

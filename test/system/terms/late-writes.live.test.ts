@@ -278,7 +278,7 @@ function suite(cluster: () => { readonly bootstrap: readonly string[] }, checks:
     )
   }
 
-  staged('verify tells what the broker does not check', async ({ rival }) => {
+  staged('`verify` reports the writes that the broker does not verify', async ({ rival }) => {
     const findings = (await rival.verify()).filter(({ wanted }) => wanted.includes('verification'))
     const expected = checks.records ? ['info'] : ['warning']
     expect(findings.map(({ severity }) => severity)).toEqual(checks.offsets ? [] : expected)

@@ -15,7 +15,7 @@ describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
 
     testWhere(
       losesMarkers,
-      'that holds the only replica of a guarded partition costs the marker: what was acknowledged there waits for the next transaction of the role',
+      'that dies with the only replica of a guarded partition loses the marker: the next transaction of the role decides the acknowledged records',
       async () => {
         const cluster = own()
         const { bootstrap } = cluster

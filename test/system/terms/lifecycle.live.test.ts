@@ -191,7 +191,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
       },
     )
 
-    test('of a process: by itself, wherever its acquire stands when it closes', async () => {
+    test('of a process needs only `close`, whichever request of its acquire is in flight', async () => {
       const { bootstrap } = cluster()
       const some = stepsOfAcquire.filter((step) => step.newTopic === undefined)
       const every = Math.ceil(some.length / rounds(4, some.length))
@@ -224,7 +224,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
       expect(lasted).toHaveLength(atStep.length)
     })
 
-    test('by any of these, expected: not an error in the log of the kafkajs client', async () => {
+    test('by resign, abort, fencing or close logs no error in the kafkajs client', async () => {
       const { bootstrap } = cluster()
       const errors: LogEntry[] = []
       const kafka = new Kafka({

@@ -167,7 +167,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       expect(await second.ended).toEqual({ code: 0, signal: null })
     })
 
-    test('follows ten times as many', async () => {
+    test('lists and watches thousands of roles', async () => {
       const { bootstrap } = cluster()
       const count = rounds(2_000, 10_000)
       const topic = freshName('coordination')

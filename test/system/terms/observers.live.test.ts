@@ -24,7 +24,7 @@ const strangerStandsMs = 1_000
 
 describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('an observer', kind, (cluster) => {
-    test('that comes late and passes waitMs calls a lease unproven until it is renewed, and knows its holder', async () => {
+    test('that starts late and passes waitMs reports the holder, and the lease as unproven until it is renewed', async () => {
       await using clients = new LiveClients(cluster().bootstrap, longLease)
       const topic = await makeTopic(clients.kafka)
       const role = freshName('role')
@@ -37,7 +37,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       expect(second).toMatchObject({ state: 'held', term: leadership.term, authority: 'current' })
     })
 
-    test('never calls a leader superseded that is not, nor one current that resigned, while roles change hands', async () => {
+    test('never reports a current leader as superseded, or a resigned one as current, during handovers', async () => {
       await using clients = new LiveClients(cluster().bootstrap, longLease)
       const topic = await makeTopic(clients.kafka)
       const role = freshName('role')
@@ -76,7 +76,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       expect(seen).toBeGreaterThan(0)
     })
 
-    test('that heard nothing for too long reads again, and what is gone is gone', async () => {
+    test('that was cut off for too long reads the log again, and sees that the leader resigned', async () => {
       const clients = new LiveClients(cluster().bootstrap, longLease)
       const proxy = await startFrameProxy(cluster().bootstrap)
       try {
@@ -112,7 +112,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   })
 
   describeWithKafka("a stranger's mint without a lease", kind, (cluster) => {
-    test('is let stand for a second, and no longer', async () => {
+    test('delays an acquire by about a second', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, shortLease)
       const topic = await makeTopic(clients.kafka)
@@ -130,7 +130,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       expect(tookMs).toBeLessThan(10 * strangerStandsMs)
     })
 
-    test('repeated for ever holds the role up for about a lease, and not for ever', async () => {
+    test('that is repeated endlessly delays an acquire by only about one lease', async () => {
       const { bootstrap } = cluster()
       const clients = new LiveClients(bootstrap, shortLease)
       // One request a mint, where the member has to read and to look: after a standstill of this process the stranger is first.

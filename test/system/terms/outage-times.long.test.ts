@@ -26,7 +26,7 @@ const outages = [
 
 describe.each(outages)('$what', ({ what, coordinates, harm }) => {
   describeWithOwnKafka('three brokers', { nodes: 3, transactionVersion: 2 }, (cluster) => {
-    test('and commits go on', async () => {
+    test('resume commits after the outage', async () => {
       const { bootstrap, nodes } = cluster()
       const controller = await activeController(cluster())
       const node = nodes.find(({ id }) => id !== controller)

@@ -63,7 +63,7 @@ describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
       }
     }
 
-    test('are led again by a lone member that crashed and comes back with its id after its lease expired', async () => {
+    test('recover: a lone member that crashed leads again under its id after its lease expired', async () => {
       const role = freshName('lone')
       const start = (): Promise<Member> =>
         Member.start({ brokers: cluster().bootstrap, topic, memberId: 'lone', ...timing })
@@ -80,7 +80,7 @@ describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
       await second.end()
     })
 
-    test('are led again by a lone member that was cut off for longer than its lease', async () => {
+    test('recover: a lone member leads again after it was cut off for longer than its lease', async () => {
       const role = freshName('cut-off')
       const proxy = await proxied()
       const client = clientOf('lone', { ...timing, requestTimeoutMs: 1_000 }, proxy.bootstrap)
@@ -171,7 +171,7 @@ describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
     })
 
     test.each(['hold', 'holdAnswer'] as const)(
-      'with one id: a lease of the earlier that arrives late (%s) stops the earlier and not the later',
+      'with one id: a delayed lease commit of the earlier process (%s) stops only that process',
       async (fault) => {
         const role = freshName('late-lease')
         const proxy = await proxied()
@@ -200,7 +200,7 @@ describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
       },
     )
 
-    test('with one id: a registration of the earlier that arrives late does not stop the later', async () => {
+    test('with one id: a delayed registration of the earlier process does not stop the later one', async () => {
       const role = freshName('late-registration')
       const proxy = await proxied()
       const earlier = clientOf('twin', { ...longLease, requestTimeoutMs: 20_000 }, proxy.bootstrap)

@@ -264,7 +264,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       }
     }
 
-    test('lease with the greatest term, by one who may mint the role, is a take-over with a term of its own offset', async () => {
+    test('lease with the greatest term, by one who may mint the role, is a take-over whose term is its offset', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')
@@ -285,7 +285,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       expect(await watcher.client.describe(role)).toMatchObject({ term: next.term, termExact: true, state: 'held' })
     })
 
-    test('is not what a lease is taken for that was committed a moment ago: an observer is never told that the role is vacant', async () => {
+    test('lease is not confused with a real one that was just committed: an observer sees the role as held', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, longLease)
       const topic = await makeTopic(clients.kafka)
@@ -321,7 +321,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       }
     })
 
-    test('registration of a stranger waits in the queue; one in the id of a member stops it, and no other', async () => {
+    test('registration joins the queue under a new id, and supersedes only that member under an existing id', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')

@@ -191,7 +191,7 @@ const overrides = { 'log.cleaner.backoff.ms': '200', 'log.retention.check.interv
 
 describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
   describeWithOwnKafka('that', { ...kind, overrides }, (cluster) => {
-    test.concurrent.each(scenes)('$name is read for what is committed in it', async (scene) => {
+    test.concurrent.each(scenes)('$name gives `describe` and `acquire` its committed state', async (scene) => {
       const { bootstrap } = cluster()
       const kafka = kafkaAt(bootstrap)
       const role = freshName('role')

@@ -17,7 +17,7 @@ const longLeaseMs = 60_000
 const lastLeaseMs = 3_000
 
 if (!knowsTransactionVersion2) {
-  test('there is none before transaction.version 2: the epoch does not rise at a commit', () => {
+  test('only transaction.version 0 is tested on this Kafka, so no commit rotates a producer id', () => {
     expect(kinds().map(({ kind }) => kind.transactionVersion)).toEqual([0])
   })
 }

@@ -86,7 +86,7 @@ describe.each(kinds())('rounds of one process: $name', ({ name, kind }) => {
 
 describe.each(kinds())('the measurement of rounds: $name', ({ kind }) => {
   describeWithKafka('of a process that leaks', kind, (cluster) => {
-    test('sees what it keeps, and the warning', async () => {
+    test('detects the heap growth and the listener warning', async () => {
       const setup = { brokers: cluster().bootstrap, topic: freshName('coordination'), waits: 1, rounds: 100, leak: 500 }
       const { warnings, growth } = await run(setup)
       expect(growth).toBeGreaterThan(noiseBytes)

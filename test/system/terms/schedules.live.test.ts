@@ -135,7 +135,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       tell(`9: ${count} standbys woke up behind a change of hands; none deposed`)
     })
 
-    test.concurrent('5: a registration that is read before its Produce is answered is no other process', async () => {
+    test.concurrent('5: a member that reads its own registration before the Produce response does not take it for a rival', async () => {
       const { bootstrap } = cluster()
       const role = freshName('registration')
       const proxy = await startFrameProxy(bootstrap)
@@ -210,7 +210,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       },
     )
 
-    test.concurrent('10: a callback that begins just before a renewal is due and hangs costs its transaction, not the lease', async () => {
+    test.concurrent('10: a callback that hangs just before a renewal is due has its transaction aborted, and the lease survives', async () => {
       const { bootstrap } = cluster()
       const role = freshName('hang')
       const guarded = await guardedTopic(bootstrap)
@@ -270,7 +270,7 @@ describe.each(kinds())('$name', ({ kind }) => {
 
     const slowRoles = isLongForm || kind.transactionVersion === 2 ? ['a role'] : []
     test.concurrent.each(slowRoles)(
-      '18: where each request takes 300 ms %s is led all the same, and handed over',
+      '18: %s is acquired and handed over although each request takes 300 ms',
       async () => {
         const { bootstrap } = cluster()
         const role = freshName('slow')
@@ -305,7 +305,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       },
     )
 
-    test.concurrent('18: a look that is answered late lets nobody mint by the end of the log from before', async () => {
+    test.concurrent('18: a late DescribeTransactions response causes no mint based on a stale end offset', async () => {
       const { bootstrap } = cluster()
       const role = freshName('stale-end')
       const proxy = await startFrameProxy(bootstrap)

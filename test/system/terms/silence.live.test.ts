@@ -106,7 +106,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       for (const line of lines) tell(line)
     })
 
-    test('takes 2 s a request costs no term that is long enough, and a short one its lease', async () => {
+    test('delays each request by 2 s lets a short lease expire, but not a long one', async () => {
       const { bootstrap } = cluster()
       const topic = freshName('commands')
       await placedTopic(bootstrap, topic, [[1]])

@@ -59,7 +59,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       Member.start({ brokers: cluster().bootstrap, topic, memberId, ...lease })
     const read = (role: string): Promise<RoleInLog> => roleInLog(cluster().bootstrap, topic, role)
 
-    test('is the lowest offset in the queue; a restarted member is last in it', async () => {
+    test('is the member that registered first; a restarted member goes to the back of the queue', async () => {
       const role = freshName('order')
       const [d, b, c, a] = await Promise.all(['d', 'b', 'c', 'a'].map((id) => member(id, queueLease)))
       if (d === undefined || b === undefined || c === undefined || a === undefined) throw new Error('no members')
@@ -126,7 +126,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       expect(registeredMembers(await read(role)), 'nobody is left').toEqual([])
     })
 
-    test('is the later of two live processes with one id: the earlier ends with SUPERSEDED, and that is all', async () => {
+    test('is the later of two live processes with one id: the earlier ends with SUPERSEDED, and never mints again', async () => {
       const role = freshName('twins')
       const [earlier, later] = [await member('twin', longLease), await member('twin', longLease)]
       const earlierLeads = earlier.ask({ do: 'lead', role })
@@ -175,40 +175,43 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
     test.each([
       ['', false],
       [', also if it was fenced before the other had a lease', true],
-    ])('is a Java member with the id of a live one, which ends with SUPERSEDED%s', async (_, isFencedFirst) => {
-      const { bootstrap } = cluster()
-      const role = freshName('java-twin')
-      const java = await JavaMember.start({ bootstrap, role, memberId: 'twin' })
-      try {
-        const ours = await member('twin', longLease)
-        const leads = ours.ask({ do: 'lead', role })
-        await ours.child.next('leading')
-        // Other ports register only where the roster lacks their id, so its lease is all that it writes.
-        const renewal = async (): Promise<void> => {
-          await java.call({ do: 'begin' })
-          await java.call({ do: 'lease', topic, partition: partitionOfRole(role), leaseMs: longLease.leaseMs })
-          await java.call({ do: 'commit' })
-        }
-        // Once it is fenced it takes the role back from whoever writes no lease for a second, and a fresh JVM may take longer.
-        ours.child.stop()
-        await java.call({ do: 'init' })
-        if (isFencedFirst) {
-          ours.child.continue()
-          expect((await ours.ask({ do: 'renew', role })).error).toMatchObject({ code: 'FENCED' })
+    ])(
+      'is a Java member that reuses the id of our leader, and our leader ends with SUPERSEDED%s',
+      async (_, isFencedFirst) => {
+        const { bootstrap } = cluster()
+        const role = freshName('java-twin')
+        const java = await JavaMember.start({ bootstrap, role, memberId: 'twin' })
+        try {
+          const ours = await member('twin', longLease)
+          const leads = ours.ask({ do: 'lead', role })
+          await ours.child.next('leading')
+          // Other ports register only where the roster lacks their id, so its lease is all that it writes.
+          const renewal = async (): Promise<void> => {
+            await java.call({ do: 'begin' })
+            await java.call({ do: 'lease', topic, partition: partitionOfRole(role), leaseMs: longLease.leaseMs })
+            await java.call({ do: 'commit' })
+          }
+          // Once it is fenced it takes the role back from whoever writes no lease for a second, and a fresh JVM may take longer.
           ours.child.stop()
+          await java.call({ do: 'init' })
+          if (isFencedFirst) {
+            ours.child.continue()
+            expect((await ours.ask({ do: 'renew', role })).error).toMatchObject({ code: 'FENCED' })
+            ours.child.stop()
+          }
+          await renewal()
+          ours.child.continue()
+          expect((await leads).error).toMatchObject({ code: 'SUPERSEDED', role })
+          // Nobody mints any more: a fenced Java producer could not commit again.
+          for (let renewals = 0; renewals < 3; renewals += 1) await renewal()
+          expect(leadersInOrder(await read(role)).slice(0, 2)).toEqual(['twin', 'twin'])
+          await ours.end()
+          await renewal()
+        } finally {
+          await java.discard()
         }
-        await renewal()
-        ours.child.continue()
-        expect((await leads).error).toMatchObject({ code: 'SUPERSEDED', role })
-        // Nobody mints any more: a fenced Java producer could not commit again.
-        for (let renewals = 0; renewals < 3; renewals += 1) await renewal()
-        expect(leadersInOrder(await read(role)).slice(0, 2)).toEqual(['twin', 'twin'])
-        await ours.end()
-        await renewal()
-      } finally {
-        await java.discard()
-      }
-    })
+      },
+    )
 
     test('waits one lease length at most behind 50 dead members, and sweeps them', async () => {
       const role = freshName('crowd')

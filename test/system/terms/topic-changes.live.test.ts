@@ -79,80 +79,83 @@ const changes: readonly Change[] = [
 
 describe.each(kinds())('$name', ({ name: kindName, kind }) => {
   describeWithKafka('a coordination topic', kind, (cluster) => {
-    test.concurrent.each(changes)('that is $name ends leaderships, waits and answers with TOPIC', async (scene) => {
-      const { bootstrap } = cluster()
-      const kafka = kafkaAt(bootstrap)
-      const admin = kafka.admin()
-      await admin.connect()
-      const topic = await makeTopic(kafka)
-      const control = await makeTopic(kafka)
-      const role = misplacedRole()
-      const clientOf = (memberId: string, on: string = topic): CoordinationClient =>
-        new CoordinationClient({ kafka, topic: on, memberId, createTopic: false, ...lease })
-      const clients = [clientOf('leader'), clientOf('waiting'), clientOf('observer'), clientOf('control', control)]
-      const [leader, waiting, observer, other] = clients
-      if (!leader || !waiting || !observer || !other) throw new Error('no clients')
-      try {
-        const leadership = await leader.acquire(role)
-        const untouched = await other.acquire(freshName('control'))
-        const acquired: Promise<Leadership | unknown> = waiting.acquire(role).catch((reason: unknown) => reason)
-        while ((await observer.describe(role)).roster.length < 1) await delay(20)
-        expect(await observer.describe(role)).toMatchObject({ holder: 'leader', authority: 'current' })
+    test.concurrent.each(changes)(
+      'that is $name fails leaderships, pending acquires and `describe` with TOPIC',
+      async (scene) => {
+        const { bootstrap } = cluster()
+        const kafka = kafkaAt(bootstrap)
+        const admin = kafka.admin()
+        await admin.connect()
+        const topic = await makeTopic(kafka)
+        const control = await makeTopic(kafka)
+        const role = misplacedRole()
+        const clientOf = (memberId: string, on: string = topic): CoordinationClient =>
+          new CoordinationClient({ kafka, topic: on, memberId, createTopic: false, ...lease })
+        const clients = [clientOf('leader'), clientOf('waiting'), clientOf('observer'), clientOf('control', control)]
+        const [leader, waiting, observer, other] = clients
+        if (!leader || !waiting || !observer || !other) throw new Error('no clients')
+        try {
+          const leadership = await leader.acquire(role)
+          const untouched = await other.acquire(freshName('control'))
+          const acquired: Promise<Leadership | unknown> = waiting.acquire(role).catch((reason: unknown) => reason)
+          while ((await observer.describe(role)).roster.length < 1) await delay(20)
+          expect(await observer.describe(role)).toMatchObject({ holder: 'leader', authority: 'current' })
 
-        const ended = new Promise<number>((resolve) => {
-          leadership.signal.addEventListener('abort', () => resolve(performance.now()), { once: true })
-        })
-        await scene.change(admin, topic, bootstrap)
-        const changedAt = performance.now()
-        const states = new Set<string>()
-        // A topic that takes more than two seconds to be made again is missed first.
-        const setting = scene.setting === 'topic id' ? expect.stringMatching(/^(topic id|existence)$/) : scene.setting
-        const told = { code: 'TOPIC', topic, setting }
-        for (;;) {
-          const answer = await observer.describe(role).catch((reason: unknown) => reason)
-          if (isCoordinationError(answer)) {
-            if (answer.code === 'TOPIC') {
-              expect(answer).toMatchObject(told)
-              break
-            }
-            expect(answer.code).toBe('TRANSPORT')
-          } else states.add((answer as { state: string }).state)
-          await delay(50)
-        }
-        const noticedMs = performance.now() - changedAt
-        expect([...states], 'what is not known any more is never called vacant').not.toContain('vacant')
-        const endedMs = (await ended) - changedAt
-        expect(leadership.signal.reason).toMatchObject(told)
-        expect(leadership.remainingMs()).toBe(0)
-        expect(await acquired).toMatchObject(told)
-        await expect(waiting.tryAcquire(role)).rejects.toMatchObject(told)
-        tell(
-          `${kindName}, ${scene.name}: the observer noticed after ${noticedMs.toFixed(0)} ms, the leader after ${endedMs.toFixed(0)} ms`,
-        )
-        expect(Math.max(noticedMs, endedMs)).toBeLessThan(longestNoticeMs)
+          const ended = new Promise<number>((resolve) => {
+            leadership.signal.addEventListener('abort', () => resolve(performance.now()), { once: true })
+          })
+          await scene.change(admin, topic, bootstrap)
+          const changedAt = performance.now()
+          const states = new Set<string>()
+          // A topic that takes more than two seconds to be made again is missed first.
+          const setting = scene.setting === 'topic id' ? expect.stringMatching(/^(topic id|existence)$/) : scene.setting
+          const told = { code: 'TOPIC', topic, setting }
+          for (;;) {
+            const answer = await observer.describe(role).catch((reason: unknown) => reason)
+            if (isCoordinationError(answer)) {
+              if (answer.code === 'TOPIC') {
+                expect(answer).toMatchObject(told)
+                break
+              }
+              expect(answer.code).toBe('TRANSPORT')
+            } else states.add((answer as { state: string }).state)
+            await delay(50)
+          }
+          const noticedMs = performance.now() - changedAt
+          expect([...states], 'what is not known any more is never called vacant').not.toContain('vacant')
+          const endedMs = (await ended) - changedAt
+          expect(leadership.signal.reason).toMatchObject(told)
+          expect(leadership.remainingMs()).toBe(0)
+          expect(await acquired).toMatchObject(told)
+          await expect(waiting.tryAcquire(role)).rejects.toMatchObject(told)
+          tell(
+            `${kindName}, ${scene.name}: the observer noticed after ${noticedMs.toFixed(0)} ms, the leader after ${endedMs.toFixed(0)} ms`,
+          )
+          expect(Math.max(noticedMs, endedMs)).toBeLessThan(longestNoticeMs)
 
-        // The control: nothing but the change ended the term, and a new client reads the topic as it is now.
-        await untouched.renew()
-        expect(untouched.signal.aborted).toBe(false)
-        const fresh = clientOf('fresh')
-        clients.push(fresh)
-        if (scene.setting === 'partitions') {
-          const written = { code: 'TOPIC', topic, setting: 'partitions', found: `${newPartitions}` }
-          await expect(fresh.describe(role)).rejects.toMatchObject(written)
-        } else if (scene.name !== 'deleted') {
-          const { state, roster } = await fresh.describe(role)
-          expect({ state, roster }).toEqual({ state: 'vacant', roster: [] })
-          await (await fresh.acquire(freshName('role'))).renew()
+          // The control: nothing but the change ended the term, and a new client reads the topic as it is now.
+          await untouched.renew()
+          expect(untouched.signal.aborted).toBe(false)
+          const fresh = clientOf('fresh')
+          clients.push(fresh)
+          if (scene.setting === 'partitions') {
+            const written = { code: 'TOPIC', topic, setting: 'partitions', found: `${newPartitions}` }
+            await expect(fresh.describe(role)).rejects.toMatchObject(written)
+          } else if (scene.name !== 'deleted') {
+            const { state, roster } = await fresh.describe(role)
+            expect({ state, roster }).toEqual({ state: 'vacant', roster: [] })
+            await (await fresh.acquire(freshName('role'))).renew()
+          }
+        } finally {
+          await Promise.all([...clients.map((client) => client.close()), admin.disconnect()])
         }
-      } finally {
-        await Promise.all([...clients.map((client) => client.close()), admin.disconnect()])
-      }
-    })
+      },
+    )
   })
 })
 
 describeWithBrokers('a coordination topic whose log was cut back', () => {
-  test('ends leaderships, waits and answers with TOPIC, once its broker is back', async () => {
+  test('fails leaderships and `describe` with TOPIC once its broker is back', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'mandate-cut-back-'))
     const cluster = await startCluster({
       nodes: 1,

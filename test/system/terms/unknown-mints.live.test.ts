@@ -36,32 +36,35 @@ describe.each(kinds())('$name', ({ kind }) => {
       await client.close()
     })
 
-    test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)('the first: %s', async (fault) => {
-      const { bootstrap } = cluster()
-      const role = freshName('mint')
-      const proxy = await startFrameProxy(bootstrap)
-      const rule = proxy.rule({ api: 'InitProducerId' }, { do: fault })
-      const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
-      try {
-        await rule.hit()
-        const lostAt = performance.now()
-        const leadership = await leader.term(1)
-        const waitedMs = performance.now() - lostAt - (fault.startsWith('cut') ? 0 : requestTimeoutMs)
-        tell(`${kind.transactionVersion}: first mint, ${fault}: led ${waitedMs.toFixed(0)} ms after its timeout`)
-        expect(waitedMs).toBeLessThan(longestAfterMintMs)
-        await leadership.renew()
-        // After a mint of which the log does not tell, a term takes two.
-        const mints = fault === 'dropAnswer' || fault === 'cutAnswer' ? 3 : 1
-        expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(mints - 1)
-        expect(leader.terms.length).toBe(1)
-      } finally {
-        await leader.close()
-        await proxy.close()
-      }
-    })
+    test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)(
+      'the first mint fails by %s: the member still leads soon',
+      async (fault) => {
+        const { bootstrap } = cluster()
+        const role = freshName('mint')
+        const proxy = await startFrameProxy(bootstrap)
+        const rule = proxy.rule({ api: 'InitProducerId' }, { do: fault })
+        const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
+        try {
+          await rule.hit()
+          const lostAt = performance.now()
+          const leadership = await leader.term(1)
+          const waitedMs = performance.now() - lostAt - (fault.startsWith('cut') ? 0 : requestTimeoutMs)
+          tell(`${kind.transactionVersion}: first mint, ${fault}: led ${waitedMs.toFixed(0)} ms after its timeout`)
+          expect(waitedMs).toBeLessThan(longestAfterMintMs)
+          await leadership.renew()
+          // After a mint of which the log does not tell, a term takes two.
+          const mints = fault === 'dropAnswer' || fault === 'cutAnswer' ? 3 : 1
+          expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(mints - 1)
+          expect(leader.terms.length).toBe(1)
+        } finally {
+          await leader.close()
+          await proxy.close()
+        }
+      },
+    )
 
     test.concurrent.each(['no transaction', 'a transaction'] as const)(
-      'the first, lost and delivered to its own later term in %s: ends it, and writes nothing',
+      'the first mint arrives late, with %s open: it ends the term, and the fenced writes are not committed',
       async (during) => {
         const { bootstrap } = cluster()
         const role = freshName('mint')
@@ -108,74 +111,80 @@ describe.each(kinds())('$name', ({ kind }) => {
       },
     )
 
-    test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)('the second: %s', async (fault) => {
-      const { bootstrap } = cluster()
-      const role = freshName('mint')
-      await usedBefore(bootstrap, role)
-      const proxy = await startFrameProxy(bootstrap)
-      const rule = proxy.rule({ api: 'InitProducerId', skip: 1 }, { do: fault })
-      const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
-      try {
-        const leadership = await leader.term(1)
-        expect(rule.treated.length).toBe(1)
-        // Said again it is answered the same: a compare-and-swap is done once.
-        expect(leadership.token.producerEpoch).toBe(2)
-        await leadership.renew()
-        expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(2)
-      } finally {
-        await leader.close()
-        await proxy.close()
-      }
-    })
+    test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)(
+      'the second mint fails by %s: the retry bumps the epoch only once',
+      async (fault) => {
+        const { bootstrap } = cluster()
+        const role = freshName('mint')
+        await usedBefore(bootstrap, role)
+        const proxy = await startFrameProxy(bootstrap)
+        const rule = proxy.rule({ api: 'InitProducerId', skip: 1 }, { do: fault })
+        const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
+        try {
+          const leadership = await leader.term(1)
+          expect(rule.treated.length).toBe(1)
+          // Said again it is answered the same: a compare-and-swap is done once.
+          expect(leadership.token.producerEpoch).toBe(2)
+          await leadership.renew()
+          expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(2)
+        } finally {
+          await leader.close()
+          await proxy.close()
+        }
+      },
+    )
 
     test.concurrent.each([
       { during: 'no transaction', ends: false },
       { during: 'a transaction', ends: true },
-    ])('the second, lost and delivered to its own term in $during', async ({ during, ends }) => {
-      const { bootstrap } = cluster()
-      const role = freshName('mint')
-      const guarded = await guardedTopic(bootstrap)
-      await usedBefore(bootstrap, role)
-      const proxy = await startFrameProxy(bootstrap)
-      const rule = proxy.rule({ api: 'InitProducerId', skip: 1 }, { do: 'hold' })
-      const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
-      try {
-        const first = await leader.term(1)
-        const [held] = rule.treated
-        const release = async (): Promise<void> => {
-          held?.release()
-          await held?.answered
+    ])(
+      'the second mint arrives late, with $during open: it ends the term only during a transaction',
+      async ({ during, ends }) => {
+        const { bootstrap } = cluster()
+        const role = freshName('mint')
+        const guarded = await guardedTopic(bootstrap)
+        await usedBefore(bootstrap, role)
+        const proxy = await startFrameProxy(bootstrap)
+        const rule = proxy.rule({ api: 'InitProducerId', skip: 1 }, { do: 'hold' })
+        const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
+        try {
+          const first = await leader.term(1)
+          const [held] = rule.treated
+          const release = async (): Promise<void> => {
+            held?.release()
+            await held?.answered
+          }
+          if (during === 'no transaction') {
+            await lookWhenFinished(bootstrap, role)
+            await release()
+          }
+          const later = await told(
+            first.transact(async (transaction) => {
+              await transaction.send(oneRecord(guarded, 'before'))
+              if (during === 'a transaction') await release()
+              await transaction.send(oneRecord(guarded, 'after'))
+            }),
+          )
+          // The broker compares the pair between transactions only: over an open one, any expected pair of the producer id aborts it.
+          expect(later.told).toBe(ends ? 'failed' : 'done')
+          await (await leader.current()).send(oneRecord(guarded, 'last'))
+          const log = await readCommittedLog(bootstrap, guarded)
+          expectTruth(log, 'before', later.told)
+          expectTruth(log, 'after', later.told)
+          expectTruth(log, 'last', 'done')
+          tell(
+            `second mint, late in ${during}: ${leader.terms.length - 1} terms ended; nobody led for ${leader.gaps.map((gap) => gap.toFixed(0)).join()} ms`,
+          )
+          expect(leader.terms.length).toBe(ends ? 2 : 1)
+          for (const gap of leader.gaps) expect(gap).toBeLessThan(longestAfterMintMs)
+        } finally {
+          await leader.close()
+          await proxy.close()
         }
-        if (during === 'no transaction') {
-          await lookWhenFinished(bootstrap, role)
-          await release()
-        }
-        const later = await told(
-          first.transact(async (transaction) => {
-            await transaction.send(oneRecord(guarded, 'before'))
-            if (during === 'a transaction') await release()
-            await transaction.send(oneRecord(guarded, 'after'))
-          }),
-        )
-        // The broker compares the pair between transactions only: over an open one, any expected pair of the producer id aborts it.
-        expect(later.told).toBe(ends ? 'failed' : 'done')
-        await (await leader.current()).send(oneRecord(guarded, 'last'))
-        const log = await readCommittedLog(bootstrap, guarded)
-        expectTruth(log, 'before', later.told)
-        expectTruth(log, 'after', later.told)
-        expectTruth(log, 'last', 'done')
-        tell(
-          `second mint, late in ${during}: ${leader.terms.length - 1} terms ended; nobody led for ${leader.gaps.map((gap) => gap.toFixed(0)).join()} ms`,
-        )
-        expect(leader.terms.length).toBe(ends ? 2 : 1)
-        for (const gap of leader.gaps) expect(gap).toBeLessThan(longestAfterMintMs)
-      } finally {
-        await leader.close()
-        await proxy.close()
-      }
-    })
+      },
+    )
 
-    test.concurrent('the second, lost and delivered within the first lease transaction: contends again', async () => {
+    test.concurrent('the second mint arrives late, during the first lease transaction: the member contends again', async () => {
       const { bootstrap } = cluster()
       const role = freshName('mint')
       await usedBefore(bootstrap, role)
@@ -199,91 +208,97 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)('the seal: %s', async (fault) => {
-      const { bootstrap } = cluster()
-      const role = freshName('seal')
-      const proxy = await startFrameProxy(bootstrap)
-      const kafka = kafkaAt(proxy.bootstrap)
-      const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
-      let standby: Leader | undefined
-      try {
-        const leadership = await holder.acquire(role)
-        standby = new Leader({ bootstrap, role, memberId: 'standby', ...settings })
-        await untilWaiting(holder, role)
-        const rule = proxy.rule({ api: 'InitProducerId' }, { do: fault })
-        expect(await leadership.resign()).toBe('resigned')
-        const resignedAt = performance.now()
-        expect(rule.treated.length).toBe(1)
-        const successor = await standby.term(1)
-        tell(
-          `${kind.transactionVersion}: seal, ${fault}: led ${(performance.now() - resignedAt).toFixed(0)} ms after resign()`,
-        )
-        expect(performance.now() - resignedAt).toBeLessThan(longestWithoutLeaderMs)
-        // The seal counts once, however often it was said.
-        expect(successor.token.producerEpoch).toBe(2)
-        await successor.renew()
-        expect(registeredMembers(await roleInLog(bootstrap, topic, role))).toEqual(['standby'])
-      } finally {
-        await standby?.close()
-        await holder.close()
-        await proxy.close()
-      }
-    })
+    test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)(
+      'the seal fails by %s: the retry bumps the epoch only once, and the standby leads',
+      async (fault) => {
+        const { bootstrap } = cluster()
+        const role = freshName('seal')
+        const proxy = await startFrameProxy(bootstrap)
+        const kafka = kafkaAt(proxy.bootstrap)
+        const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
+        let standby: Leader | undefined
+        try {
+          const leadership = await holder.acquire(role)
+          standby = new Leader({ bootstrap, role, memberId: 'standby', ...settings })
+          await untilWaiting(holder, role)
+          const rule = proxy.rule({ api: 'InitProducerId' }, { do: fault })
+          expect(await leadership.resign()).toBe('resigned')
+          const resignedAt = performance.now()
+          expect(rule.treated.length).toBe(1)
+          const successor = await standby.term(1)
+          tell(
+            `${kind.transactionVersion}: seal, ${fault}: led ${(performance.now() - resignedAt).toFixed(0)} ms after resign()`,
+          )
+          expect(performance.now() - resignedAt).toBeLessThan(longestWithoutLeaderMs)
+          // The seal counts once, however often it was said.
+          expect(successor.token.producerEpoch).toBe(2)
+          await successor.renew()
+          expect(registeredMembers(await roleInLog(bootstrap, topic, role))).toEqual(['standby'])
+        } finally {
+          await standby?.close()
+          await holder.close()
+          await proxy.close()
+        }
+      },
+    )
 
     test.concurrent.each([
       { during: 'no transaction', ends: false },
       { during: 'a transaction', ends: true },
-    ])('the seal, lost and delivered to the successor in $during', async ({ during, ends }) => {
-      const { bootstrap } = cluster()
-      const role = freshName('seal')
-      const guarded = await guardedTopic(bootstrap)
-      const proxy = await startFrameProxy(bootstrap)
-      const kafka = kafkaAt(proxy.bootstrap)
-      const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
-      let standby: Leader | undefined
-      try {
-        const leadership = await holder.acquire(role)
-        standby = new Leader({ bootstrap, role, memberId: 'standby', ...settings })
-        await untilWaiting(holder, role)
-        const rule = proxy.rule({ api: 'InitProducerId' }, { do: 'hold' })
-        expect(await leadership.resign()).toBe('resigned')
-        const successor = await standby.term(1)
-        const [held] = rule.treated
-        const release = async (): Promise<void> => {
-          held?.release()
-          await held?.answered
+    ])(
+      'the seal arrives late, with $during open: it ends the next term only during a transaction',
+      async ({ during, ends }) => {
+        const { bootstrap } = cluster()
+        const role = freshName('seal')
+        const guarded = await guardedTopic(bootstrap)
+        const proxy = await startFrameProxy(bootstrap)
+        const kafka = kafkaAt(proxy.bootstrap)
+        const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
+        let standby: Leader | undefined
+        try {
+          const leadership = await holder.acquire(role)
+          standby = new Leader({ bootstrap, role, memberId: 'standby', ...settings })
+          await untilWaiting(holder, role)
+          const rule = proxy.rule({ api: 'InitProducerId' }, { do: 'hold' })
+          expect(await leadership.resign()).toBe('resigned')
+          const successor = await standby.term(1)
+          const [held] = rule.treated
+          const release = async (): Promise<void> => {
+            held?.release()
+            await held?.answered
+          }
+          if (during === 'no transaction') {
+            await lookWhenFinished(bootstrap, role)
+            await release()
+          }
+          const later = await told(
+            successor.transact(async (transaction) => {
+              await transaction.send(oneRecord(guarded, 'before'))
+              if (during === 'a transaction') await release()
+              await transaction.send(oneRecord(guarded, 'after'))
+            }),
+          )
+          expect(later.told).toBe(ends ? 'failed' : 'done')
+          await (await standby.current()).send(oneRecord(guarded, 'last'))
+          const log = await readCommittedLog(bootstrap, guarded)
+          expectTruth(log, 'before', later.told)
+          expectTruth(log, 'after', later.told)
+          expectTruth(log, 'last', 'done')
+          const gaps = standby.gaps.map((gap) => gap.toFixed(0)).join()
+          tell(
+            `${kind.transactionVersion}: seal, late in ${during}: ${standby.terms.length - 1} terms ended; nobody led for ${gaps} ms`,
+          )
+          expect(standby.terms.length).toBe(ends ? 2 : 1)
+          for (const gap of standby.gaps) expect(gap).toBeLessThan(longestAfterMintMs)
+        } finally {
+          await standby?.close()
+          await holder.close()
+          await proxy.close()
         }
-        if (during === 'no transaction') {
-          await lookWhenFinished(bootstrap, role)
-          await release()
-        }
-        const later = await told(
-          successor.transact(async (transaction) => {
-            await transaction.send(oneRecord(guarded, 'before'))
-            if (during === 'a transaction') await release()
-            await transaction.send(oneRecord(guarded, 'after'))
-          }),
-        )
-        expect(later.told).toBe(ends ? 'failed' : 'done')
-        await (await standby.current()).send(oneRecord(guarded, 'last'))
-        const log = await readCommittedLog(bootstrap, guarded)
-        expectTruth(log, 'before', later.told)
-        expectTruth(log, 'after', later.told)
-        expectTruth(log, 'last', 'done')
-        const gaps = standby.gaps.map((gap) => gap.toFixed(0)).join()
-        tell(
-          `${kind.transactionVersion}: seal, late in ${during}: ${standby.terms.length - 1} terms ended; nobody led for ${gaps} ms`,
-        )
-        expect(standby.terms.length).toBe(ends ? 2 : 1)
-        for (const gap of standby.gaps) expect(gap).toBeLessThan(longestAfterMintMs)
-      } finally {
-        await standby?.close()
-        await holder.close()
-        await proxy.close()
-      }
-    })
+      },
+    )
 
-    test.concurrent('the seal, over a transaction that a late AddPartitionsToTxn opened', async () => {
+    test.concurrent('the seal succeeds although a late AddPartitionsToTxn opened a transaction', async () => {
       const { bootstrap } = cluster()
       const role = freshName('seal')
       const guarded = await guardedTopic(bootstrap)
@@ -308,7 +323,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('the seal, never answered: the lease runs out, and nobody is told that it was resigned', async () => {
+    test.concurrent('the seal gets no response: the lease expires, and `resign` returns already-ended', async () => {
       const { bootstrap } = cluster()
       const role = freshName('seal')
       const proxy = await startFrameProxy(bootstrap)

@@ -261,7 +261,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       })
     })
 
-    describe('is what these checks would see in a client that goes on under the same epoch', () => {
+    describe('breaks a client that goes on without an epoch bump, and these checks detect it', () => {
       async function byHand(act: (producer: HandMade, pair: Pair, guarded: string) => Promise<void>): Promise<{
         readonly log: readonly RawRecord[]
         readonly outcomes: (value: string) => readonly string[]
@@ -286,7 +286,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         expect(typeof answer === 'number' ? answer : answer.errorCode).toBe(0)
       }
 
-      test.concurrent('a sequence number that carries other bytes: reported done, and not there', async () => {
+      test.concurrent('a sequence number reused for another record: the write is reported as done, but is lost', async () => {
         const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
           await good(() => producer.addPartition(pair, guarded))
           await good(() => producer.produce(pair, guarded, record('unanswered'), { baseSequence: 0 }))
@@ -299,7 +299,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         expect(() => expectTruth(log, 'doubtful', 'done')).toThrow()
       })
 
-      test.concurrent('a Produce of an aborted transaction that arrives in the next: reported failed, and there', async () => {
+      test.concurrent('a Produce of an aborted transaction that arrives in the next: reported as failed, but committed', async () => {
         const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
           await good(() => producer.addPartition(pair, guarded))
           await good(() => producer.endTransaction(pair, false))
@@ -314,27 +314,30 @@ describe.each(kinds())('$name', ({ kind }) => {
       test.concurrent.each([
         { late: true, own: false, there: 'before', gone: 'after' },
         { late: false, own: true, there: 'after', gone: 'before' },
-      ])('an EndTxn that arrives in the next transaction (commit: $late): half of it is there', async (halves) => {
-        const { late, own, there, gone } = halves
-        const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.produce(pair, guarded, record('doubtful'), { baseSequence: 0 }))
-          await good(() => producer.endTransaction(pair, late))
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.produce(pair, guarded, record('before'), { baseSequence: 1 }))
-          await good(() => producer.endTransaction(pair, late))
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.produce(pair, guarded, record('after'), { baseSequence: 2 }))
-          await good(() => producer.endTransaction(pair, own))
-        })
-        expect(outcomes(there)).toEqual(['committed'])
-        expect(outcomes(gone)).toEqual(['aborted'])
-        // Its end said the same of both.
-        expect(() => {
-          expectTruth(log, 'before', own ? 'done' : 'failed')
-          expectTruth(log, 'after', own ? 'done' : 'failed')
-        }).toThrow()
-      })
+      ])(
+        'an EndTxn that arrives in the next transaction (commit: $late): only half of that is committed',
+        async (halves) => {
+          const { late, own, there, gone } = halves
+          const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
+            await good(() => producer.addPartition(pair, guarded))
+            await good(() => producer.produce(pair, guarded, record('doubtful'), { baseSequence: 0 }))
+            await good(() => producer.endTransaction(pair, late))
+            await good(() => producer.addPartition(pair, guarded))
+            await good(() => producer.produce(pair, guarded, record('before'), { baseSequence: 1 }))
+            await good(() => producer.endTransaction(pair, late))
+            await good(() => producer.addPartition(pair, guarded))
+            await good(() => producer.produce(pair, guarded, record('after'), { baseSequence: 2 }))
+            await good(() => producer.endTransaction(pair, own))
+          })
+          expect(outcomes(there)).toEqual(['committed'])
+          expect(outcomes(gone)).toEqual(['aborted'])
+          // Its end said the same of both.
+          expect(() => {
+            expectTruth(log, 'before', own ? 'done' : 'failed')
+            expectTruth(log, 'after', own ? 'done' : 'failed')
+          }).toThrow()
+        },
+      )
     })
 
     /** That many terms came, each soon after the one before. */

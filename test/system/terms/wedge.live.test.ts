@@ -50,7 +50,7 @@ const recordOf = (value: string): { value: string }[] => [{ value }]
 
 describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
   describeWithOwnKafka('in the name of the leader', kind, (cluster) => {
-    test('with the highest epoch wedges its role, which is told with its remedies, and they fix it', async () => {
+    test('with the highest epoch wedges the role: WEDGED points to the runbook, and its remedies work', async () => {
       const { bootstrap, nodes } = cluster()
       await using clients = new LiveClients(bootstrap, lease)
       const [topic, guarded] = [
@@ -121,7 +121,7 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       expect(next.term).toBeGreaterThan(leadership.term)
     })
 
-    test('with its own pair and next sequence swallows one renewal of it, and its lease stands', async () => {
+    test('with its token and next sequence number makes the broker drop one renewal, and the lease stays valid', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, { ...lease, leaseMs: 60_000, renewIntervalMs: 20_000 })
       const topic = await makeTopic(clients.kafka)
@@ -156,7 +156,7 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       expect(leadership.signal.aborted).toBe(false)
     })
 
-    test('with its own pair and next sequence swallows one guarded record of it, as docs/operations/security.md says', async () => {
+    test('with its token and next sequence number makes the broker drop one guarded record, as docs/operations/security.md says', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, { ...lease, leaseMs: 60_000, renewIntervalMs: 20_000 })
       const [topic, guarded] = [

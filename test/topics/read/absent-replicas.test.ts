@@ -48,7 +48,7 @@ describe('the rules', () => {
     expect(warningsOf(hourMs, (minute) => (minute % 20 < 10 ? [[3], []] : [[], [3]]))).toEqual([])
   })
 
-  test('a partition without a leader begins no absence, and ends none', () => {
+  test('a partition without a leader neither starts nor resets the time that a replica counts as absent', () => {
     expect(warningsOf(hourMs, () => [replicas])).toEqual([])
     expect(minutesOf(warningsOf(hourMs, (minute) => [minute === 10 ? replicas : [3]]))).toEqual([15, 45, 60])
   })
@@ -86,7 +86,7 @@ describe('a client', () => {
     )
   })
 
-  test('without a logger, the warning is one of the process', async () => {
+  test('without a logger emits a process warning', async () => {
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
     onTestFinished(() => emitWarning.mockRestore())
     await clock.settle(newClient({ partitions: 1, leaseMs: 900_000, logger: undefined }).acquire('role'))

@@ -156,7 +156,7 @@ describe('reading', () => {
     expect(polledFrom(cluster)).toBe(4n)
   })
 
-  test('goes by the end of the batch, through gaps and batches that compaction emptied', async () => {
+  test('advances by the last offset of each batch, across gaps and batches that compaction emptied', async () => {
     const cluster = begin()
     const { broker, follower, runtime } = cluster
     broker.append(0, batch(0n), batch(5n, 1, { lastOffset: 9n }), batch(10n, 1, { lastOffset: 12n, records: [] }))
@@ -253,7 +253,7 @@ describe('reading', () => {
   test.each([
     { reader: 'a reader that may lag', mayLag: true, fetches: 100 / restMs + 1 },
     { reader: 'a reader that must know at once', mayLag: false, fetches: 50 },
-  ])('brings fifty records of 100 ms to $reader in $fetches Fetches', async ({ mayLag, fetches }) => {
+  ])('delivers fifty records written over 100 ms to $reader in $fetches Fetches', async ({ mayLag, fetches }) => {
     const cluster = begin()
     const { broker, follower, runtime } = cluster
     const { events, reader } = log()
@@ -269,7 +269,7 @@ describe('reading', () => {
     expect(polls(cluster).length - before).toBe(fetches)
   })
 
-  test('does not rest while somebody waits for an end', async () => {
+  test('does not pause between Fetches while a caller waits for the end offset', async () => {
     const { broker, follower, runtime, ...cluster } = begin()
     follower.follow(0, { ...log().reader, mayLag: () => true })
     await runtime.advance(10)
@@ -318,7 +318,7 @@ describe('joining', () => {
     expect(polls(cluster).at(-1)?.request.partitions).toHaveLength(2)
   })
 
-  test('twice is a fault of the caller', () => {
+  test('the same partition twice throws', () => {
     const { follower } = begin()
     follower.follow(0, log().reader)
     expect(() => follower.follow(0, log().reader)).toThrow('followed already')
@@ -331,7 +331,7 @@ describe('reading to an offset', () => {
     return batch(at, 1, control === undefined ? transaction : { ...transaction, control, records: [] })
   }
 
-  test('takes the records of open transactions for read, and names them', async () => {
+  test('counts the records of open transactions as read, and lists those transactions', async () => {
     const cluster = begin()
     const { broker, follower, runtime } = cluster
     follower.follow(0, log().reader)
@@ -366,7 +366,7 @@ describe('reading to an offset', () => {
     expect(follower.openTransactions(0).size).toBe(0)
   })
 
-  test('ends at the deadline, and where the follower closes', async () => {
+  test('rejects at the deadline, or when the follower closes', async () => {
     const cluster = begin()
     const { follower, runtime } = cluster
     follower.follow(0, log().reader)
@@ -399,7 +399,7 @@ describe('reading to an end', () => {
     expect(read.now().value).toEqual({ end: 2n, askedAt: calledAt })
   })
 
-  test('takes the end of a first read that has yet to ask for it, however often that fails', async () => {
+  test('shares the ListOffsets request of a first read that has not sent it yet, also across retries', async () => {
     const { broker, connection, follower, runtime } = begin()
     broker.append(0, batch(0n))
     connection.next('ListOffsets', offset(0n), unreachable, offset(0n), offset(5n))
@@ -422,7 +422,7 @@ describe('reading to an end', () => {
     expect(read.now().value?.askedAt).toBeGreaterThan(calledAt)
   })
 
-  test('asks for its own where the first read has asked already, and waits for the first read too', async () => {
+  test('sends its own ListOffsets if the first read has sent one already, and waits for the first read too', async () => {
     const { broker, connection, follower, runtime } = begin()
     broker.append(0, batch(0n))
     let answerFirst: () => void = () => undefined
@@ -446,7 +446,7 @@ describe('reading to an end', () => {
     expect(read.now().value?.end).toBe(1n)
   })
 
-  test('below what was read is not believed: asked again until a log that was cut back shows, or the leader of now answers', async () => {
+  test('retries while ListOffsets returns an end below what was read, and fails at the deadline', async () => {
     const cluster = begin()
     const { broker, connection, follower, runtime } = cluster
     broker.append(0, batch(0n, 4))
@@ -463,7 +463,7 @@ describe('reading to an end', () => {
     expect(String(unread.now().error)).toMatch('ListOffsets answered 2, below what was read')
   })
 
-  test.each([78, 74, 75, 6, 5])('is answered %d: asked again, and no end is made up', async (errorCode) => {
+  test.each([78, 74, 75, 6, 5])('retries ListOffsets after error code %d', async (errorCode) => {
     const cluster = begin()
     const { broker, connection, follower, runtime } = cluster
     broker.append(0, batch(0n))
@@ -478,7 +478,7 @@ describe('reading to an end', () => {
     expect(connection.of('Metadata').length - before).toBe(errorCode === 78 ? 0 : 1)
   })
 
-  test('that nobody can name is an error at the deadline (I12)', async () => {
+  test('fails at the deadline if the broker is unreachable for ListOffsets (I12)', async () => {
     const cluster = begin()
     const { connection, follower, runtime } = cluster
     follower.follow(0, log().reader)
@@ -502,7 +502,7 @@ describe('reading to an end', () => {
     expect(String(read.now().error)).toContain('end offset 9')
   })
 
-  test('ends when the signal aborts: while the end is awaited, and when that was while it was asked for', async () => {
+  test('rejects when the signal aborts, during ListOffsets or after it', async () => {
     const cluster = begin()
     const { connection, follower, runtime } = cluster
     follower.follow(0, log().reader)
@@ -565,7 +565,7 @@ describe('a partition in error', () => {
     },
   )
 
-  test('that stays in error is asked for ever more rarely, and the others are not disturbed', async () => {
+  test('is retried with backoff, and does not disturb the other partitions', async () => {
     const cluster = begin()
     const { broker, follower, runtime } = cluster
     const healthy = log()
@@ -597,7 +597,7 @@ describe('a partition in error', () => {
     expect(events).toEqual(['started', 'records 0', 'caught up'])
   })
 
-  test('is not asked in a busy loop when the whole answer carries the error', async () => {
+  test('is not retried in a busy loop when the Fetch response has a top-level error', async () => {
     const cluster = begin()
     const { connection, follower, runtime } = cluster
     connection.always('Fetch', { errorCode: -1, partitions: [] })
@@ -625,7 +625,7 @@ describe('a partition in error', () => {
 })
 
 describe('reading again from earliest', () => {
-  test('of an offset out of range, where the log still has what was read, reads again', async () => {
+  test('happens after an offset out of range, if the log still has what was read', async () => {
     const cluster = begin()
     const { broker, connection, follower, runtime } = cluster
     broker.append(0, batch(0n, 5))
@@ -637,7 +637,7 @@ describe('reading again from earliest', () => {
     expect(events.slice(3)).toEqual(['started', 'records 0,1,2,3,4', 'caught up'])
   })
 
-  test('keeps the instant of the last answer: a partition that answered was heard', async () => {
+  test('keeps the time of the last response, also if that was an error', async () => {
     const cluster = begin()
     const { broker, connection, follower, runtime } = cluster
     broker.append(0, batch(0n, 5))
@@ -654,7 +654,7 @@ describe('reading again from earliest', () => {
     expect(follower.lastAnswerAt(0)).toBe(heardAt + longPollMs)
   })
 
-  test('keeps waits for an end waiting until it is caught up', async () => {
+  test('keeps `readToEnd` pending until the reader has caught up', async () => {
     const cluster = begin()
     const { broker, connection, follower, runtime } = cluster
     broker.append(0, batch(0n, 5))
@@ -673,7 +673,7 @@ describe('reading again from earliest', () => {
   test.each([
     ['of a stopped process', 'leap'],
     ['of a suspended machine, in which only the wall clock goes on', 'stepWall'],
-  ] as const)('follows a silence in which tombstones may have been cleaned away: %s', async (_, passes) => {
+  ] as const)('happens after a pause in which compaction may have removed tombstones: %s', async (_, passes) => {
     const { broker, follower, runtime } = begin()
     broker.append(0, batch(0n))
     const { events, reader } = log()
@@ -688,21 +688,24 @@ describe('reading again from earliest', () => {
   test.each([
     { lagMs: 500, rereads: 0 },
     { lagMs: 1_500, rereads: 1 },
-  ])('follows a lag beyond the silence, although answers keep coming: $lagMs ms', async ({ lagMs, rereads }) => {
-    const cluster = begin(1_000)
-    const { events, reader } = log()
-    cluster.connection.always('Fetch', async ({ request }) => {
-      await new Promise<void>((resolve) => cluster.runtime.setTimer(100, resolve))
-      const offset = request.partitions[0]?.offset ?? 0n
-      const highWatermark = offset + BigInt(lagMs / 100)
-      return { errorCode: 0, partitions: [{ ...fetched(0, [batch(offset)]), highWatermark }] }
-    })
-    cluster.follower.follow(0, reader)
-    await cluster.runtime.advance(10_000)
-    expect(events.filter((event) => event === 'started')).toHaveLength(1 + rereads)
-  })
+  ])(
+    'happens only if the lag exceeds the silence limit, although responses keep coming: $lagMs ms',
+    async ({ lagMs, rereads }) => {
+      const cluster = begin(1_000)
+      const { events, reader } = log()
+      cluster.connection.always('Fetch', async ({ request }) => {
+        await new Promise<void>((resolve) => cluster.runtime.setTimer(100, resolve))
+        const offset = request.partitions[0]?.offset ?? 0n
+        const highWatermark = offset + BigInt(lagMs / 100)
+        return { errorCode: 0, partitions: [{ ...fetched(0, [batch(offset)]), highWatermark }] }
+      })
+      cluster.follower.follow(0, reader)
+      await cluster.runtime.advance(10_000)
+      expect(events.filter((event) => event === 'started')).toHaveLength(1 + rereads)
+    },
+  )
 
-  test('does not follow a quiet log, however short the silence that may be', async () => {
+  test('does not happen on an idle log, even with a short silence limit', async () => {
     const { broker, follower, runtime } = begin(1_000)
     broker.append(0, batch(0n))
     const { events, reader } = log()
@@ -744,7 +747,7 @@ describe('first reads', () => {
     expect([read.now().error, cluster.completed]).toEqual([undefined, [3, 1, 2, 0]])
   })
 
-  test('are not too slow for the time that they wait for their turn', async () => {
+  test('do not restart because of the time that they wait for their turn', async () => {
     const { follow, runtime, completed, logs } = narrow(1_500, [10, 10, 10, 10])
     for (const partition of [0, 1, 2, 3]) follow(partition, partition)
     await runtime.advance(4_500)
@@ -793,7 +796,7 @@ describe('an empty marker behind open records', () => {
 })
 
 describe('closing', () => {
-  test('rejects those who wait for an end, and stops asking', async () => {
+  test('rejects a pending `readToEnd`, and stops sending requests', async () => {
     const cluster = begin()
     const { connection, follower, runtime } = cluster
     follower.follow(0, log().reader)
@@ -809,7 +812,7 @@ describe('closing', () => {
     expect(runtime.pendingTimers).toBe(0)
   })
 
-  test('while a leader is looked for ends that too', async () => {
+  test('stops a leader lookup that is being retried', async () => {
     const cluster = begin()
     const { connection, follower, runtime } = cluster
     connection.always('Metadata', unreachable)
@@ -859,7 +862,7 @@ describe('a topic that is no longer what was read', () => {
       told: 'it was deleted, or the cluster was replaced (as when a dev broker restarts)',
     },
   ])(
-    '$what is told to every reader and every wait within 13 s, without any error of a partition',
+    '$what is reported to every reader and pending read within 13 s, without any partition error',
     async ({ now, told }) => {
       const cluster = await following()
       const { connection, follower, runtime, logs } = cluster
@@ -897,7 +900,7 @@ describe('a topic that is no longer what was read', () => {
     for (const { events } of logs) expect(events).toEqual([])
   })
 
-  test('is compared when a partition is placed again, so that nothing of the new one is read', async () => {
+  test('is detected when the leader of a partition is looked up again, before any new record is read', async () => {
     const { connection, broker, runtime, logs } = await following([0])
     connection.always('Metadata', shownAs({ topicId: 'second' }))
     broker.errors.set(0, 3)
@@ -909,7 +912,7 @@ describe('a topic that is no longer what was read', () => {
     expect(logs[0]?.events).toEqual(['changed: its topic id is second, was first'])
   })
 
-  test('is not told by an epoch that the leader lacks while its log reaches as far as what was read', async () => {
+  test('is not concluded from a diverging epoch if the log still reaches as far as what was read', async () => {
     const { connection, broker, runtime, logs } = await following([0])
     connection.next('Fetch', {
       errorCode: 0,
@@ -931,7 +934,7 @@ describe('a topic that is no longer what was read', () => {
       log: [batch(0n, 9)],
       end: 1,
     },
-  ])('is told by $what', async ({ answer, log: shorter, end }) => {
+  ])('is detected by $what', async ({ answer, log: shorter, end }) => {
     const cluster = await following()
     const { broker, connection, follower, runtime, logs } = cluster
     connection.next('Fetch', () => {

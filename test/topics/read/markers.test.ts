@@ -45,7 +45,7 @@ describe('a marker', () => {
     expect(run(data(0n, 5, 2), data(2n, 5), marker(3n, 'commit', 5)).settledBy).toEqual([[], [], [0n, 1n, 2n]])
   })
 
-  test('of a commit settles batches of the epoch before it, as a client does that rises at each commit', () => {
+  test('of a commit settles batches of the previous epoch, for clients that bump the epoch at each commit', () => {
     expect(run(data(0n, 5), marker(1n, 'commit', 6)).settledBy).toEqual([[], [0n]])
   })
 
@@ -72,7 +72,7 @@ describe('a marker', () => {
     expect(settledBy).toEqual([[], [], [], [2n], []])
   })
 
-  test('is of its own producer id only', () => {
+  test('settles only the batches of its own producer id', () => {
     const { settledBy, open } = run(data(0n, 5), data(1n, 5, 1, 9n), marker(2n, 'commit', 5, 9n))
     expect(settledBy).toEqual([[], [], [1n]])
     expect(oldestOpenOffset(open)).toBe(0n)
@@ -89,15 +89,15 @@ describe('a batch', () => {
     expect(run(data(0n, 5), plain(1n, 2)).settledBy).toEqual([[], [1n, 2n]])
   })
 
-  test('with the transactional bit and no producer id was never in a transaction, so no marker will come', () => {
+  test('with the transactional bit but no producer id settles at once', () => {
     expect(run(data(0n, -1, 1, -1n)).settledBy).toEqual([[0n]])
   })
 
-  test('that compaction emptied holds nothing open', () => {
+  test('that compaction emptied opens no transaction', () => {
     expect(oldestOpenOffset(run(data(0n, 5, 0)).open)).toBeUndefined()
   })
 
-  test("settles with its own header's facts and its own receipt, not its marker's", () => {
+  test("keeps its own header fields and receive time, not its marker's", () => {
     const open: OpenTransactions = new Map()
     settleBatch(open, data(3n, 5), 100)
     const [record] = settleBatch(open, { ...marker(4n, 'commit', 6), partitionLeaderEpoch: 8 }, 900)

@@ -19,7 +19,7 @@ import { batchesOf, drafts, endOf, fatesOf, oldestOpen, settledOffsets } from '.
 
 const topic = 'states'
 
-test('markers settle what the reference reader sees, in its order, and know what is open', {
+test('markers give the same records, order and oldest open offset as the reference reader', {
   timeout: 1_800_000,
 }, () => {
   const numRuns = rounds(500, 20_000)
@@ -152,7 +152,7 @@ class FickleBroker {
   }
 }
 
-test('the follower hands on what the reference reader sees, and says that it is at an end only where it is', {
+test('the follower delivers the same records as the reference reader, and never reports an end too early', {
   timeout: 1_800_000,
 }, async () => {
   const numRuns = rounds(500, 20_000)

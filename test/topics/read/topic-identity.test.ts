@@ -17,7 +17,7 @@ function watch() {
   return { connection, runtime, changes, check }
 }
 
-test('one answer that the topic is missing does not stand for those that were not given', async () => {
+test('one response that the topic is missing, followed by failed requests, reports no change', async () => {
   const { connection, runtime, changes, check } = watch()
   connection.next('Metadata', missing, unreachable, unreachable, unreachable)
   await runtime.advance(60_000)
@@ -26,7 +26,7 @@ test('one answer that the topic is missing does not stand for those that were no
   check.stop()
 })
 
-test('answers that agree for two seconds are believed', async () => {
+test('the topic is reported missing once responses have agreed for two seconds', async () => {
   const { connection, runtime, changes } = watch()
   connection.next('Metadata', missing, unreachable, missing)
   await runtime.advance(10_000 + 3_900)

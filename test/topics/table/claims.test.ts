@@ -51,7 +51,7 @@ async function occupy(member: FleetMember, entities: readonly EntityName[]): Pro
 }
 
 describe('one member', () => {
-  test('wins 1,000 vacant entities in a transaction or two, and knows them by then', async () => {
+  test('wins 1,000 vacant entities in at most two transactions, and has read its claims when they resolve', async () => {
     const one = await join('one')
     const before = batchesOf(one)
     const outcomes = await clock.settle(claimAll(one, names(1_000)))
@@ -96,7 +96,7 @@ describe('one member', () => {
     expect(await clock.settle(first)).toMatchObject({ kind: 'won' })
   })
 
-  test('is notified of a record that cannot be made, and gets the others', async () => {
+  test('fails only the claim whose record cannot be built, and wins the others', async () => {
     const one = await join('one')
     const broken = one.claims.claim(
       acme,
@@ -156,7 +156,7 @@ describe('several members', () => {
     expect(claimed.now().value).toMatchObject({ kind: 'won' })
   })
 
-  test('take over what a dead one owned once its row is gone', async () => {
+  test('take over the entities of an evicted member', async () => {
     const [one, other] = [await join('one'), await join('other')]
     await clock.settle(one.claim(acme))
     await clock.settle(one.write([evictionRecord(parseMemberId('one'))]))
@@ -202,7 +202,7 @@ describe('a caller that gives up', () => {
     expect(claimed.now().value).toMatchObject({ kind: 'won' })
   })
 
-  test('has a deadline', async () => {
+  test('at its deadline or by an aborted signal is rejected, and leaves no claim behind', async () => {
     const [one, other] = [await join('one'), await join('other')]
     const abort = await occupy(one, [acme])
     await expect(clock.settle(other.claim(acme, soon(500)))).rejects.toMatchObject({
@@ -218,7 +218,7 @@ describe('a caller that gives up', () => {
 })
 
 describe('a transaction that fails', () => {
-  test('is reported to all whose claims it held, and to those that waited for the same term', async () => {
+  test('rejects its claims, and later claims in the same term, with FENCED', async () => {
     const one = await join('one')
     await cluster.mint(one.leadership.role)
     const claims = claimAll(one, names(2))
@@ -226,7 +226,7 @@ describe('a transaction that fails', () => {
     await expect(clock.settle(one.claim(acme))).rejects.toMatchObject({ code: 'FENCED' })
   })
 
-  test('with an unknown outcome is decided by the log, once somebody has minted', async () => {
+  test('with lost EndTxn responses is decided by what the log shows', async () => {
     const one = await join('one')
     // The broker commits, and no answer arrives while the lease lasts.
     cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'dropAnswer' })
@@ -237,7 +237,7 @@ describe('a transaction that fails', () => {
     })
   })
 
-  test('with an unknown outcome that the log never shows is reported as such', async () => {
+  test('with an outcome that the log never shows rejects with COMMIT_UNKNOWN', async () => {
     const one = await join('one')
     cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'drop' })
     const claimed = watched(one.claim(acme, soon(20_000)))

@@ -42,7 +42,7 @@ describe.each(kinds())('on $name', ({ kind }) => {
       await Promise.all(members.map((member) => member.kill()))
     })
 
-    test('get each one once, whoever is killed meanwhile', async () => {
+    test('win each entity only once, also if one process is killed meanwhile', async () => {
       const won: Told[] = []
       const claim = async (member: Child): Promise<readonly Told[]> => {
         const shuffled = entities.toSorted(() => Math.random() - 0.5)

@@ -12,11 +12,11 @@ test.each<[string, NameInLog, Objection | undefined]>([
   ['has an earlier row that is open (b)', { ...vacant, firstOpenOffset: 99n }, 'contested'],
   ['has a later row that is open, which will see this one', { ...vacant, firstOpenOffset: 101n }, undefined],
   ['has a later row that has settled, though it is vacant (c)', { ...vacant, newestOffset: 101n }, 'overtaken'],
-])('of a name that %s: %o -> %s', (_what, name, objection) => {
+])('the objection to a claim of a name that %s: %o -> %s', (_what, name, objection) => {
   expect(objectionTo(100n, name)).toBe(objection)
 })
 
-test('the open rows of the claimer itself do not count, and of others the first one does', () => {
+test('the first open offset of a key ignores the rows of the claimer itself', () => {
   const row = (key: number | undefined, offset: bigint, producerId: bigint) => ({
     key: key === undefined ? null : new Uint8Array([200, key]),
     offset,
