@@ -88,7 +88,7 @@ test('the main entry loads a few files, with no other entry and no optional pack
 const jobTest = recipeOf('testing.md', '## Test a job')
 
 test("passes the guide's test of a job in a new process", () => {
-  expect(run('job.mjs', `${jobTest}console.log(runs.length)`)).toBe('1\n')
+  expect(run('job.mjs', `${jobTest}console.log(runs.size)`)).toBe('1\n')
 })
 
 test('is loaded from a bundle, where a job runs on a ManualClock', () => {
