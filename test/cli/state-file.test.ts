@@ -3,16 +3,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import * as standardError from '../../src/cli/output/standard-error.js'
 import { readStateFile } from '../../src/cli/state-file.js'
-
-const { printed } = vi.hoisted(() => ({ printed: [] as string[] }))
-vi.mock('../../src/cli/output/standard-error.js', () => ({ writeError: (text: string) => printed.push(text) }))
 
 async function read(bytes: Buffer): Promise<{ state: object; warnings: string[] }> {
   const folder = mkdtempSync(join(tmpdir(), 'mandate-state-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'state.json'), bytes)
-  return { state: await readStateFile(join(folder, 'state.json')), warnings: printed.splice(0) }
+  using writeError = vi.spyOn(standardError, 'writeError').mockReturnValue()
+  return { state: await readStateFile(join(folder, 'state.json')), warnings: writeError.mock.calls.flat() }
 }
 
 test.each([

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest'
 import * as lists from '../../config/lists.js'
 import config from '../../config/vitest.config.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
+import { filesBelow, textOf } from '../docs/pages.js'
 
 test('each test file is in exactly one project besides `oldest` and `newest`, and each file of a list exists', () => {
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
@@ -26,4 +27,12 @@ test('`npm test` and `.ci/run --all` together run every project but the measures
   const commands = `${scripts.test} ${readFileSync(projectPath('.ci', 'run'), 'utf8')}`
   const named = [...commands.matchAll(/--project ([\w-]+)/g)].map(([, name]) => ({ test: { name } }))
   expect(config.test?.projects).toMatchObject([...named, { test: { name: 'measures' } }])
+})
+
+// A quick file gets the modules that earlier files of its worker have loaded, and those keep their real imports.
+test('no quick test mocks a module', () => {
+  const mocking = filesBelow('test')
+    .filter((path) => /(?<!\.process|\.live|\.long)\.test\.ts$/.test(path) && !path.includes('node_modules'))
+    .filter((path) => /\bvi\.(mock|doMock)\(/.test(textOf(path)))
+  expect(mocking, 'use vi.spyOn, or name the file x.process.test.ts').toEqual([])
 })
