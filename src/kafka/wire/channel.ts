@@ -7,7 +7,6 @@
  */
 import { advertisedHint, brokerName } from '../../base/broker-list.js'
 import { thrownMessage } from '../../base/errors.js'
-import { entryOf } from '../../base/maps.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../requests/api-table.js'
 import {
@@ -31,7 +30,8 @@ interface Exchange extends RequestTimes {
   /** Decodes the answer and resolves the request; returns the pause that the broker asks for, in ms. */
   readonly succeed: (version: number, payload: Buffer) => number
   readonly fail: (error: unknown) => void
-  readonly id: string | null
+  /** The transactional id, while the request counts in `pending`. */
+  id: string | null
   written: boolean
   timer: Timer | undefined
 }
@@ -65,8 +65,8 @@ export interface LogIns {
 
 /** A queue of requests in front of one link. */
 export class Channel {
-  /** By transactional id, the requests that wait here or that the broker has yet to answer, even after their deadline. */
-  readonly pending: Map<string, Set<Exchange>> = new Map()
+  /** By transactional id, how many requests wait here or for the broker's response, even after their deadline. */
+  readonly pending: Map<string, number> = new Map()
   readonly #options: ChannelOptions
   readonly #runtime: Runtime
   readonly #waiting: Exchange[] = []
@@ -77,6 +77,7 @@ export class Channel {
   #throttledUntil = Number.NEGATIVE_INFINITY
   #throttleTimer: Timer | undefined
   #idleTimer: Timer | undefined
+  #idleCloseAt: number | undefined
   #noDialAheadUntil = Number.NEGATIVE_INFINITY
   /** Called when the channel has closed; set by `closeWhenIdle`. */
   #onClosed: (() => void) | undefined
@@ -127,8 +128,8 @@ export class Channel {
         written: false,
         timer: this.#runtime.setTimer(expiresAt - startedAt, () => this.#expire(exchange)),
       }
-      this.#idleTimer?.cancel()
-      if (exchange.id !== null) entryOf(this.pending, exchange.id, () => new Set()).add(exchange)
+      this.#idleCloseAt = undefined
+      if (exchange.id !== null) this.pending.set(exchange.id, (this.pending.get(exchange.id) ?? 0) + 1)
       this.#waiting.push(exchange)
       this.#advance()
     })
@@ -158,6 +159,7 @@ export class Channel {
     this.#throttledUntil = Number.NEGATIVE_INFINITY
     this.#throttleTimer?.cancel()
     this.#idleTimer?.cancel()
+    this.#idleTimer = undefined
     this.#inFlight.clear()
     link?.destroy(new Error(message, { cause }))
     for (const exchange of sent) this.#fail(exchange, kind, message, cause)
@@ -352,9 +354,16 @@ export class Channel {
     this.#closeIfLeft()
   }
 
+  /** A running timer stays, because a busy link is idle after nearly every response. */
   #closeIn(idleMs: number): void {
-    this.#idleTimer?.cancel()
-    this.#idleTimer = this.#runtime.setTimer(idleMs, () => this.reset('closed', 'the connection was idle'))
+    this.#idleCloseAt = this.#runtime.monotonicNow() + idleMs
+    this.#idleTimer ??= this.#runtime.setTimer(idleMs, () => {
+      this.#idleTimer = undefined
+      if (this.#idleCloseAt === undefined) return
+      const leftMs = this.#idleCloseAt - this.#runtime.monotonicNow()
+      if (leftMs > 0) this.#closeIn(leftMs)
+      else this.reset('closed', 'the connection was idle')
+    })
   }
 
   #expire(exchange: Exchange): void {
@@ -380,8 +389,8 @@ export class Channel {
 
   /** Whether a caller still waits for an answer. */
   get #isAwaited(): boolean {
-    const now = this.#runtime.monotonicNow()
-    return this.#waiting.length > 0 || [...this.#inFlight].some(({ deadline }) => deadline > now)
+    for (const { deadline } of this.#inFlight) if (deadline > this.#runtime.monotonicNow()) return true
+    return this.#waiting.length > 0
   }
 
   #fail(exchange: Exchange, kind: RequestFailureKind, message: string, cause?: unknown): void {
@@ -394,8 +403,10 @@ export class Channel {
     const { idleCloseMs } = this.#options
     if (idleCloseMs !== undefined && this.#link !== undefined && !this.#isAwaited) this.#closeIn(idleCloseMs)
     if (exchange.id === null || this.#inFlight.has(exchange)) return
-    const ofId = this.pending.get(exchange.id)
-    if (ofId?.delete(exchange) && ofId.size === 0) this.pending.delete(exchange.id)
+    const others = (this.pending.get(exchange.id) ?? 0) - 1
+    if (others > 0) this.pending.set(exchange.id, others)
+    else this.pending.delete(exchange.id)
+    exchange.id = null
   }
 }
 

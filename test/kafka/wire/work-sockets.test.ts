@@ -138,6 +138,22 @@ describe('the sockets for transactions', () => {
     await grow(3)
   })
 
+  test('the idle minute counts from the last response, and never ends during a request', async () => {
+    const { grow, round, hold, answerAll, clock, open } = await setUp()
+    await grow(2)
+    for (let count = 0; count < 3; count++) {
+      await clock.advance(40_000)
+      expect(await round(2)).toEqual([0, 1])
+    }
+    expect([await hold('a'), await hold('b')]).toEqual([0, 1])
+    for (let count = 0; count < 3; count++) await clock.advance(40_000).then(() => hold('a'))
+    await answerAll()
+    await clock.advance(59_999)
+    expect(open()).toBe(2)
+    await clock.advance(1)
+    expect(open()).toBe(1)
+  })
+
   test('a further socket also closes if its last request expired during the pause of a quota', async () => {
     const { grow, hold, held, commit, answerAll, clock, open } = await setUp()
     await grow(2)
