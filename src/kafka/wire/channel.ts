@@ -354,7 +354,7 @@ export class Channel {
     this.#closeIfLeft()
   }
 
-  /** A running timer stays, because a busy link is idle after nearly every response. */
+  /** A running timer stays, because a busy link is idle after nearly every response. So `idleMs` must not end before it. */
   #closeIn(idleMs: number): void {
     this.#idleCloseAt = this.#runtime.monotonicNow() + idleMs
     this.#idleTimer ??= this.#runtime.setTimer(idleMs, () => {
