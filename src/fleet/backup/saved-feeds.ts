@@ -17,7 +17,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { partitionCountOf } from '../../kafka/requests/partition-count.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import { defaultGroupOf } from '../feeds/options.js'
-import { feedRecordIn, isAdded } from '../feeds/start-rules.js'
+import { feedRecordIn, isAdded, isMirrorName } from '../feeds/start-rules.js'
 import type { PartitionSource } from './partition-export.js'
 import { reasonOf } from './rising-terms.js'
 
@@ -47,7 +47,7 @@ export async function saveFeeds(
   const times = new Map(Object.entries(lastImport?.origin?.fedTopics ?? {}))
   const added = [...groups.keys()].filter((topic) => !times.has(topic))
   // A feed that has not run since the import still stands where that backup has it, unless a mirror's copy was fed instead.
-  const isFed = (topic: string): boolean => groups.has(topic) || added.some((one) => one.endsWith(`.${topic}`))
+  const isFed = (topic: string): boolean => groups.has(topic) || added.some((one) => isMirrorName(one, topic))
   const feeds = (lastImport?.origin?.feeds ?? []).filter(({ topic }) => !isFed(topic))
   const problems: string[] = []
   // Another program's transaction may stay open for minutes, so all topics wait together, and briefly.

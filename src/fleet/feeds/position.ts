@@ -23,6 +23,7 @@ import {
   decideStart,
   feedRecordIn,
   isAdded,
+  isMirrorName,
   type StartFacts,
   savedOffset,
   sharesGroup,
@@ -140,11 +141,11 @@ async function factsOf(
   }
 }
 
-/** MirrorMaker 2 renames `deposits` to `primary.deposits`. Other mirrors choose any name, so a missing topic counts too. */
+/** Mirrors other than MirrorMaker 2 choose any name for a copy, so a missing topic counts too. */
 async function originalsOf({ services, topic, lastImport: { origin } }: Imported, source: Source): Promise<string[]> {
   const { cluster, metadata } = services
   const fed = Object.keys(origin?.fedTopics ?? {}).sort((a, b) => b.length - a.length)
-  const named = fed.find((one) => topic === one || topic.endsWith(`.${one}`))
+  const named = fed.find((one) => topic === one || isMirrorName(topic, one))
   if (named !== undefined) return named === topic ? [] : [named]
   // A topic that this client may not describe is taken to exist only on the cluster of the backup.
   const isSameCluster = origin?.feeds.some(({ clusterId }) => clusterId === metadata.clusterId)

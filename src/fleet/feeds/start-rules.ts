@@ -125,3 +125,8 @@ function resetByTime({ origin }: StartFacts, topics: readonly string[]): Reset {
 export function feedRecordIn({ key, value }: TimedRecord): FeedRow | undefined {
   return key && value ? decoded(value, (bytes) => decodeFeedRecord(key, bytes)).value : undefined
 }
+
+/** MirrorMaker 2 renames `deposits` to `primary.deposits`. */
+export function isMirrorName(topic: string, original: string): boolean {
+  return topic.endsWith(`.${original}`)
+}
