@@ -5,12 +5,15 @@
  * hand over must still be taken, and nothing more may be demanded. Everything else is an addition. TypeScript decides
  * which type fits which.
  *
+ * Users' tests build results, statuses and events by hand. So their fields count as handed over too, and a new one must
+ * be optional. Only the library builds handles, which are the objects with methods.
+ *
  * Lists of codes may grow: the reference tells programs to expect codes that they do not know.
  */
 import ts from 'typescript'
 import { projectPath } from '../../support/project-root.js'
 import { compileSurface, exportsOf } from './declarations.js'
-import { ownerOf, placesIn, type Report, toText } from './promise-line.js'
+import { ownerOf, type PromiseLine, placesIn, type Report, toText } from './promise-line.js'
 
 const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
 /** With their defaults. A released program can give any type for one that the release has, and gets the default of a newer one. */
@@ -30,7 +33,8 @@ export function broken(
   waived: readonly string[],
   program: ts.Program,
 ): readonly string[] {
-  const fits = fitting(released, today, program)
+  const isSupplied = supplying(released)
+  const fits = fitting(released, today, program, isSupplied)
   const breaks = new Map<string, string>()
   for (const [name, was] of released) {
     const is = today.get(name)
@@ -40,7 +44,7 @@ export function broken(
   const owners = placesIn(released)
   for (const [name, is] of today) {
     // An index signature demands no entry.
-    const isDemanded = is.way !== 'gives' && !mayBeLeftOut(is.type) && !name.endsWith('[string]')
+    const isDemanded = isSupplied(is) && !mayBeLeftOut(is) && !name.endsWith('[string]')
     if (!released.has(name) && isDemanded && owners.has(ownerOf(name)) && !growingLists.has(ownerOf(name))) {
       breaks.set(name, `${toText(is)}\n  is demanded, and released programs do not give it`)
     }
@@ -56,8 +60,23 @@ export function broken(
   ]
 }
 
+/** Whether a released program may supply the value: as an input, or as a field of data that its tests build. */
+function supplying(released: Report): (line: PromiseLine) => boolean {
+  const isMember = (name: string): boolean => name.startsWith('mandate') && name.startsWith(`${ownerOf(name)}.`)
+  const methods = [...released.values()].filter(
+    ({ name, type }) => type === 'Function' && isMember(name) && !name.endsWith('.toJSON'),
+  )
+  const handles = new Set(methods.map(({ name }) => ownerOf(name)))
+  return ({ name, way }) => way !== 'gives' || (isMember(name) && !handles.has(ownerOf(name)))
+}
+
 /** Whether today's promise of a name fits the released one. An exported type is compared once, by its own lines. */
-function fitting(released: Report, today: Report, program: ts.Program): (name: string) => boolean {
+function fitting(
+  released: Report,
+  today: Report,
+  program: ts.Program,
+  isSupplied: (line: PromiseLine) => boolean,
+): (name: string) => boolean {
   const changed = [...released.values()].flatMap((was) => {
     const is = today.get(was.name)
     return is === undefined || is.type === was.type ? [] : [{ was, is }]
@@ -94,13 +113,13 @@ function fitting(released: Report, today: Report, program: ts.Program): (name: s
     if (before === undefined || now === undefined) throw new Error(`The compiler has no types of ${was.name}`)
     if (uncheckable.has(before) || uncheckable.has(now)) return true
     const givesMore = was.way !== 'takes' && !growingLists.has(was.name) && !checker.isTypeAssignableTo(now, before)
-    const takesLess = (was.way !== 'gives' || growingLists.has(was.name)) && !checker.isTypeAssignableTo(before, now)
+    const takesLess = (isSupplied(was) || growingLists.has(was.name)) && !checker.isTypeAssignableTo(before, now)
     return givesMore || takesLess
   })
   const names = new Set(misfits.map(({ was }) => was.name))
   return (name) => !names.has(name)
 }
 
-function mayBeLeftOut(type: string): boolean {
-  return type === 'unknown' || type.split(' | ').includes('undefined')
+function mayBeLeftOut({ type, isRequired }: PromiseLine): boolean {
+  return isRequired !== true && (type === 'unknown' || type.split(' | ').includes('undefined'))
 }

@@ -10,6 +10,8 @@ export interface PromiseLine {
   readonly name: string
   readonly way: Way
   readonly type: string
+  /** A member without `?`, which must be written even if it may be `undefined`. The text of a line lacks this. */
+  readonly isRequired?: boolean
 }
 
 export function given(name: string, type: string): PromiseLine {
@@ -38,7 +40,11 @@ export function toText({ name, way, type }: PromiseLine): string {
 /** The promises of a report, by name. @throws for a line that is none. */
 export function parseReport(text: string): Report {
   const lines = text.split('\n').filter((line) => line !== '')
-  return new Map(lines.map((line) => [parseLine(line).name, parseLine(line)]))
+  return reportOf(lines.map(parseLine))
+}
+
+export function reportOf(lines: readonly PromiseLine[]): Report {
+  return new Map(lines.map((line) => [line.name, line]))
 }
 
 function parseLine(line: string): PromiseLine {

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { projectPath } from '../../support/project-root.js'
 import { broken } from './compare.js'
 import { compileSurface } from './declarations.js'
-import { parseReport, toText } from './promise-line.js'
+import { parseReport, reportOf } from './promise-line.js'
 import { publicSurface } from './surface.js'
 import { promisesOfTypes } from './types.js'
 import { refusalsOf } from './waiver-check.js'
@@ -15,7 +15,7 @@ const released = parseReport(readFileSync(projectPath('test/project/surface/rele
 const waived = waivers.flatMap(({ promises }) => promises)
 
 test('the source keeps what the last release promised', async () => {
-  const today = parseReport((await publicSurface(program, released)).map(toText).join('\n'))
+  const today = reportOf(await publicSurface(program, released))
   expect(broken(released, today, waived, program).join('\n\n')).toBe('')
   // A fleet takes a client. The next release must not freeze the client's options in both ways because of that.
   expect(today.get('mandate ClientOptions.memberId')?.way).toBe('takes')
@@ -37,10 +37,19 @@ test('a type that the release spelled out may be exported', () => {
   expect(before.get(place)?.type).toBe('object')
   const today = new Map([
     ...[...released].filter(([name]) => !name.startsWith('mandate')),
-    ...parseReport(promisesOfTypes(program, before).map(toText).join('\n')),
+    ...reportOf(promisesOfTypes(program, before)),
   ])
   const ofTypes = waived.filter((name) => name.startsWith('mandate'))
   expect(broken(before, today, ofTypes, program)).toEqual([])
+})
+
+test('a new field of a result needs a question mark, even if it may be undefined', () => {
+  const path = projectPath('dist/shutdown/options.d.ts')
+  const added = 'export interface ShutdownResult { optional?: string; required: string | undefined; anything: unknown }'
+  const later = compileSurface(new Map([[path, `${readFileSync(path, 'utf8')}\n${added}`]]), program)
+  const before = reportOf(promisesOfTypes(program, released))
+  const told = broken(before, reportOf(promisesOfTypes(later, released)), [], later)
+  expect(told.map((text) => text.split(' ')[1])).toEqual(['ShutdownResult.required', 'ShutdownResult.anything'])
 })
 
 /** What a later source may say instead of a line of the release, or beside all of them (no first line). */
@@ -73,6 +82,11 @@ const breaks: readonly Change[] = [
     'mandate VerifyFinding.remedy',
     'mandate VerifyFinding.remedy gives string | undefined',
   ],
+  ['a field that becomes required', 'mandate VerifyFinding.topic', 'mandate VerifyFinding.topic gives string'],
+  ['a required field of a result', undefined, 'mandate ShutdownResult.zone gives string'],
+  ['a required field of a status', undefined, 'mandate LeadershipStatus.zone gives string'],
+  ['a required field of an event', undefined, 'mandate DiagnosticMessages.acquired.zone gives string'],
+  ['a required field of a traced event', undefined, 'mandate TraceMessage.zone gives string'],
   ['a variable with another name', 'environment MANDATE_TERM', 'environment MANDATE_TURN gives string'],
 ]
 
@@ -95,7 +109,9 @@ const additions: readonly Change[] = [
     'mandate CoordinationClient.depose() gives Promise<StatusWithNote>',
   ],
   ['a result of fewer kinds', 'mandate TermEnding', "mandate TermEnding gives 'open' | 'vacated'"],
-  ['a field that is always there', 'mandate VerifyFinding.topic', 'mandate VerifyFinding.topic gives string'],
+  ['an optional field of a status', undefined, 'mandate LeadershipStatus.rack gives string | undefined'],
+  ['a field of a handle', undefined, 'mandate/fleet Shard.zone gives string'],
+  ['a field of JSON output', undefined, 'console /api/roles.roles[].zone gives string'],
   ['a new error code', undefined, 'mandate ErrorDetails.PAUSED gives and takes TermDetails'],
   ['a list of codes that grows', 'mandate ErrorCode', 'mandate ErrorCode gives string'],
   ['a new subcommand that demands a word', undefined, 'command mandate hand-over.words takes [role: string]'],

@@ -11,7 +11,8 @@ import { type PromiseLine, placesIn, type Report } from './promise-line.js'
 type Direction = 'gives' | 'takes'
 
 /** Clients and the dev broker reach the cluster in memory by these members. Only their presence is promised. */
-const wiring = /^mandate\/testing .*\.(connectCluster|serve|carry|dial|enter)$/
+export const wiringMembers: readonly string[] = ['connectCluster', 'serve', 'carry', 'dial', 'enter']
+const wiring = new RegExp(`^mandate/testing .*\\.(${wiringMembers.join('|')})$`)
 
 /** A promise of a type, with the declarations of its export, its member, its parameter, or the signature of its result. */
 export interface DeclaredLine extends PromiseLine {
@@ -32,9 +33,15 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
   /** The types that are being spelled out. One that contains itself is not entered again. */
   const entered = new Set<ts.Type>()
 
-  function add(name: string, way: Direction, type: string, declarations: readonly ts.Node[] = []): void {
+  function add(
+    name: string,
+    way: Direction,
+    type: string,
+    declarations: readonly ts.Node[] = [],
+    isRequired = false,
+  ): void {
     const before = lines.get(name)?.way ?? way
-    lines.set(name, { name, way: before === way ? way : 'gives and takes', type, declarations })
+    lines.set(name, { name, way: before === way ? way : 'gives and takes', type, declarations, isRequired })
   }
 
   function reach(one: Export, direction: Direction): void {
@@ -124,6 +131,7 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
         way,
         wiring.test(name) ? 'object' : textOf(checker.getTypeOfSymbol(member), name, way),
         member.declarations,
+        (member.flags & ts.SymbolFlags.Optional) === 0,
       )
     }
   }
