@@ -73,13 +73,15 @@ export interface EntityInbox {
 /**
  * The type of an input that you have given no type. Write one, as in `deposit(state, amount: number)`. A method that needs
  * only its turn is `charge(state, _input, turn)`.
+ *
+ * @hidden
  */
 export interface InputWithoutType {
   /** Tells this type from all others. No value has it. */
   readonly $mandate: 'Give the second parameter a type'
 }
 
-/** `T` without its functions, bigints and symbols. A `Date` or a `Map` is not assignable to it, because it has methods. */
+/** `T` without its functions, bigints and symbols. A `Date` or a `Map` is not assignable to it, because it has methods. @hidden */
 export type JsonPart<T> = T extends string | number | boolean
   ? T
   : T extends CallableFunction | bigint | symbol
@@ -93,7 +95,7 @@ export type JsonPart<T> = T extends string | number | boolean
 // The `Record` only gives the parameters their types: `object` lets it accept any function. Its index type and `as Name`
 // keep the compiler from inferring `State` and `F` there. `NoInfer` would need TypeScript 5.4.
 // Against `void`, the compiler does not infer a method's result, so that result may come from the definition itself.
-/** The methods or the reads `F` of a definition. A wrong one must match a text, so that the compiler prints that text. */
+/** The methods or the reads `F` of a definition. A wrong one must match a text, so that the compiler prints that text. @hidden */
 export type Checked<F, State, Third, Known = unknown> = F &
   ([Known] extends [never] ? Known : unknown) &
   Record<
@@ -117,7 +119,7 @@ export type Checked<F, State, Third, Known = unknown> = F &
           : 'Write a function of the state and one input: put several values into one object'
   }
 
-/** The type that a migration takes. It is `Otherwise` if the migration has no parameter, or none with a type. */
+/** The type that a migration takes. It is `Otherwise` if the migration has no parameter, or none with a type. @hidden */
 export type ShapeBefore<Step, Otherwise> = (Step extends Record<'up', infer Up> ? Up : Step) extends (
   state: infer Shape,
 ) => unknown
@@ -163,7 +165,7 @@ export type FailedMethodOf<M> = [keyof M] extends [never]
         [Name in keyof M & string]: Readonly<Record<'method', Name> & Record<'input', Plain<InputOf<M[Name]>[0]>>>
       }[keyof M & string]
 
-/** `T`, with an interface spelled out as an object type. Only that can be cast to `Record<string, unknown>`. */
+/** `T`, with an interface spelled out as an object type. Only that can be cast to `Record<string, unknown>`. @hidden */
 export type Plain<T> = T extends object
   ? { [Key in keyof T]: T[Key] } extends T
     ? { [Key in keyof T]: T[Key] }

@@ -111,7 +111,7 @@ class Page {
     const links = new Set()
     const visitor = makeRecursiveVisitor({
       reference: (type) => {
-        if (!isOwn(type)) return
+        if (!isOwn(type) || this.isHidden(type)) return
         if (type.reflection) links.add(this.link(type.reflection.name, type.reflection))
         else this.logger.warn(`${this.model.name} names the type ${type.name}, which is not exported`)
       },
@@ -123,6 +123,10 @@ class Page {
     }
     for (const type of types) type?.visit(visitor)
     return [...links]
+  }
+
+  isHidden({ reflection, symbolId }) {
+    return !reflection && symbolId !== undefined && this.model.project.symbolIdHasBeenRemoved(symbolId)
   }
 
   typesLine(types) {
@@ -242,7 +246,7 @@ class Page {
     ])
     return blocks(
       '# API reference',
-      'This reference lists every export of the package, with one page for each entry point. `npm run api` generates these pages from the doc comments in `src/`.',
+      'This reference lists the exports of the package, with one page for each entry point. It leaves out helpers of types, such as `Checked`, and the parts of `mandate/testing` that only the tests of mandate need. `npm run api` generates these pages from the doc comments in `src/`.',
       table(['Entry', 'What it is for'], rows),
       'A `?` after a name marks an optional property or argument. A property whose name ends in `Ms` is in milliseconds.',
       'A word in capitals after **Throws** is the `code` of a `CoordinationError`. A method that returns a promise rejects with that error instead of throwing it. [The page of errors](../reference/errors.md) says what to do about each code.',

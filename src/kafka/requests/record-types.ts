@@ -52,7 +52,7 @@ export interface EncodedRecords {
   readBack(): ProducedRecord[]
 }
 
-/** One record of a Fetch response. */
+/** One record of a Fetch response. @hidden */
 export interface FetchedRecord {
   /** The position of the record in its partition. */
   readonly offset: bigint
@@ -77,7 +77,7 @@ export type RecordParts = { readonly keysAndValuesOf: readonly string[] } | { re
 /** The size of a transaction marker in the log. It grows by a few bytes when the cleaner gives it a delete horizon. */
 export const shortestMarkerBytes = 78
 
-/** One record batch of a Fetch response. Compaction may have removed all its records. */
+/** One record batch of a Fetch response. Compaction may have removed all its records. @hidden */
 export interface FetchedBatch {
   /** The offset that the first record had when the batch was appended. */
   readonly baseOffset: bigint
@@ -115,7 +115,7 @@ export interface FetchedBatch {
   readonly missingCodec?: MissingCodec
 }
 
-/** A compression codec that this process cannot decompress. */
+/** A compression codec that this process cannot decompress. @hidden */
 export interface MissingCodec {
   /** The name of the compression, such as `snappy`. */
   readonly codec: string

@@ -240,7 +240,7 @@ export class MemoryCluster implements ServingCluster {
     this.#topics.setBrokerClock(nodeId, aheadMs)
   }
 
-  /** Whether a client can connect to the broker. */
+  /** Whether a client can connect to the broker. @hidden */
   accepts(nodeId: number): boolean {
     return this.#brokers.isUp(nodeId)
   }
@@ -248,12 +248,14 @@ export class MemoryCluster implements ServingCluster {
   /**
    * Whether the controller considers the broker alive, so that it may lead partitions. A killed broker counts as alive until its session
    * times out.
+   *
+   * @hidden
    */
   isAlive(nodeId: number): boolean {
     return this.#brokers.alive.includes(nodeId)
   }
 
-  /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. */
+  /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. @hidden */
   onBrokers(listener: (nodeId: number, isUp: boolean) => void): () => void {
     return this.#brokers.onChange(listener)
   }
@@ -299,7 +301,7 @@ export class MemoryCluster implements ServingCluster {
     return this.#coordinators.partitionOf(transactionalId).leaderId
   }
 
-  /** The coordinator's state of the id; undefined when it knows none. */
+  /** The coordinator's state of the id; undefined when it knows none. @hidden */
   transactionalId(transactionalId: string): TransactionalState | undefined {
     return this.#coordinators.stateOf(transactionalId)
   }
@@ -307,17 +309,19 @@ export class MemoryCluster implements ServingCluster {
   /**
    * Makes a transactional id known to its coordinator, with `pair` as its current producer id and epoch. Throws if the
    * id is already known.
+   *
+   * @hidden
    */
   assumeTransactionalId(transactionalId: string, pair: Pair): void {
     this.#coordinators.assume(transactionalId, pair)
   }
 
-  /** Makes the coordinator forget the id, as Kafka does after a week without use. An id with an open transaction is kept. */
+  /** Makes the coordinator forget the id, as Kafka does after a week without use. An id with an open transaction is kept. @hidden */
   forgetTransactionalId(transactionalId: string): void {
     this.#coordinators.forget(transactionalId)
   }
 
-  /** Raises the epoch of a transactional id, as many epoch bumps would. The limit is 32766. */
+  /** Raises the epoch of a transactional id, as many epoch bumps would. The limit is 32766. @hidden */
   ageTransactionalId(transactionalId: string, producerEpoch: number): void {
     this.#coordinators.ageTo(transactionalId, producerEpoch)
   }
@@ -369,12 +373,12 @@ export class MemoryCluster implements ServingCluster {
     })
   }
 
-  /** Every batch of a partition, markers included, in offset order. */
+  /** Every batch of a partition, markers included, in offset order. @hidden */
   batches(topic: string, partition: number): readonly StoredBatch[] {
     return this.#partition(topic, partition).log.batches
   }
 
-  /** Returns the leader and the offsets of a partition. */
+  /** Returns the leader and the offsets of a partition. @hidden */
   position(
     topic: string,
     partition: number,

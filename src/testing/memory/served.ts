@@ -6,13 +6,13 @@
 import type { ApiTable, Node } from '../../kafka/requests/api-table.js'
 import type { FetchedBatch, FetchedRecord } from '../../kafka/requests/record-types.js'
 
-/** A record of a log, with its own timestamp (milliseconds since 1970). */
+/** A record of a log, with its own timestamp (milliseconds since 1970). @hidden */
 export interface StoredRecord extends FetchedRecord {
   /** The time of the record, in ms since 1970. */
   readonly timestamp: bigint
 }
 
-/** A record batch of a log. */
+/** A record batch of a log. @hidden */
 export interface StoredBatch extends FetchedBatch {
   /** The sequence number of the first record, by which the broker detects duplicates. It is -1 for a plain batch. */
   readonly baseSequence: number
@@ -403,9 +403,9 @@ export type ServedOutcome<A extends ServedName = ServedName> =
 export interface ServingCluster {
   /** Every broker, whether it runs or not. */
   readonly nodes: readonly Node[]
-  /** Whether a client can connect to the broker. */
+  /** Whether a client can connect to the broker. @hidden */
   accepts(nodeId: number): boolean
-  /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. */
+  /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. @hidden */
   onBrokers(listener: (nodeId: number, isUp: boolean) => void): () => void
   /**
    * Serves one request; never rejects. A transport gives the next request of a connection only once this one has

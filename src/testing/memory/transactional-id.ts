@@ -6,7 +6,7 @@
  */
 import { code } from './codes.js'
 
-/** The state of a transactional id, by Kafka's name. */
+/** The state of a transactional id, by Kafka's name. @hidden */
 export type TransactionState =
   | 'Empty'
   | 'Ongoing'
@@ -15,7 +15,7 @@ export type TransactionState =
   | 'CompleteCommit'
   | 'CompleteAbort'
 
-/** A partition that was added to the open transaction. */
+/** A partition that was added to the open transaction. @hidden */
 export interface EnlistedPartition {
   /** The name of the partition's topic. */
   readonly topic: string
@@ -23,7 +23,7 @@ export interface EnlistedPartition {
   readonly partition: number
 }
 
-/** What the coordinator persists of a transactional id in the topic `__transaction_state`. */
+/** What the coordinator persists of a transactional id in the topic `__transaction_state`. @hidden */
 export interface TransactionalState {
   /** The producer id that is currently assigned to the transactional id. */
   readonly producerId: bigint

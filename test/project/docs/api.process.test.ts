@@ -1,6 +1,7 @@
 /**
- * docs/api is what TypeDoc writes from the source, without a warning. It has every export, a description of each
- * property, and an example of each main call. `programs.process.test.ts` compiles the examples.
+ * docs/api is what TypeDoc writes from the source, without a warning. It has every export that is not hidden, a
+ * description of each property, and an example of each main call.
+ * `programs.process.test.ts` compiles the examples.
  */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -33,7 +34,22 @@ test('the API reference is up to date, and each property has a description', () 
   expect(Object.fromEntries(committed), 'docs/api is stale: run npm run api').toEqual(Object.fromEntries(written))
 })
 
-test.each(entries)('the page of $name has every export', ({ name, source }) => {
+/** The exports with `@hidden`. They stay promised like all others. */
+const hidden: Readonly<Record<string, readonly string[]>> = {
+  'mandate/entities': ['Checked', 'InputWithoutType', 'JsonPart', 'Plain', 'ShapeBefore'],
+  'mandate/testing': [
+    'EnlistedPartition',
+    'FetchedBatch',
+    'FetchedRecord',
+    'MissingCodec',
+    'StoredBatch',
+    'StoredRecord',
+    'TransactionalState',
+    'TransactionState',
+  ],
+}
+
+test.each(entries)('the page of $name has every export that is not hidden', ({ name, source }) => {
   const file = ts.createSourceFile(source, readFileSync(source, 'utf8'), ts.ScriptTarget.Latest)
   // An entry holds nothing but lists of exports; the linter refuses `export *`.
   const exported = file.statements.flatMap((statement) => {
@@ -42,7 +58,7 @@ test.each(entries)('the page of $name has every export', ({ name, source }) => {
     return list.elements.map((element) => element.name.text)
   })
   const headings = textOf(`docs/api/${name.replace('/', '-')}.md`).match(/(?<=^## \w+ )\w+$/gm)
-  expect(headings?.toSorted(), 'run npm run api').toEqual(exported.toSorted())
+  expect(headings?.concat(hidden[name] ?? []).toSorted(), 'run npm run api').toEqual(exported.toSorted())
 })
 
 const badlyDescribed = `

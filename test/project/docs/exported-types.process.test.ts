@@ -3,9 +3,14 @@ import ts from 'typescript'
 import { expect, test } from 'vitest'
 import { projectPath } from '../../support/project-root.js'
 import { compileSurface, exportsOf } from '../surface/declarations.js'
+import { wiringMembers } from '../surface/types.js'
 
-/** `@hidden` members only wire the cluster in memory to the client. A `@useDeclaredType` alias exists to give its expansion a name. */
-const exemptTags = ['hidden', 'useDeclaredType']
+/** Some `@hidden` members only wire the cluster in memory to the client. A `@useDeclaredType` alias exists to give its expansion a name. */
+function isExempt(node: ts.Node): boolean {
+  const tags = ts.getJSDocTags(node).map(({ tagName }) => tagName.text)
+  if (!tags.includes('hidden')) return tags.includes('useDeclaredType')
+  return ts.isConstructorDeclaration(node) || wiringMembers.some((name) => node.getText().startsWith(name))
+}
 
 test('no public declaration names a type that is not exported', () => {
   const program = compileSurface()
@@ -14,7 +19,7 @@ test('no public declaration names a type that is not exported', () => {
   const named = new Map<ts.Symbol, string>()
 
   function visit(node: ts.Node, owner: string): void {
-    if (ts.getJSDocTags(node).some(({ tagName }) => exemptTags.includes(tagName.text))) return
+    if (isExempt(node)) return
     const found = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined
     const symbol = found && found.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(found) : found
     const isType = symbol && symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface | ts.SymbolFlags.TypeAlias)
