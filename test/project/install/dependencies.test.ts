@@ -38,6 +38,12 @@ test('the clone has the `prepare` script, which builds the package from a git UR
   expect(scripts.postpack).toContain(`"scripts.prepare=${scripts.prepare}"`)
 })
 
+test('the packages that compute bytes or times are pinned, because all members must agree', () => {
+  const { dependencies } = JSON.parse(textOf('package.json'))
+  const ranged = Object.keys(dependencies).filter((name) => !/^\d+\.\d+\.\d+$/.test(dependencies[name]))
+  expect(ranged).toEqual(['commander', 'kafkajs', 'pino'])
+})
+
 test('an installation runs no script', () => {
   const { scripts } = JSON.parse(textOf('package.json'))
   expect(['preinstall', 'install', 'postinstall'].filter((name) => name in scripts)).toEqual([])

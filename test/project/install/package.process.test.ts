@@ -9,6 +9,7 @@ import { entries } from '../../support/entries.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
 import { sectionOf } from '../docs/pages.js'
+import { compileSurface } from '../surface/declarations.js'
 import { entityPrograms, inferredResults } from './entity-programs.js'
 import { git, packed } from './packed.js'
 import { filesIn, install, runIn } from './user-project.js'
@@ -22,13 +23,12 @@ const oldNode = `node-${process.platform}-${process.arch}`
 const run = (command: string, words: readonly string[], cwd = user) => runIn(cwd, command, words)
 
 /** The files of the package that come from one file of the repository, apart from the bundle. */
-function shippedFor(path: string): readonly string[] {
+function shippedFor(path: string, entryTypes: ts.Program): readonly string[] {
   if (path.startsWith('src/cli/console/page/')) return [path, path.replace('src/cli/console', 'dist/chunks')]
   if (/^src\/.*\.ts$/.test(path)) {
-    // No entry leads to the declarations of these folders.
-    const isUndeclared = /^src\/(?:cli\/|kafka\/wire\/(?!bytes\/)|testing\/dev-broker\/codecs\/)/.test(path)
     const declarations = path.replace(/^src(.*)ts$/, 'dist$1d.ts')
-    return isUndeclared ? [path] : [path, declarations, `${declarations}.map`]
+    const isReachable = entryTypes.getSourceFile(join(installed, declarations)) !== undefined
+    return isReachable ? [path, declarations, `${declarations}.map`] : [path]
   }
   const isShipped =
     /^(?:docs|examples|golden-vectors)\//.test(path) ||
@@ -50,7 +50,9 @@ describe('the package', () => {
   test('holds the build, the sources, the docs, the examples and the vectors, and nothing else', () => {
     const ofBundle = /^dist\/(?:chunks\/[\w-]+|(?:[\w-]+\/)?index|cli\/main|client\/internals)\.js(?:\.map)?$/
     const files = filesIn(installed).filter((path) => !ofBundle.test(path))
-    expect(files).toEqual(git(copy, 'ls-files', '-z').split('\0').flatMap(shippedFor).sort())
+    const entryTypes = compileSurface(undefined, undefined, installed)
+    const sources = git(copy, 'ls-files', '-z').split('\0')
+    expect(files).toEqual(sources.flatMap((path) => shippedFor(path, entryTypes)).sort())
   })
 
   test('has no `prepare` script, which npm would warn about, and packing leaves the clone as it was', () => {
