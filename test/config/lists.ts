@@ -45,6 +45,8 @@ export const gate: readonly string[] = [
   'test/project/examples/readme.process.test.ts',
   'test/project/docs/tutorial.process.test.ts',
   'test/project/install/loading.process.test.ts',
+  // The API reference is up to date.
+  'test/project/docs/api.process.test.ts',
 ]
 
 /** These run a second time, on a Kafka that can lose a marker. */
