@@ -1,4 +1,5 @@
 // One pod of a wallet on NestJS. Copy this folder's files into `src/` of a project that `nest new` has made.
+// The folder `leader` is another service: a leader with a job.
 //
 //   KAFKA_BROKERS=localhost:9092 PORT=3000 npm start    # the topic `debits` must exist
 //   curl localhost:3000/debits -H 'Idempotency-Key: 1' -H 'Content-Type: application/json' -d '{"account":"ann","amount":30}'

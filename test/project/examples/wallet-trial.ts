@@ -67,7 +67,13 @@ async function beginDebit({ host, port }: Pod, id: string, upTo: 'head' | 'body'
   }
 }
 
-async function startPod(path: string, brokers: readonly string[], name: string, stopMs: number): Promise<Pod> {
+export async function startPod(
+  path: string,
+  brokers: readonly string[],
+  name: string,
+  stopMs: number,
+  readyPath = '/ready',
+): Promise<Pod> {
   const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
   const program = new Program(path, brokers, [], {
     POD_NAME: name,
@@ -77,7 +83,7 @@ async function startPod(path: string, brokers: readonly string[], name: string, 
     NO_COLOR: '1',
   })
   onTestFinished(() => program.end())
-  const isReady = eventually(async () => (await fetch(`http://${host}:${port}/ready`)).ok)
+  const isReady = eventually(async () => (await fetch(`http://${host}:${port}${readyPath}`)).ok)
   await Promise.race([isReady, program.ended.then(() => Promise.reject(new Error(program.output)))])
   return { host, port, program }
 }

@@ -1,0 +1,18 @@
+// The client is a provider, so that a test can replace it with one on a cluster in memory.
+import { Logger, Module } from '@nestjs/common'
+import { CoordinationClient } from 'mandate'
+import { LeaderController } from './leader.controller.js'
+import { LeaderService } from './leader.service.js'
+
+const createClient = () =>
+  new CoordinationClient({
+    kafka: { brokers: process.env.KAFKA_BROKERS ?? 'localhost:9092' },
+    memberId: process.env.POD_NAME,
+    logger: new Logger('mandate'),
+  })
+
+@Module({
+  controllers: [LeaderController],
+  providers: [LeaderService, { provide: CoordinationClient, useFactory: createClient }],
+})
+export class LeaderModule {}
