@@ -105,7 +105,7 @@ describeWithOwnKafka('a restricted service', { nodes: 1, transactionVersion: 2, 
       expect(await findingsOf(topic, 'error')).toMatchObject([{ topic, remedy: wayOut }])
     })
 
-    test('such a batch among the rows stops a fleet, a lease store and the readers of notes', async () => {
+    test('an lz4 batch in their topics stops a fleet, a lease store and the readers of notes', async () => {
       uninstall()
       const [topic, ...others] = await topicsIn('uncompressed')
       const client = clientOf(topic)

@@ -148,7 +148,7 @@ describe('a topic that exists', () => {
     expect(liked.now().value?.warnings).toHaveLength(1)
   })
 
-  test('with another number of partitions is refused where that number was given', async () => {
+  test('is refused for its partition count only if the caller has fixed the count', async () => {
     const cluster = world()
     cluster.connection.always('DescribeConfigs', configs())
     const ensured = ensure(cluster, { partitions: 16, partitionsAreFixed: true })

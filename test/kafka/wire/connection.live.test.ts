@@ -340,7 +340,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     ])
   })
 
-  test('a Fetch behind the end of the log is told so by its code', async () => {
+  test('a Fetch past the end of the log gets OFFSET_OUT_OF_RANGE', async () => {
     const [partition] = (await fetch(1_000_000n)).partitions
     expect(partition).toMatchObject({ errorCode: 1, batches: [] })
   })

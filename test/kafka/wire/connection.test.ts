@@ -140,7 +140,7 @@ describe('the option kafka', () => {
 })
 
 describe('connections', () => {
-  test('concurrent first use opens one, and answers come in order', async () => {
+  test('concurrent first requests share one connection, and get their responses in order', async () => {
     let code = 0
     const { broker, send } = await setUp({
       script: (request) => {
@@ -393,7 +393,7 @@ describe('connections', () => {
     expect(runtime.pendingTimers).toBe(0)
   })
 
-  test('one that this process destroys elsewhere rejects what is in flight', async () => {
+  test('destroying a socket rejects its requests in flight', async () => {
     const { broker, send, sockets } = await setUp()
     const lost = send()
     await broker.taken('EndTxn')
@@ -677,7 +677,7 @@ describe('versions', () => {
 })
 
 describe('answers', () => {
-  test('an API version that the broker does not speak is named, and the channel goes on', async () => {
+  test('an unsupported API version is named in the error, and later requests still work', async () => {
     const { connection, node, send } = await setUp({
       script: (request) => {
         if (request.api === 'ApiVersions') {

@@ -301,7 +301,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       }
     })
 
-    test('lease with a length of 2^62, by one who may mint the role, lasts 15 minutes', async () => {
+    test('lease of 2^62 ms with a valid token is capped at 15 minutes', async () => {
       const { bootstrap } = cluster()
       const clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')

@@ -56,7 +56,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       expect(`${producerId}:${producerEpoch}`).toBe(leadership.token.toString())
     }
 
-    test('3: a process that was stopped between resign() and its seal mints nothing over its successor', async () => {
+    test('3: a process that is paused during resign() does not fence its successor when it wakes', async () => {
       const { bootstrap } = cluster()
       const role = freshName('seal')
       const guarded = await guardedTopic(bootstrap)

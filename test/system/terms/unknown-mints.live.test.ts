@@ -351,7 +351,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('each plain mint follows a lookup of its own, however often it is refused or lost', async () => {
+    test.concurrent('the member looks up the token before every retry of a plain mint', async () => {
       const { bootstrap } = cluster()
       const role = freshName('mint')
       const proxy = await startFrameProxy(bootstrap)

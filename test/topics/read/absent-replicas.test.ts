@@ -53,7 +53,7 @@ describe('the rules', () => {
     expect(minutesOf(warningsOf(hourMs, (minute) => [minute === 10 ? replicas : [3]]))).toEqual([15, 45, 60])
   })
 
-  test('whatever other partitions do, a replica is reported by the time that it has been away for the retention', () => {
+  test('a replica absent for the whole retention is reported, even if it rejoins other partitions', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const random = seededRandom(seed)
       const from = Math.floor(1_000 * random())

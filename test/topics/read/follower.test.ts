@@ -201,7 +201,7 @@ describe('reading', () => {
     expect(events).toEqual(['started', 'undecodable 1', 'records 0,2', 'caught up'])
   })
 
-  test('gives borrowed memory back after the reader, and keeps copies of the open records', async () => {
+  test('releases the fetch buffer after delivery, and copies the records of open transactions', async () => {
     const { broker, connection, follower, runtime } = begin()
     const memory = Buffer.from('sKVH')
     const at = (index: number): Buffer => memory.subarray(index, index + 1)
@@ -399,7 +399,7 @@ describe('reading to an end', () => {
     expect(read.now().value).toEqual({ end: 2n, askedAt: calledAt })
   })
 
-  test('shares the ListOffsets request of a first read that has not sent it yet, also across retries', async () => {
+  test('shares the first read’s unsent ListOffsets request, and its retries', async () => {
     const { broker, connection, follower, runtime } = begin()
     broker.append(0, batch(0n))
     connection.next('ListOffsets', offset(0n), unreachable, offset(0n), offset(5n))
