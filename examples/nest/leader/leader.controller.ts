@@ -15,7 +15,7 @@ export class LeaderController {
   }
 
   // Use this route for alerts, and not for probes, because an outage of Kafka fails it in all replicas.
-  // Keep it private, because its texts can hold internal addresses.
+  // Block it at your ingress, because its texts can hold internal addresses.
   @Get('health')
   health(): ClientHealth {
     const health = this.client.health()
