@@ -12,7 +12,7 @@ describe('the former partition count', () => {
     [10, 12],
     [8, 16],
     [1, 3],
-  ])('is %d where a topic of %d has roles from before', (former, present) => {
+  ])('is inferred as %d from role placement after the topic grew to %d partitions', (former, present) => {
     for (let partition = 0; partition < former; partition += 1) {
       expect(formerCountOf(rolesOf(partition, former), partition, present)).toMatchObject({ partitions: former })
     }

@@ -18,7 +18,7 @@ test('all new topics get the chosen retention, and `verify` accepts it', async (
   expect((await clock.settle(newClient().verify())).filter(({ code }) => code === 'topic-setting')).toEqual([])
 })
 
-test('a longer retention than the option asks for is no reason to warn', async () => {
+test('a retention longer than deleteRetentionMs causes no warning', async () => {
   await clock.settle(newClient({ deleteRetentionMs: dayMs }).prepareTopic())
   const { client, warnings } = watchedClient({ deleteRetentionMs: dayMs / 2 })
   await clock.settle(client.prepareTopic())
@@ -32,7 +32,7 @@ test.each([
   ['', undefined],
   ['disabled', undefined],
   [null, undefined],
-])('the setting %j is the limit %s', (value, limit) => {
+])('limitOf parses the config value %j as %s', (value, limit) => {
   expect(limitOf(new Map([['setting', value]]), 'setting')).toBe(limit)
 })
 

@@ -37,7 +37,7 @@ describe('finding a coordinator', () => {
     expect(cluster.connection.of('FindCoordinator').every(({ at }) => at === startedAt)).toBe(true)
   })
 
-  test('is not shared with a caller who has less time than the request in flight', async () => {
+  test('sends a separate request for a caller whose deadline is earlier than that of the request in flight', async () => {
     const cluster = world()
     cluster.connection.always('EndTxn', { errorCode: 0 })
     ask(cluster)
@@ -97,7 +97,7 @@ describe('a request to a coordinator', () => {
     expect(cluster.coordinators.lastErrorAt(key)).toBeLessThanOrEqual(cluster.runtime.monotonicNow())
   })
 
-  test('reports no lost response and no earlier effect if its first attempt was never sent', async () => {
+  test('is not marked as lost or already applied if its first attempt was never sent', async () => {
     const cluster = world()
     cluster.connection.next('EndTxn', unreachable, { errorCode: 0 })
     const asked = ask(cluster)

@@ -122,7 +122,7 @@ describe('the error table', () => {
     [35, 'UNSUPPORTED'],
     [50, 'CONFIG'],
     [42, 'TRANSPORT'],
-  ] as const)('tells %d as %s, with the thing and the number in the message', (code, expected) => {
+  ] as const)('maps error %d to %s, and names the resource and the error code', (code, expected) => {
     const error = refusalError('InitProducerId', code, { operation: 'Write', resource: "transactional id 'orders'" })
     expect(error.code).toBe(expected)
     expect(error.message).toContain('orders')
@@ -130,7 +130,7 @@ describe('the error table', () => {
   })
 
   test.each(['FindCoordinator', 'DescribeTransactions', 'InitProducerId', 'EndTxn', 'OffsetFetch'] as const)(
-    'calls only the errors of a coordinator that loads or moves retriable, and says so: %s',
+    'marks only coordinator errors 14 to 16 as retriable, and the message says whether to retry: %s',
     (api) => {
       for (const code of [-1, 7, 13, 14, 15, 16, 17, 42]) {
         const error = refusalError(api, code, { operation: 'Write', resource: "transactional id 'orders'" })

@@ -11,7 +11,7 @@ describe('transportError', () => {
     new Unanswered('too late', { answerLost: false, mayBeApplied: false, lastErrorCode: 51 }, undefined),
     new LookupFailure('no look', undefined),
     new TransactionFailure({ kind: 'failed' }, 'no leader'),
-  ])('tells $name as TRANSPORT, with its cause', (failure) => {
+  ])('wraps $name in a retriable TRANSPORT error', (failure) => {
     expect(transportError(failure)).toMatchObject({ code: 'TRANSPORT', retriable: true, cause: failure })
   })
 
@@ -22,7 +22,7 @@ describe('transportError', () => {
     ],
     ['the id is busy; try again', 'the id is busy; try again'],
     ['no Kafka response; check the port', 'no Kafka response; check the port'],
-  ])('says once what to do about "%s"', (text, message) => {
+  ])('adds advice to "%s" only if it has none', (text, message) => {
     expect(transportError(new LookupFailure(text, undefined))).toMatchObject({ message })
   })
 

@@ -15,7 +15,7 @@ describe("the cluster's transaction.version", () => {
     [2, 2],
     [0, 0],
     [undefined, 0],
-  ])('of a cluster that says %s is %d', async (said, expected) => {
+  ])('reported as %s is read as %d', async (said, expected) => {
     const cluster = world()
     const { connection, runtime } = cluster
     connection.next('ApiVersions', version(said))

@@ -6,7 +6,7 @@ import { metadataOf, node, otherNode, topicOf, watched, world } from './support.
 const at = (expiresAt: number): { expiresAt: number } => ({ expiresAt })
 
 describe('metadata', () => {
-  test('asks for the named topic only, once, and remembers', async () => {
+  test('is requested only for the named topic, and is cached', async () => {
     const { connection, metadata } = world()
     expect(await metadata.leaderOf('jobs', 0, at(9_999))).toEqual({ node, leaderEpoch: 4 })
     expect(await metadata.leaderOf('jobs', 3, at(9_999))).toEqual({ node, leaderEpoch: 4 })
@@ -14,7 +14,7 @@ describe('metadata', () => {
     expect(connection.of('Metadata').map(({ request }) => request.topics)).toEqual([['jobs']])
   })
 
-  test('asks again for a leader that was forgotten', async () => {
+  test('is requested again after a cached leader is invalidated', async () => {
     const { connection, metadata } = world()
     await metadata.leaderOf('jobs', 0, at(9_999))
     connection.always('Metadata', ({ request }) => metadataOf(request.topics, otherNode))

@@ -57,7 +57,7 @@ describe('a plain mint', () => {
     expect(connection.of('InitProducerId')).toHaveLength(1)
   })
 
-  test('is not written where the channel has a request in flight', async () => {
+  test('is not sent while the channel has a request in flight', async () => {
     const { connection, minting, runtime } = world()
     connection.next('DescribeTransactions', 'silent')
     const turn = await minting.takeTurn(role, 'challenge', deadline)
@@ -109,7 +109,7 @@ describe('a mint as a compare-and-swap', () => {
 })
 
 describe('a lookup', () => {
-  test('tells what the coordinator knows and when it was asked', async () => {
+  test('returns the transaction state, with the times of the request and the response', async () => {
     const { connection, minting, runtime } = world()
     connection.next('DescribeTransactions', async () => {
       runtime.leap(4)
@@ -187,7 +187,7 @@ describe('turns on the mint channel', () => {
     expect(runtime.pendingTimers).toBe(0)
   })
 
-  test('let only the next waiter prepare, once the current holder mints', async () => {
+  test('run only the next waiter’s prepare callback, when the current holder mints', async () => {
     const { connection, minting, runtime } = world()
     connection.always('InitProducerId', { errorCode: 0, ...pair })
     const prepared: string[] = []
@@ -217,7 +217,7 @@ describe('turns on the mint channel', () => {
     expect(next.now().state).toBe('fulfilled')
   })
 
-  test('are given up when the signal aborts, also where it had aborted before the wait began', async () => {
+  test('reject a waiter whose signal aborts before or during the wait', async () => {
     const { minting, runtime } = world()
     await minting.takeTurn(role, 'challenge', deadline)
     const abort = new AbortController()

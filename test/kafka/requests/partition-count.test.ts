@@ -52,7 +52,7 @@ describe('the number of partitions', () => {
   test.each([
     ['answered LEADER_NOT_AVAILABLE', 5],
     ['cut off', unreachable],
-  ])('is asked for again where it was %s', async (_how, failure) => {
+  ])('is requested again if the first request was %s', async (_how, failure) => {
     const { metadata, connection, runtime } = world()
     connection.next('Metadata', ({ request }) =>
       typeof failure === 'number'

@@ -66,7 +66,7 @@ describeWithOwnKafka('a restricted service', { nodes: 1, transactionVersion: 2, 
       onTestFinished(() => void vi.doUnmock('lz4-napi'))
     }
 
-    test("the broker's setting ends the first call, and health and verify name the package", async () => {
+    test('lz4 as the broker’s default fails the first call, and `health` and `verify` name the missing package', async () => {
       uninstall()
       const topic = freshName('state')
       const client = clientOf(topic)
@@ -76,7 +76,7 @@ describeWithOwnKafka('a restricted service', { nodes: 1, transactionVersion: 2, 
       expect(await findingsOf(topic, 'error')).toContainEqual(expect.objectContaining({ topic, remedy: wayOut }))
     })
 
-    test('a batch that the settings do not announce stops each reader', async () => {
+    test('an lz4 batch in a topic configured as uncompressed stops the leader, the standby and `describe`', async () => {
       uninstall()
       const [topic] = await topicsIn('uncompressed')
       const [leader, standby] = [clientOf(topic), clientOf(topic, { memberId: 'standby' })]
@@ -162,7 +162,7 @@ describeWithOwnKafka('a restricted service', { nodes: 1, transactionVersion: 2, 
     expect(await new LeaseStore({ client: observer }).acquire('group', 0, 'other', 600_000)).toBeUndefined()
   }
 
-  test("each topic is made with append times, and is read in the broker's lz4", async () => {
+  test('all topics are created with LogAppendTime, and are readable when the broker compresses with lz4', async () => {
     const topic = freshName('state')
     await useEverything(topic)
     const findings = await clientOf(topic).verify({ timeoutMs: 120_000 })

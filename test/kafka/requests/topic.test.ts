@@ -70,7 +70,7 @@ describe('a cluster that cannot be reached', () => {
 })
 
 describe('a topic that exists', () => {
-  test('is waited for while a broker that has just started knows no brokers and no topics', async () => {
+  test('is awaited while a newly started broker still returns empty metadata', async () => {
     const cluster = world()
     cluster.connection.always('DescribeConfigs', configs())
     cluster.connection.always('Metadata', { ...absent(topic), brokers: [], controllerId: -1 })
@@ -171,7 +171,7 @@ describe('a topic that exists', () => {
     expect(ensured.now().value?.warnings).toEqual([expect.stringContaining(`${setting} = ${found}`)])
   })
 
-  test('whose settings may not be read (29) is taken, with a warning', async () => {
+  test('is accepted with a warning if DescribeConfigs is denied (error 29)', async () => {
     const cluster = world()
     cluster.connection.always('DescribeConfigs', { errorCode: 29, errorMessage: null, configs: new Map() })
     const ensured = ensure(cluster)
@@ -222,7 +222,7 @@ describe('a topic that is missing', () => {
     ['one of two is down', 1, { holds: 2, internalOn: [1, 2] }, '2 1', false],
     ['there are only two', 2, { internalOn: [1, 2] }, '2 1', false],
     ['a service shows one broker, and accepts anything', 1, { holds: 9 }, '1 1', false],
-  ])('gets the replicas that the cluster holds: %s', async (_, live, shape, expected, isWarned) => {
+  ])('gets a replication factor that fits the cluster: %s', async (_, live, shape, expected, isWarned) => {
     const cluster = missing(live, shape)
     const ensured = ensure(cluster)
     await cluster.runtime.advance(500)
@@ -264,7 +264,7 @@ describe('a topic that is missing', () => {
     expect(cluster.connection.of('CreateTopics')).toHaveLength(1)
   })
 
-  test('is made by the controller where other brokers answer 41, as with ZooKeeper', async () => {
+  test('is created through the controller after NOT_CONTROLLER (41), as on ZooKeeper clusters', async () => {
     const cluster = missing()
     cluster.connection.next('CreateTopics', { errorCode: 41, errorMessage: null })
     const ensured = ensure(cluster)
@@ -314,7 +314,7 @@ describe('a cluster that refuses settings', () => {
     cluster.connection.of('CreateTopics').map(({ request }) => [...request.configs.keys()])
   const refusal = (errorMessage: string | null) => ({ errorCode: 44, errorMessage })
 
-  test('gets the topic without the setting that its error names, and with all others', async () => {
+  test('gets a CreateTopics retry that omits only the setting named in its error', async () => {
     const cluster = missing()
     const message = "Config property 'segment.bytes' with value '16777216' is lower than the minimum allowed value"
     cluster.connection.next('CreateTopics', refusal(message))
@@ -378,7 +378,7 @@ describe('a cluster that refuses settings', () => {
   })
 
   test.each(['Metadata', 'CreateTopics'] as const)(
-    'and a topic name with _ in %s: the error says how to choose another name',
+    'if %s rejects a topic name that starts with _, the error suggests --topic',
     async (api) => {
       const cluster = missing()
       if (api === 'CreateTopics') cluster.connection.always(api, { errorCode: 17, errorMessage: null })
@@ -389,7 +389,7 @@ describe('a cluster that refuses settings', () => {
     },
   )
 
-  test('and even cleanup.policy: the TOPIC error quotes the broker', async () => {
+  test('if even cleanup.policy alone is refused, the TOPIC error quotes the broker', async () => {
     const cluster = missing()
     cluster.connection.always('CreateTopics', refusal('topics are made by the platform team'))
     const ensured = ensure(cluster)

@@ -17,7 +17,7 @@ describeWithKafka('on three brokers', { nodes: 3, transactionVersion: 2 }, (clus
     }
   })
 
-  test('a client that starts after the coordination topic got partitions takes no role of a live leader', async () => {
+  test('after partitions are added to the coordination topic, a new client cannot take a live leader’s role', async () => {
     const topic = freshName('coordination')
     const [before, now] = [10, 12]
     const roles = Array.from({ length: 30 }, (_, index) => parseRole(`role-${index}`))

@@ -72,7 +72,7 @@ describe('the order of requests (I11)', () => {
     expect(connection.order.lastIndexOf('AddPartitionsToTxn')).toBeLessThan(connection.order.indexOf('Produce'))
   })
 
-  test('a partition is added once, and its recorded time is that of the first attempt', async () => {
+  test('a partition is added only once, and counts as added from the first attempt', async () => {
     const { connection, runtime, transaction } = begin()
     connection
       .next('AddPartitionsToTxn', addAnswer(51), addAnswer(51), addAnswer(0))
@@ -204,7 +204,7 @@ describe('AddPartitionsToTxn', () => {
     expect(epoch.taint).toBeUndefined()
   })
 
-  test('is repeated for a coordinator that has not heard of a new topic yet, and so is TxnOffsetCommit', async () => {
+  test('is retried on UNKNOWN_TOPIC_OR_PARTITION, and so is TxnOffsetCommit', async () => {
     const { connection, transaction, runtime } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(3), addAnswer(0)).next('Produce', produceAnswer(0))
     connection.next('AddOffsetsToTxn', { errorCode: 0 })
@@ -328,7 +328,7 @@ describe('Produce (I9)', () => {
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
   })
 
-  test('checks error 48 with one AddPartitionsToTxn, and reports its error 90 as fenced', async () => {
+  test('sends AddPartitionsToTxn again after error 48, and reports fencing if that gets error 90', async () => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0), addAnswer(90)).next('Produce', produceAnswer(48))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
@@ -461,7 +461,7 @@ describe('a write that may still arrive (I9)', () => {
     expect(reasonOf(await ended)).toEqual({ kind: 'fenced' })
   })
 
-  test('is aborted also where every lookup is slow', async () => {
+  test('is aborted even if every lookup is slow', async () => {
     const { connection, runtime, transaction } = await unanswered()
     connection.always('DescribeTransactions', () => sleep(runtime, 900).then(() => lookup(pair.producerEpoch)))
     connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })

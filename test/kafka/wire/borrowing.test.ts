@@ -47,7 +47,7 @@ test.each([[parts], [[0n]], [undefined]])('records stay intact while later frame
   expect(['a', 'b', 'c'].map(frameOf).map(receive).map(letterIn)).toEqual(['a', 'b', 'c'])
 })
 
-test('the next frame uses the memory that was given back', () => {
+test('the next frame reuses a released buffer', () => {
   const receive = linkFor(parts)
   const first = receive(frameOf('a'))
   first.giveBack?.()

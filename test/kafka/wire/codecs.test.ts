@@ -810,7 +810,7 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
   const codec = codecs[name] as (typeof codecs)['EndTxn']
   const { version, request, body: expectedBody, answer, response } = cases[name] as Case<'EndTxn'>
 
-  test('asks with the bytes of its version', () => {
+  test('encodes the request in the wire format of its version', () => {
     const frame = Buffer.concat(encodeFrame(codec, version, request, 77, 'client'))
     const expected = framed(
       encodeRequest({ ...apiKeys, ...sharedKeys }[name], version, 77, 'client', expectedBody.toBuffer()),
@@ -841,7 +841,7 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
   })
 })
 
-test('Metadata asks for the operations that the principal may do, and reads them', () => {
+test('Metadata requests and decodes a topic’s authorized operations', () => {
   const frame = Buffer.concat(
     encodeFrame(codecs.Metadata, 12, { api: 'Metadata', topics: [], withAuthorizedOperations: true }, 1, null),
   )
@@ -863,7 +863,7 @@ test('Metadata asks for the operations that the principal may do, and reads them
   expect(response.topics).toEqual([{ errorCode: 0, topic: 'a', partitions: [], authorizedOperations: 24 }])
 })
 
-test('a client without a client id has a null one', () => {
+test('a missing client id is encoded as null', () => {
   const frame = Buffer.concat(encodeFrame(codecs.EndTxn, 4, { api: 'EndTxn', ...identity, committed: false }, 1, null))
   expect(frame.subarray(12, 15).toString('hex')).toBe('ffff00')
 })
@@ -875,7 +875,7 @@ test.each([
   'DescribeBrokerConfigs',
   'ConsumerGroupDescribe',
   'StreamsGroupDescribe',
-] as const)('%s needs exactly one answer', (name) => {
+] as const)('a %s response with no results is malformed', (name) => {
   const none = new FieldReader(new Reader(body().int32(0).unsignedVarint(1).tags().toBuffer()), true)
   expect(() => codecs[name].decodeResponse(none, codecs[name].maxVersion)).toThrow(MalformedError)
 })

@@ -33,7 +33,7 @@ describe.each(supported)('a batch with %s', (compression) => {
     Array.from({ length: 200 }, (_, index) => json(index)),
   )
 
-  test('is smaller, and holds the same records in the same order under the same pair', async () => {
+  test('is smaller, and decodes to the same records, producer id and epoch', async () => {
     const bytes = await encoded(batch)
     expect(bytes.length).toBeLessThan(encodeBatch(batch).length / 3)
     const { compression: _, ...read } = batch
@@ -52,13 +52,13 @@ describe.each(supported)('a batch with %s', (compression) => {
   })
 })
 
-test('a batch without compression has nothing to wait for', () => {
+test('an uncompressed batch is encoded synchronously', () => {
   const plain = batchOf(undefined, [json(1)])
   expect(compressBatches([plain])).toBeUndefined()
   expect(bytesOfBatch(plain)).toEqual(encodeBatch(plain))
 })
 
-test('a batch that was encoded ahead is not encoded again, and one that asks for compression still gets it', async () => {
+test('encodeAhead caches the encoded batch, and does not prevent compression', async () => {
   const values = Array.from({ length: 200 }, (_, index) => json(index))
   const [plain, zipped] = [batchOf(undefined, values), batchOf('gzip', values)]
   encodeAhead(plain)
@@ -76,7 +76,7 @@ describe('the option compression', () => {
     expect(open(compression)).toThrow(expect.objectContaining({ code: 'CONFIG', option: 'compression' }))
   })
 
-  test('takes zstd, or names the Node.js that it needs', async () => {
+  test('accepts zstd, or names the required Node.js version', async () => {
     if (isSupported('zstd')) await open('zstd')().close()
     else expect(open('zstd')).toThrow(/22\.15/)
   })

@@ -137,7 +137,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     else expect(answer.features.get('metadata.version')).toBeGreaterThan(0)
   })
 
-  test('Metadata answers the topic asked for with its leader, and a missing one with a code and without creating it', async () => {
+  test('Metadata returns a topic’s leader, and error 3 for a missing topic without creating it', async () => {
     const missing = freshName('missing')
     for (let round = 0; round < 2; round += 1) {
       const answer = await send({ api: 'Metadata', topics: [topic, missing] })
@@ -155,7 +155,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     }
   })
 
-  test('CreateTopics tells of a topic that exists, DescribeConfigs of its settings', async () => {
+  test('CreateTopics returns error 36 for an existing topic, and DescribeConfigs returns its settings', async () => {
     const request = { api: 'CreateTopics', topic, partitions: 1, replicationFactor: 1, timeoutMs: 10_000 } as const
     expect((await send({ ...request, configs: new Map() })).errorCode).toBe(36)
     const described = await send({ api: 'DescribeConfigs', topic })
@@ -164,7 +164,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     expect(described.configs.get('cleanup.policy')).toBe('delete')
   })
 
-  test('a transaction with records and offsets, from its mint to what readers see', async () => {
+  test('a committed transaction’s records, marker and offsets can be read back', async () => {
     const identity = await mint()
     const start = await highWatermark()
 
@@ -261,7 +261,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     expect(offsets[0]?.partitions).toContainEqual(expect.objectContaining({ partition: 1, offset: '7' }))
   })
 
-  test('the epoch stays through transactions, an abort is seen as one, and an old pair is refused with 90', async () => {
+  test('abort and commit write their markers without an epoch bump, and a stale epoch gets error 90', async () => {
     const identity = await mint()
     const add: ApiRequest<'AddPartitionsToTxn'> = {
       api: 'AddPartitionsToTxn',
@@ -301,7 +301,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     expect((await send(expected, 'mint')).errorCode).toBe(90)
   })
 
-  test('a mint is refused while it would wait, and goes out in the tick of a lookup', async () => {
+  test('an onlyIfIdle mint is refused while a lookup is in flight, and succeeds right after its response', async () => {
     const lookup: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [role] }
     const plain: ApiRequest<'InitProducerId'> = {
       api: 'InitProducerId',
@@ -345,7 +345,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     expect(partition).toMatchObject({ errorCode: 1, batches: [] })
   })
 
-  test('a Fetch from beyond the end of the epoch read last is told where the log was cut back', async () => {
+  test('a Fetch past the end of its last fetched epoch gets the diverging epoch and its end offset', async () => {
     const end = await highWatermark()
     const [partition] = (await fetch(end + 5n, 0)).partitions
     expect(partition).toMatchObject({ errorCode: 0, divergingEpoch: { epoch: 0, endOffset: end }, batches: [] })

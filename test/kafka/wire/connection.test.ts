@@ -188,7 +188,7 @@ describe('connections', () => {
     expect(sockets).toHaveLength(3)
   })
 
-  test('several requests are in flight at once on work', async () => {
+  test('the work channel allows several requests in flight', async () => {
     const { broker, send } = await setUp()
     const first = send()
     const second = send()
@@ -222,13 +222,13 @@ describe('connections', () => {
     expect(complaints).toEqual([])
   })
 
-  test('one that the broker closes during the dial is unreachable', async () => {
+  test('a request fails as unreachable if the broker closes the connection during setup', async () => {
     const { send } = await setUp({ script: (request) => request.socket.destroy() })
     expect(await failureOf(send())).toMatchObject({ kind: 'unreachable', written: false })
   })
 
   test.each(['end', 'destroy', 'resetAndDestroy'] as const)(
-    'one that the broker closes (%s) rejects what is in flight as written, and the next request dials',
+    'a close by the broker (%s) fails the request in flight as written, and the next request reconnects',
     async (how) => {
       const { broker, send, complaints } = await setUp()
       const lost = send()
@@ -244,7 +244,7 @@ describe('connections', () => {
     },
   )
 
-  test('one that the broker closes while idle is reopened for the next request', async () => {
+  test('an idle connection that the broker closes is reopened for the next request', async () => {
     const { broker, send, sockets } = await setUp({ script: answering })
     await send()
     const closed = new Promise<void>((resolve) => sockets[0]?.once('close', () => resolve()))
@@ -254,7 +254,7 @@ describe('connections', () => {
     expect(broker.sockets).toHaveLength(2)
   })
 
-  test('a mint channel is closed after 60 s idle, and no other', async () => {
+  test('the mint channel closes after 60 s idle, but the work channel stays open', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: answering, runtime })
     await send('mint')
@@ -368,7 +368,7 @@ describe('connections', () => {
     expect(await timers.left()).toEqual([])
   })
 
-  test('a reset before the socket is connected leaves no timer of kafkajs', async () => {
+  test('a reset while the socket is connecting leaves no kafkajs timer running', async () => {
     const { connection, node, send } = await setUp({ config: { socketFactory: () => new Socket() } })
     const timers = watchKafkajsTimers()
     const waiting = send()
@@ -378,7 +378,7 @@ describe('connections', () => {
     expect(await timers.left()).toEqual([])
   })
 
-  test('one that does not open within connectionTimeout is unreachable', async () => {
+  test('a request fails as unreachable if its connection does not open within connectionTimeout', async () => {
     const runtime = new ManualClock()
     const { send } = await setUp({ runtime, config: { socketFactory: () => new Socket(), connectionTimeout: 700 } })
     const request = send()
@@ -481,7 +481,7 @@ describe('deadlines', () => {
     },
   )
 
-  test('a timeout behind a request that has time left affects neither that request nor the channel', async () => {
+  test('a later request’s timeout neither fails an earlier request in flight nor resets the channel', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const first = send('work', { expiresAt: runtime.monotonicNow() + 900 })
@@ -498,7 +498,7 @@ describe('deadlines', () => {
     expect(broker.sockets).toHaveLength(1)
   })
 
-  test('a timeout ahead of requests with longer timeouts keeps the channel open until one of them expires', async () => {
+  test('after the oldest request times out, the channel stays open until a request with a longer timeout expires', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const within = (ms: number): Promise<unknown> => send('work', { expiresAt: runtime.monotonicNow() + ms })
@@ -518,7 +518,7 @@ describe('deadlines', () => {
     await broker.allClosed()
   })
 
-  test('requests that timed out earlier do not make a later timeout fail a request that has time left', async () => {
+  test('a request in flight still succeeds after the requests before and after it time out', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const within = (ms: number): Promise<unknown> => send('work', { expiresAt: runtime.monotonicNow() + ms })
@@ -536,7 +536,7 @@ describe('deadlines', () => {
     expect(await patient).toEqual({ errorCode: 3 })
   })
 
-  test('the channel is reset when the oldest request times out too, after the one behind it', async () => {
+  test('the channel is reset when the second request times out and then the first', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
     const first = send('work', { expiresAt: runtime.monotonicNow() + 300 })
@@ -591,7 +591,7 @@ describe('deadlines', () => {
 })
 
 describe('onlyIfIdle', () => {
-  test('is refused in the same tick, and nothing dialled, while the channel is not connected', async () => {
+  test('rejects in the same tick, without connecting, if the channel is not connected', async () => {
     const { broker, send } = await setUp()
     const refused = send('mint', { onlyIfIdle: true })
     expect(await rejectedByNow(refused)).toMatchObject({ kind: 'not-idle', written: false })
@@ -605,7 +605,7 @@ describe('onlyIfIdle', () => {
     expect(broker.requests.filter(({ api }) => api === 'EndTxn')).toHaveLength(1)
   })
 
-  test('is written before the call returns, in the tick of the answer before it', async () => {
+  test('sends synchronously, even right after the previous response', async () => {
     const { send, sockets } = await setUp({ script: answering })
     await send('mint')
     const [socket] = sockets
@@ -623,7 +623,7 @@ describe('versions', () => {
     ...changed,
   ]
 
-  test('each connection gets the newest that its broker serves and that keeps the epoch (I4)', async () => {
+  test('each connection uses the newest version that its broker supports without an epoch bump (I4)', async () => {
     const releases = [3, 5, 3, 4]
     const { broker, connection, node, send } = await setUp({
       script: (request) => {
@@ -654,7 +654,7 @@ describe('versions', () => {
     [2, ['a', 'b']],
     [0, 'closed'],
   ])(
-    'below FindCoordinator 4 each key is asked alone; %i answers before the connection closes',
+    'FindCoordinator before v4 sends one request per key (the broker responds to at most %i)',
     async (answers, outcome) => {
       let asked = 0
       const { connection } = await setUp({
@@ -676,7 +676,7 @@ describe('versions', () => {
   )
 })
 
-describe('answers', () => {
+describe('responses', () => {
   test('an unsupported API version is named in the error, and later requests still work', async () => {
     const { connection, node, send } = await setUp({
       script: (request) => {
@@ -704,7 +704,7 @@ describe('answers', () => {
     expect(await connection.request(node, 'work', add, { expiresAt })).toEqual({ errorCode: 0 })
   })
 
-  test('the listener of a KRaft controller is named as such', async () => {
+  test('connecting to a KRaft controller fails with an error that says it is a controller', async () => {
     const controllerRanges = usualRanges.filter(([key]) => key !== 3)
     const { send } = await setUp({ script: (request) => request.answer(versionsAnswer(controllerRanges)) })
     const failure = await failureOf(send())
@@ -712,7 +712,7 @@ describe('answers', () => {
     expect(failure.message).toContain('KRaft controller')
   })
 
-  test('one that cannot be read is malformed, and its connection is not used again', async () => {
+  test('an undecodable response fails as malformed, and closes its connection', async () => {
     const { broker, send, complaints } = await setUp()
     const unreadable = send()
     const request = await broker.taken('EndTxn')
@@ -723,7 +723,7 @@ describe('answers', () => {
   })
 
   test.each(['00000000', '000000020000', 'ffffffff', '80000000'])(
-    'the frame %s ends its connection only',
+    'the invalid frame %s fails the request and closes its connection',
     async (hex) => {
       const { broker, send } = await setUp()
       const sent = send()

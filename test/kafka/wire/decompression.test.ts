@@ -6,7 +6,7 @@ import { encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'
 import { batchOf } from '../../system/hostile-bytes/batches.js'
 
-test('a wrong checksum fails its own batch only, when that is unpacked', async () => {
+test('a wrong checksum fails only its own batch, when that batch is decoded', async () => {
   const records = [{ key: null, value: Buffer.from('order'), headers: [], timestamp: 7n }]
   const whole = encodeBatch({ producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records })
   const damaged = Buffer.from(whole).fill(1, whole.length - 3, whole.length - 2)
@@ -21,7 +21,7 @@ async function recordsOf(bytes: Buffer): Promise<DecodedBatch['records']> {
   return (await batch.decode()).records
 }
 
-test('records go on where a loop has left them, and come once', async () => {
+test('the record iterator resumes where it stopped, and yields each record once', async () => {
   const records = await recordsOf(batchOf(3, Buffer.from('order')))
   const [first] = records
   expect(first?.offset).toBe(0n)
@@ -37,13 +37,13 @@ test('a malformed record throws when it is reached, and at every later call', as
   for (let call = 0; call < 3; call += 1) expect(() => records.next()).toThrow('offset 1 does not match its length')
 })
 
-test('bytes behind the last record throw in place of the end', async () => {
+test('the record iterator throws on trailing bytes after the last record', async () => {
   const records = await recordsOf(sealBatch(Buffer.concat([batchOf(1, Buffer.from('order')), Buffer.of(0)])))
   expect(records.next().done).toBe(false)
   expect(() => records.next()).toThrow('1 bytes are left over')
 })
 
-test.each([1, 2, 3, 4, 5])('codec %i refuses bytes that it has not written', async (codec) => {
+test.each([1, 2, 3, 4, 5])('codec %i rejects input that is not compressed', async (codec) => {
   await expect(decompress(codec, Buffer.from('these bytes were never compressed'))).rejects.toThrow()
 })
 

@@ -16,7 +16,7 @@ test.each([
   ['ApiVersions', 'uses TLS, set kafka.ssl'],
   ['EndTxn', 'requires SASL, set kafka.sasl'],
 ])(
-  'a connection that closes at %s is blamed on a setting only with an "if", and only until a response',
+  'a connection closed at %s hints at a possibly wrong setting, unless a request has already succeeded',
   async (api, hint) => {
     let isRestarting = true
     const broker = await startScriptedBroker((request) => {
@@ -57,7 +57,7 @@ test("a TLS alert is shown without OpenSSL's prefix, and the passphrase is hidde
   expect(thrownText(new Error('tried open sesame'))).toBe('tried ***')
 })
 
-test('the command line leaves hosts and topics alone that are named like options', () => {
+test('command-line error messages do not rewrite host or topic names that look like options', () => {
   const message = "Kafka at kafka.brokers:9092, kafka.ssl.ca:9092 has no topic 'kafka.brokers'"
   expect(withCommandLineNames(message)).toBe(message)
 })

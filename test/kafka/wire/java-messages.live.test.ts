@@ -67,7 +67,7 @@ describeWithBrokers("Java's message classes", () => {
     }
   })
 
-  test.each(messages)('read in $api $version what was meant, and write the same bytes', ({ meaning, exchanges }) => {
+  test.each(messages)('decode our $api $version requests and encode the same bytes', ({ meaning, exchanges }) => {
     for (const exchange of exchanges) {
       const { clientId, request, requestBytes } = verdicts.get(exchange)
       expect(clientId).toBe('größe')
@@ -78,7 +78,7 @@ describeWithBrokers("Java's message classes", () => {
   })
 
   test.each(messages)(
-    'write answers to $api $version that are read as meant',
+    'encode $api $version responses that our codecs decode correctly',
     ({ codec, meaning, version, exchanges }) => {
       for (const exchange of exchanges) {
         const { answer, answerBytes } = verdicts.get(exchange)

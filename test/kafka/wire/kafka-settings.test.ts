@@ -21,7 +21,7 @@ function refusalOf(kafka: unknown): unknown {
   }
 }
 
-test('brokers in any usual spelling are the hosts and ports that URL finds in them', () => {
+test('broker lists in the usual formats parse to the same hosts and ports as with URL', () => {
   const address = fc.record({ host: fc.domain(), port: fc.option(fc.integer({ min: 1, max: 65_535 })) })
   const prefix = fc.constantFrom('', 'SSL://', 'SASL_SSL://', 'sasl_ssl://', 'PLAINTEXT://', 'SASL_PLAINTEXT://')
   const separator = fc.constantFrom(undefined, ',', ', ', '\n')
@@ -88,7 +88,7 @@ class Producer extends EventEmitter {
 test.each([
   [new Kafka(), 'UNSUPPORTED'],
   [new Producer(), 'CONFIG'],
-])('the client of another package is shown the form of settings', (kafka, code) => {
+])('another library’s client is refused with an error that shows the expected settings', (kafka, code) => {
   const refusal = refusalOf(kafka)
   expect(refusal).toMatchObject({ code, message: expect.stringContaining(form) })
   expect(everything(refusal)).not.toContain(secret)

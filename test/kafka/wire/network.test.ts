@@ -61,7 +61,7 @@ test('IPv6 addresses are reached as seeds and as advertised brokers', async () =
   await expect(sender(kafkaAt([address]))()).rejects.toThrow('cannot read an IPv6 address')
 })
 
-test('the failure of each address of a name is in the message', async () => {
+test('the connection error lists the failure of every address that the host name resolves to', async () => {
   const [port] = await freePorts(1)
   const addresses = [
     { address: '::1', family: 6 },
@@ -77,7 +77,7 @@ test('the failure of each address of a name is in the message', async () => {
 test.each([
   [3, 'expired at'],
   [-3, 'is not valid before'],
-])('a refused certificate %i days from now is named, and a new one is used', async (days, problem) => {
+])('a client certificate invalid %i days from now is reported, and its replacement works', async (days, problem) => {
   const ssl = { ...selfSignedCertificate('old'), ca: identity.cert }
   const runtime = { ...systemRuntime, wallNow: () => Date.now() + days * 86_400_000 }
   const send = sender({ brokers: `127.0.0.1:${await startTls('127.0.0.1')}`, ssl }, runtime)
@@ -86,7 +86,7 @@ test.each([
   expect(await send()).toMatchObject({ errorCode: 0 })
 })
 
-test.each(['timeout', 'pause'])('after a %s, no request goes to a forgotten connection', async (event) => {
+test.each(['timeout', 'pause'])('after a %s, a silently dropped connection is not reused', async (event) => {
   const forgotten = new Set<Socket>()
   const { port, sockets } = await startBroker(forgotten)
   const clock = new ManualClock()

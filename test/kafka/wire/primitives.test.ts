@@ -121,7 +121,7 @@ describe('wire types', () => {
     expect(() => read(new Reader(Buffer.from(bytes, 'hex')))).toThrow(MalformedError)
   })
 
-  test('a reader of a part does not read beyond it', () => {
+  test('a Reader over a slice does not read past its end', () => {
     const reader = new Reader(Buffer.from('0102', 'hex'), 0, 1)
     expect(reader.int8()).toBe(1)
     expect(() => reader.int8()).toThrow(MalformedError)
@@ -134,7 +134,7 @@ describe('wire types', () => {
   })
 })
 
-test('attached bytes stand where copied ones would, and long ones are not copied', () => {
+test('`attach` writes the same bytes as `raw`, without copying large buffers', () => {
   const long = Buffer.alloc(20_000, 1)
   const [attached, copied] = [new Writer(), new Writer()]
   for (const run of [long, Buffer.alloc(1_000, 2), Buffer.alloc(30_000, 3)]) {

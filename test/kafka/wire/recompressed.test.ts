@@ -35,7 +35,7 @@ test('a batch that decompresses to invalid records is undecodable, and no codec 
   expect(batch?.missingCodec).toBeUndefined()
 })
 
-test('the batches behind 8 MiB are left for the next Fetch', async () => {
+test('decompression stops after 8 MiB, and leaves the remaining batches for the next Fetch', async () => {
   const large = packed(batchOf(5, Buffer.alloc(1024 * 1024)), 'lz4', compressFrameSync)
   expect(await read([large, large, large])).toHaveLength(2)
 })

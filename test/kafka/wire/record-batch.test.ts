@@ -81,7 +81,7 @@ describe('CRC-32C', () => {
 })
 
 describe('an encoded batch', () => {
-  test('keeps the stamps of several terms apart, also when they were encoded before', () => {
+  test('keeps each record’s headers when frozen header lists alternate and repeat', () => {
     const stamps = ['a', 'b'].map((role) => Object.freeze<RecordHeader[]>([['role', Buffer.from(role)]]))
     const records = [...stamps, ...stamps].map((headers) => ({ key: null, value: null, headers, timestamp: 0n }))
     const encoded = encodeBatch({ producerId: 1n, producerEpoch: 0, baseSequence: 0, transactional: true, records })
@@ -146,7 +146,7 @@ describe('an encoded batch', () => {
     )
   })
 
-  test('is the same whether its records share their list of headers or have equal ones', () => {
+  test('has the same bytes whether its records share one header array or use copies', () => {
     const headers: readonly RecordHeader[] = [['h', Buffer.from('1')]]
     const [record] = one.records
     if (record === undefined) throw new Error('the batch has no record')
@@ -248,7 +248,7 @@ describe('decoding', () => {
     [0x13, 'lz4'],
     [0x14, 'zstd'],
     [0x17, 'codec 7'],
-  ])('another compression (attributes %i) is named %s, and its place in the log is known', (attributes, name) => {
+  ])('a batch with attributes %i is reported as undecodable %s, and keeps its offset', (attributes, name) => {
     const [decoded] = decodeBatches(withRecords(Buffer.from('xyz'), attributes, 1))
     expect(decoded).toMatchObject({ records: [], lastOffset: 0n, producerId: 4242n })
     expect(decoded?.undecodable).toContain(name)
@@ -267,13 +267,13 @@ describe('decoding', () => {
     }
   })
 
-  test('an old message format is named', () => {
+  test('a batch in message format 1 is reported as undecodable', () => {
     const old = Buffer.from(encodeBatch(one))
     old.writeInt8(1, 16)
     expect(decodeBatches(old)).toMatchObject([{ undecodable: expect.stringContaining('format 1'), producerId: -1n }])
   })
 
-  test('what is kept of a record does not keep the response in memory', () => {
+  test('a retained record value does not keep the response buffer in memory', () => {
     // A small copy keeps Node's pool in memory, whose size depends on the version.
     const response = Buffer.concat(Array.from({ length: Buffer.poolSize / 4 }, () => encodeBatch(one)))
     const kept = decodeBatches(response)[0]?.records[0]?.value

@@ -128,7 +128,7 @@ describe('the sockets for transactions', () => {
     expect(open()).toBe(0)
   })
 
-  test('further sockets close after an idle minute, while the first is in use', async () => {
+  test('extra sockets close after an idle minute, while the first stays in use', async () => {
     const { grow, round, clock, open } = await setUp()
     await grow(3)
     await clock.advance(59_000)
@@ -154,7 +154,7 @@ describe('the sockets for transactions', () => {
     expect(open()).toBe(1)
   })
 
-  test('a further socket also closes if its last request expired during the pause of a quota', async () => {
+  test('an idle extra socket closes even if its last request timed out while throttled', async () => {
     const { grow, hold, held, commit, answerAll, clock, open } = await setUp()
     await grow(2)
     expect([await hold('a'), await hold('b')]).toEqual([0, 1])
@@ -169,7 +169,7 @@ describe('the sockets for transactions', () => {
     expect(open()).toBe(1)
   })
 
-  test.each(['refuse', 'ignore'] as const)('roles share a socket if the broker chooses to %s more', async (next) => {
+  test.each(['refuse', 'ignore'] as const)('roles share one socket if brokers %s extra connections', async (next) => {
     const { round, grow, greeting, dialled, clock } = await setUp()
     await round(1)
     greeting.next = next
@@ -181,7 +181,7 @@ describe('the sockets for transactions', () => {
   })
 })
 
-describe('a dial ahead', () => {
+describe('a connection opened in advance', () => {
   test('serves the first request, and then stays open past its deadline', async () => {
     const { connection, node, within, broker, round, clock, dialled, open } = await setUp()
     connection.dialAhead?.(node, 'work', within(1_000))
@@ -191,7 +191,7 @@ describe('a dial ahead', () => {
     expect([dialled.length, open()]).toEqual([1, 1])
   })
 
-  test.each(['answer', 'ignore'] as const)('ends at its deadline if the broker chooses to %s it', async (next) => {
+  test.each(['answer', 'ignore'] as const)('closes at its deadline if unused (brokers %s it)', async (next) => {
     const { connection, node, within, broker, greeting, clock, open } = await setUp()
     greeting.next = next
     connection.dialAhead?.(node, 'work', within(1_000))
@@ -200,7 +200,7 @@ describe('a dial ahead', () => {
     expect(open()).toBe(0)
   })
 
-  test('ends with the client, and none begins afterwards', async () => {
+  test('closes with the client, and none is opened afterwards', async () => {
     const { connection, node, within, broker, greeting, clock, dialled, open } = await setUp()
     greeting.next = 'ignore'
     connection.dialAhead?.(node, 'work', within(1_000))
@@ -211,7 +211,7 @@ describe('a dial ahead', () => {
     expect([dialled.length, open()]).toEqual([1, 0])
   })
 
-  test('that failed leaves the hint on advertised.listeners to the first request', async () => {
+  test('may fail, and the first request’s error still mentions advertised.listeners', async () => {
     const { connection, node, within, broker, greeting, commit, open } = await setUp()
     greeting.next = 'refuse'
     connection.dialAhead?.(node, 'work', within(1_000))

@@ -133,8 +133,8 @@ function suite(cluster: () => { readonly bootstrap: readonly string[] }, checks:
   const staged = (name: string, act: (scene: Scene, context: TestContext) => Promise<void>): void =>
     test.concurrent(name, async (context) => await act(await sceneOn(cluster().bootstrap, context), context))
 
-  describe('a Produce of a write that was reported as failed stays unseen', () => {
-    staged('if it arrives before anybody leads again, and nothing hangs', async (scene) => {
+  describe('the delayed Produce of a failed write is never committed', () => {
+    staged('if it arrives before the next term, and it leaves no hanging transaction', async (scene) => {
       const held = await failedWrite(scene)
       await deliver(held)
       expect(await scene.outcomes('late')).not.toContain('open')
@@ -177,7 +177,7 @@ function suite(cluster: () => { readonly bootstrap: readonly string[] }, checks:
   }
 
   for (const copies of ['arrive', 'are lost'] as const) {
-    staged(`a TxnOffsetCommit whose copies ${copies} is refused in the next term`, async (scene) => {
+    staged(`a delayed TxnOffsetCommit is refused in the next term (its retries ${copies})`, async (scene) => {
       const { proxy, first, client, role } = scene
       await first.send([], { offsets: offsetOf(scene, 3n) })
       const write = (): Promise<void> => first.transact((open) => open.sendOffsets(offsetOf(scene, 7n)), { timeoutMs })

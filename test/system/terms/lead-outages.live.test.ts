@@ -19,7 +19,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
   describeWithOwnKafka('all brokers away', kind, (cluster) => {
     discardMembersAfterEach()
 
-    test.each(outagesMs)('for %d ms: one of two processes works again', async (outageMs) => {
+    test.each(outagesMs)('for %d ms: one of two processes resumes work afterwards', async (outageMs) => {
       const { bootstrap, nodes } = cluster()
       const role = freshName('outage')
       const topic = freshName('coordination')

@@ -158,7 +158,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
     })
 
     test.concurrent.each(stepsOfRenewal.flatMap((api) => (['renew', 'send'] as const).map((job) => ({ api, job }))))(
-      'by resign while $api of a $job is held: it is finished first',
+      'by resign, with $api of a $job in flight, lets that call finish first',
       async ({ api, job }) => {
         const { bootstrap } = cluster()
         const role = freshName('drained')

@@ -98,7 +98,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
     })
 
     test.each([...badValues, { what: 'bytes behind the lease', value: undefined }])(
-      'in a transaction of the role itself, $what, makes it unreadable, not vacant, and ends with a take-over',
+      'in the role’s own transaction ($what) makes the role unreadable, not vacant, until a takeover',
       async ({ value }) => {
         const { bootstrap } = cluster()
         const clients = new LiveClients(bootstrap, shortLease)
@@ -264,7 +264,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       }
     }
 
-    test('lease with the greatest term, by one who may mint the role, is a take-over whose term is its offset', async () => {
+    test('lease with a valid token and the maximum term takes over, but its offset is used as the term', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')
@@ -321,7 +321,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       }
     })
 
-    test('registration joins the queue under a new id, and supersedes only that member under an existing id', async () => {
+    test('registration with a new member id joins the queue, and one with an existing id supersedes only that member', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')

@@ -37,7 +37,7 @@ describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$nam
       return newClient({ memberId, topic, partitions: 1, leaseMs: lastLeaseMs })
     }
 
-    test('stays the holder for everybody, and is followed by a greater term', async () => {
+    test('is still seen as the holder, and its successor gets a higher term', async () => {
       const { bootstrap } = cluster()
       const role = freshName('rotating')
       const observer = clientOf('observer')

@@ -153,7 +153,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('5: a registration whose answer was lost is written twice by one incarnation', async () => {
+    test.concurrent('5: a registration is retried with the same incarnation after a lost response', async () => {
       const { bootstrap } = cluster()
       const role = freshName('registration')
       const proxy = await startFrameProxy(bootstrap)
@@ -244,7 +244,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     test.concurrent.each([0, 2])(
-      '14: a lease left open counts once a marker %i epochs above it commits it',
+      '14: an uncommitted lease takes effect on a commit marker whose epoch is higher by %i',
       async (above) => {
         const { bootstrap } = cluster()
         const role = freshName('hanging')

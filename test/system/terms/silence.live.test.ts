@@ -82,7 +82,7 @@ async function openProxy(brokers: readonly string[]): Promise<FrameProxy> {
 
 describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('a network that', kind, (cluster) => {
-    test('is gone ends a term within its lease, and every call by its own deadline', async () => {
+    test('goes down ends the term within its lease, and ends each call by its deadline', async () => {
       const { bootstrap } = cluster()
       const topic = freshName('commands')
       await placedTopic(bootstrap, topic, [[1]])
@@ -160,7 +160,7 @@ describe.each(kinds())('$name', ({ kind }) => {
 describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
   describeWithKafka('a link to one broker that is gone', kind, (cluster) => {
     test.each<Fault>(isLongForm ? ['both', 'toBroker', 'toClient', 'reset'] : ['both', 'reset'])(
-      '(%s) ends the terms that need it within their leases, and no other',
+      '(%s) ends only the terms that depend on that broker, each within its lease',
       async (fault) => await oneLinkGone(cluster(), fault),
     )
   })

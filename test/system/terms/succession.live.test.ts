@@ -99,7 +99,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       for (const last of [d, a, again, returned]) await last.end()
     })
 
-    test('is the restarted holder with its id, at once, in front of whoever waits', async () => {
+    test('is the holder if it restarts with the same id: it leads at once, ahead of the queue', async () => {
       const role = freshName('restart')
       const [holder, waiting] = [await member('holder', longLease), await member('waiting', longLease)]
       const before = await holder.acquire(role)
@@ -155,7 +155,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       expect((await lastLeads).error).toBeUndefined()
     })
 
-    test('is the later of two processes with one id that wait', async () => {
+    test('is the newer of two waiting processes that share a member id', async () => {
       const role = freshName('waiting-twins')
       const holder = await member('holder', longLease)
       await holder.acquire(role)
@@ -213,7 +213,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       },
     )
 
-    test('waits one lease length at most behind 50 dead members, and sweeps them', async () => {
+    test('waits at most one lease behind 50 dead members, and removes their registrations', async () => {
       const role = freshName('crowd')
       const count = 50
       const holder = await member('holder', shortLease)

@@ -35,7 +35,7 @@ describe('the rules', () => {
     expect(minutesOf(warningsOf(retentionMs, () => [[3], [3]]))).toEqual(minutes)
   })
 
-  test('the warnings say what was seen, what is allowed, and where to read on', () => {
+  test('the warnings give the length of the absence, its limit and a link to the docs', () => {
     const [first, , late, back] = warningsOf(hourMs, (minute) => [minute < 70 ? [3] : []])
     expect(first?.message).toMatch(/^Broker 3 .*'t'.* 15 min, and it may have begun earlier.* 1 h.* at most 45 min/)
     expect(late?.message).toContain('longer than 1 h')

@@ -142,7 +142,7 @@ const polledFrom = (cluster: World): bigint | undefined =>
 const polls = ({ connection }: World): readonly SeenRequest<'Fetch'>[] => connection.of('Fetch')
 
 describe('reading', () => {
-  test('from earliest is caught up at the end that ListOffsets named, and then follows', async () => {
+  test('from earliest reports caught up at the end offset from ListOffsets, then delivers new records', async () => {
     const cluster = begin()
     const { broker, follower, runtime } = cluster
     broker.append(0, batch(0n, 2), batch(2n))
@@ -192,7 +192,7 @@ describe('reading', () => {
     expect(polledFrom(cluster)).toBe(BigInt(count))
   })
 
-  test('reports bytes that cannot be read and goes on behind them', async () => {
+  test('reports an undecodable batch and continues after it', async () => {
     const { broker, follower, runtime } = begin()
     broker.append(0, batch(0n), batch(1n, 1, { records: [], undecodable: 'compressed with zstd' }), batch(2n))
     const { events, reader } = log()
@@ -226,7 +226,7 @@ describe('reading', () => {
     expect(seen).toEqual(['s s ', 'K V h,H'])
   })
 
-  test('hands on what is settled while another transaction is open', async () => {
+  test('delivers committed records while another transaction is open', async () => {
     const { broker, follower, runtime } = begin()
     const of = (producerId: bigint, values: Partial<FetchedBatch> = {}): Partial<FetchedBatch> => ({
       producerId,
@@ -292,7 +292,7 @@ describe('reading', () => {
     expect(polls(cluster).every(({ channel }) => channel === 'poll')).toBe(true)
   })
 
-  test('names the epoch of the last batch, so that a cut-back log is noticed', async () => {
+  test('sends the last batch’s leader epoch in Fetch, to detect log truncation', async () => {
     const cluster = begin()
     cluster.broker.append(0, batch(0n, 1, { partitionLeaderEpoch: 3 }))
     cluster.follower.follow(0, log().reader)
@@ -303,7 +303,7 @@ describe('reading', () => {
 })
 
 describe('joining', () => {
-  test('cuts a running long poll short instead of waiting behind it', async () => {
+  test('interrupts the long poll in flight, so the new partition is read at once', async () => {
     const cluster = begin()
     const { broker, follower, runtime, connection } = cluster
     follower.follow(0, log().reader)
@@ -381,7 +381,7 @@ describe('reading to an offset', () => {
 })
 
 describe('reading to an end', () => {
-  test('asks for the end at the call, with the leader epoch, and waits until it was read', async () => {
+  test('requests the end offset with the leader epoch, and resolves once it has read that far', async () => {
     const { broker, connection, follower, runtime } = begin()
     broker.append(0, batch(0n))
     follower.follow(0, log().reader)
@@ -490,7 +490,7 @@ describe('reading to an end', () => {
     follower.close()
   })
 
-  test('that is not reached is an error at the deadline', async () => {
+  test('fails with TRANSPORT if the end offset is not reached by the deadline', async () => {
     const cluster = begin()
     const { connection, follower, runtime } = cluster
     follower.follow(0, log().reader)
@@ -541,7 +541,7 @@ describe('reading to an end', () => {
 
 describe('a partition in error', () => {
   test.each([6, 74, 75, 3, 5, 56])(
-    '%d: leaves the fetch set, finds its leader, and goes on where it was',
+    'looks up its new leader after error %d, and resumes at the same offset',
     async (code) => {
       const cluster = begin()
       const { broker, connection, follower, runtime } = cluster
@@ -609,7 +609,7 @@ describe('a partition in error', () => {
   })
 
   test.each([['lost', lost] as const, ['unreachable', unreachable] as const])(
-    'because its broker is gone (%s) is noted as an error and found again',
+    'records the error and recovers after a failed Fetch (%s)',
     async (_name, failing) => {
       const cluster = begin()
       const { broker, connection, follower, runtime } = cluster
@@ -739,7 +739,7 @@ describe('first reads', () => {
     return { ...cluster, completed, follow, logs }
   }
 
-  test('end one after another: the awaited one, then by rank, then the shortest', async () => {
+  test('finish in order: the partition that a caller awaits, then by rank, then shortest first', async () => {
     const cluster = narrow(longestSilenceMs, [10, 12, 8, 20])
     for (const [partition, rank] of [1, 0, 1, 2].entries()) cluster.follow(partition, rank)
     const read = watched(cluster.follower.readToEnd(3, shortly(cluster, 2_500)))
@@ -826,7 +826,7 @@ describe('closing', () => {
   })
 })
 
-describe('a topic that is no longer what was read', () => {
+describe('a change to the topic being read', () => {
   const shownAs = (values: Partial<MetadataTopic>): Step<'Metadata'> => {
     return ({ request }) => ({
       ...metadataOf([]),
@@ -882,7 +882,7 @@ describe('a topic that is no longer what was read', () => {
   test.each([
     { what: 'an id from before', now: { topicId: 'zeroth' } },
     { what: 'absence', now: topicOf(topic, 1, 3) },
-  ])('is not concluded from one answer of $what', async ({ now }) => {
+  ])('is not inferred from a single response showing $what', async ({ now }) => {
     const { connection, runtime, logs } = await following()
     connection.next('Metadata', shownAs(now))
     await runtime.advance(60_000)
@@ -893,7 +893,7 @@ describe('a topic that is no longer what was read', () => {
     { what: 'fewer partitions, which are an old answer', now: { ...topicOf(topic, 1, 0, 3), ...first } },
     { what: 'no topic id', now: topicOf(topic) },
     { what: 'a refusal', now: topicOf(topic, 1, 29) },
-  ])('is not concluded from $what', async ({ now }) => {
+  ])('is not inferred from $what', async ({ now }) => {
     const { connection, runtime, logs } = await following()
     connection.always('Metadata', shownAs(now))
     await runtime.advance(60_000)
@@ -912,7 +912,7 @@ describe('a topic that is no longer what was read', () => {
     expect(logs[0]?.events).toEqual(['changed: its topic id is second, was first'])
   })
 
-  test('is not concluded from a diverging epoch if the log still reaches as far as what was read', async () => {
+  test('is not inferred from a diverging epoch if no record already read was truncated', async () => {
     const { connection, broker, runtime, logs } = await following([0])
     connection.next('Fetch', {
       errorCode: 0,

@@ -49,7 +49,7 @@ describe('a marker', () => {
     expect(run(data(0n, 5), marker(1n, 'commit', 6)).settledBy).toEqual([[], [0n]])
   })
 
-  test('of a commit settles what hangs from earlier epochs too', () => {
+  test('of a commit also settles open batches from earlier epochs', () => {
     const { settledBy, open } = run(data(0n, 0), data(1n, 4), data(2n, 6), marker(3n, 'commit', 6))
     expect(settledBy).toEqual([[], [], [], [0n, 1n, 2n]])
     expect(oldestOpenOffset(open)).toBeUndefined()
@@ -78,7 +78,7 @@ describe('a marker', () => {
     expect(oldestOpenOffset(open)).toBe(0n)
   })
 
-  test('of another kind decides nothing', () => {
+  test('that is neither commit nor abort leaves the transaction open', () => {
     const { settledBy } = run(data(0n, 5), marker(1n, 'other', 5), marker(2n, 'commit', 5))
     expect(settledBy).toEqual([[], [], [0n]])
   })

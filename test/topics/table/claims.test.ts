@@ -78,7 +78,7 @@ describe('one member', () => {
     expect(markers(one, before).commit).toBeLessThanOrEqual(5)
   })
 
-  test('learns at once who owns an entity, itself too, without a transaction', async () => {
+  test('loses a claim to an owned entity, even its own, and learns the owner without a transaction', async () => {
     const [one, other] = [await join('one'), await join('other')]
     await clock.settle(one.claim(acme))
     await clock.settle(other.log.readToEnd(soon(1_000)))
@@ -136,7 +136,7 @@ describe('several members', () => {
     abort()
   })
 
-  test('wait for a claim in front of theirs, and get the entity if that was not committed', async () => {
+  test('wait for an earlier open claim, and win the entity if that claim is aborted', async () => {
     const [one, other] = [await join('one'), await join('other')]
     const abort = await occupy(one, [acme])
     let transactions = 0
