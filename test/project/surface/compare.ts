@@ -13,7 +13,7 @@
 import ts from 'typescript'
 import { projectPath } from '../../support/project-root.js'
 import { compileSurface, exportsOf } from './declarations.js'
-import { ownerOf, type PromiseLine, placesIn, type Report, toText } from './promise-line.js'
+import { mayBeLeftOut, ownerOf, type PromiseLine, placesIn, type Report, toText } from './promise-line.js'
 
 const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
 /** With their defaults. A released program can give any type for one that the release has, and gets the default of a newer one. */
@@ -39,7 +39,8 @@ export function broken(
   for (const [name, was] of released) {
     const is = today.get(name)
     if (is === undefined) breaks.set(name, `${toText(was)}\n  is gone`)
-    else if (!fits(name)) breaks.set(name, `${toText(was)}\n  is now: ${toText(is)}`)
+    else if (!fits(name) || (isSupplied(was) && mayBeLeftOut(was) && is.isRequired === true))
+      breaks.set(name, `${toText(was)}\n  is now: ${toText(is)}`)
   }
   const owners = placesIn(released)
   for (const [name, is] of today) {
@@ -60,14 +61,16 @@ export function broken(
   ]
 }
 
-/** Whether a released program may supply the value: as an input, or as a field of data that its tests build. */
+/** Whether a released program may supply the value: as an input, or as a result or a field of data that its tests build. */
 function supplying(released: Report): (line: PromiseLine) => boolean {
   const isMember = (name: string): boolean => name.startsWith('mandate') && name.startsWith(`${ownerOf(name)}.`)
   const methods = [...released.values()].filter(
     ({ name, type }) => type === 'Function' && isMember(name) && !name.endsWith('.toJSON'),
   )
   const handles = new Set(methods.map(({ name }) => ownerOf(name)))
-  return ({ name, way }) => way !== 'gives' || (isMember(name) && !handles.has(ownerOf(name)))
+  // No program builds the static side of a class, or the map from channels to their messages.
+  const isData = (owner: string): boolean => !handles.has(owner) && !/^\S+ (typeof \w+|DiagnosticMessages)$/.test(owner)
+  return ({ name, way }) => way !== 'gives' || /^mandate.*\(\)$/.test(name) || (isMember(name) && isData(ownerOf(name)))
 }
 
 /** Whether today's promise of a name fits the released one. An exported type is compared once, by its own lines. */
@@ -118,8 +121,4 @@ function fitting(
   })
   const names = new Set(misfits.map(({ was }) => was.name))
   return (name) => !names.has(name)
-}
-
-function mayBeLeftOut({ type, isRequired }: PromiseLine): boolean {
-  return isRequired !== true && (type === 'unknown' || type.split(' | ').includes('undefined'))
 }

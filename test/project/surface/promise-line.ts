@@ -10,7 +10,7 @@ export interface PromiseLine {
   readonly name: string
   readonly way: Way
   readonly type: string
-  /** A member without `?`, which must be written even if it may be `undefined`. The text of a line lacks this. */
+  /** A member without `?`, which must be written even if it may be `undefined`. Its line then ends with `(required)`. */
   readonly isRequired?: boolean
 }
 
@@ -33,8 +33,16 @@ export function placesIn(report: Report): ReadonlySet<string> {
   return new Set(owners.flatMap((owner) => [owner, owner.replace(/\{[^{]*\}$/, '')]))
 }
 
-export function toText({ name, way, type }: PromiseLine): string {
-  return `${name} ${way} ${type}`
+function allowsUndefined(type: string): boolean {
+  return type === 'unknown' || type.split(' | ').includes('undefined')
+}
+
+export function mayBeLeftOut({ type, isRequired }: PromiseLine): boolean {
+  return isRequired !== true && allowsUndefined(type)
+}
+
+export function toText({ name, way, type, isRequired }: PromiseLine): string {
+  return `${name} ${way} ${type}${isRequired === true && allowsUndefined(type) ? ' (required)' : ''}`
 }
 
 /** The promises of a report, by name. @throws for a line that is none. */
@@ -48,7 +56,7 @@ export function reportOf(lines: readonly PromiseLine[]): Report {
 }
 
 function parseLine(line: string): PromiseLine {
-  const [, name, way, type] = /^(.+?) (gives and takes|gives|takes) (.+)$/.exec(line) ?? []
+  const [, name, way, type, mark] = /^(.+?) (gives and takes|gives|takes) (.+?)( \(required\))?$/.exec(line) ?? []
   if (name === undefined || way === undefined || type === undefined) throw new Error(`This line is no promise: ${line}`)
-  return { name, way: way as Way, type }
+  return { name, way: way as Way, type, isRequired: mark !== undefined }
 }
