@@ -3,6 +3,7 @@ import { Logger, Module } from '@nestjs/common'
 import { CoordinationClient } from 'mandate'
 import { LeaderController } from './leader.controller.js'
 import { LeaderService } from './leader.service.js'
+import { WorkService } from './work.service.js'
 
 const createClient = () =>
   new CoordinationClient({
@@ -13,6 +14,6 @@ const createClient = () =>
 
 @Module({
   controllers: [LeaderController],
-  providers: [LeaderService, { provide: CoordinationClient, useFactory: createClient }],
+  providers: [LeaderService, WorkService, { provide: CoordinationClient, useFactory: createClient }],
 })
 export class LeaderModule {}

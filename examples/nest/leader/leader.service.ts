@@ -1,27 +1,23 @@
-// The work of the leader, and a nightly job. Each has its own election, so two replicas may share them.
+// Competes for a role and for a nightly job. Each has its own election, so their leaders may differ.
 import { Injectable, OnModuleDestroy } from '@nestjs/common'
 import { CoordinationClient, type DueRun, type Leadership } from 'mandate'
+import { WorkService } from './work.service.js'
 
 export const role = 'billing'
 
 @Injectable()
 export class LeaderService implements OnModuleDestroy {
-  constructor(private readonly client: CoordinationClient) {}
+  constructor(
+    private readonly client: CoordinationClient,
+    private readonly work: WorkService,
+  ) {}
 
   /** Resolves only when the client closes. So do not await it in a hook of Nest, or the server never listens. */
   async run(): Promise<void> {
     await Promise.all([
-      this.client.lead(role, (leadership) => this.bill(leadership), { onError: 'retry' }),
+      this.client.lead(role, (leadership) => this.work.run(leadership), { onError: 'retry' }),
       this.client.schedule('nightly-report', '0 3 * * *', (leadership, run) => this.report(leadership, run)),
     ])
-  }
-
-  private async bill(leadership: Leadership): Promise<void> {
-    const batches = leadership.read('orders', { groupId: role, from: 'earliest', acrossPartitions: true })
-    for await (const { messages, offsets } of batches) {
-      const invoices = messages.map(({ key, value }) => ({ key, value: `invoice for ${String(value)}` }))
-      await leadership.send({ topic: 'invoices', messages: invoices }, { offsets })
-    }
   }
 
   private async report(leadership: Leadership, { dueAt }: DueRun): Promise<void> {

@@ -1,16 +1,18 @@
-// Two replicas on a cluster in memory, in virtual time. docs/guides/testing.md has the settings that Jest needs.
+// Two replicas on a cluster in memory, in virtual time. Jest needs the settings of docs/guides/testing.md.
+import { once } from 'node:events'
 import { ServiceUnavailableException } from '@nestjs/common'
 import { Test } from '@nestjs/testing'
-import { CoordinationClient } from 'mandate'
+import { CoordinationClient, type Leadership } from 'mandate'
 import { ManualClock, MemoryCluster } from 'mandate/testing'
 import { LeaderController } from './leader.controller.js'
 import { LeaderModule } from './leader.module.js'
 import { LeaderService } from './leader.service.js'
+import { WorkService } from './work.service.js'
 
 test('the standby takes over, and sends the nightly report once', async () => {
   const clock = new ManualClock({ wallMs: Date.parse('2026-03-02T02:58:00Z') })
   const cluster = new MemoryCluster({ runtime: clock })
-  for (const topic of ['orders', 'invoices', 'reports']) cluster.createTopic(topic)
+  cluster.createTopic('reports')
   const reports = () => cluster.committed('reports').map(({ value }) => String(value))
 
   async function start(memberId: string) {
@@ -19,6 +21,9 @@ test('the standby takes over, and sends the nightly report once', async () => {
     const app = await Test.createTestingModule({ imports: [LeaderModule] })
       .overrideProvider(CoordinationClient)
       .useValue(new CoordinationClient({ kafka: link, runtime: clock, memberId, logger }))
+      // The real work could change a real database, and virtual time races ahead of its I/O.
+      .overrideProvider(WorkService)
+      .useValue({ run: ({ signal }: Leadership) => once(signal, 'abort') })
       .compile()
     const running = app.get(LeaderService).run()
     await clock.advance(15_000)
