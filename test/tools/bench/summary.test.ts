@@ -55,14 +55,16 @@ test('refuses a rival without figures, so that no loss is left out', () => {
   )
 })
 
-test.each(Object.entries(headlines))(
-  'the page has the table and the charts of %s; --update draws them again',
-  async (name, rows) => {
-    expect(textOf(performancePage)).toContain(`<!-- summary ${name} -->`)
-    const files = summarised(textOf(performancePage), name, textOf(pathOfPage(name)), rows)
-    for (const [file, text] of files) await expect(text).toMatchFileSnapshot(projectPath(file))
-  },
-)
+test('the page has each table and its charts; --update draws them again', async () => {
+  // The tables share one page, and `--update` keeps only the last snapshot of a file.
+  const files = new Map<string, string>()
+  for (const [name, rows] of Object.entries(headlines)) {
+    const before = files.get(performancePage) ?? textOf(performancePage)
+    expect(before).toContain(`<!-- summary ${name} -->`)
+    for (const [file, text] of summarised(before, name, textOf(pathOfPage(name)), rows)) files.set(file, text)
+  }
+  for (const [file, text] of files) await expect(text).toMatchFileSnapshot(projectPath(file))
+})
 
 test('the page shows each chart, and says what "level" means', () => {
   const text = textOf(performancePage)
