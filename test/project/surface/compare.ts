@@ -39,7 +39,7 @@ export function broken(
   for (const [name, was] of released) {
     const is = today.get(name)
     if (is === undefined) breaks.set(name, `${toText(was)}\n  is gone`)
-    else if (!fits(name) || (isSupplied(was) && mayBeLeftOut(was) && is.isRequired === true))
+    else if (!fits(name) || breaksByQuestionMark(was, is, isSupplied(was)))
       breaks.set(name, `${toText(was)}\n  is now: ${toText(is)}`)
   }
   const owners = placesIn(released)
@@ -48,6 +48,10 @@ export function broken(
     const isDemanded = isSupplied(is) && !mayBeLeftOut(is) && !name.endsWith('[string]')
     if (!released.has(name) && isDemanded && owners.has(ownerOf(name)) && !growingLists.has(ownerOf(name))) {
       breaks.set(name, `${toText(is)}\n  is demanded, and released programs do not give it`)
+    }
+    const union = released.get(/^(.*)\{[^{]*\}$/.exec(ownerOf(name))?.[1] ?? '')
+    if (union !== undefined && union.way !== 'takes' && !owners.has(ownerOf(name))) {
+      breaks.set(name, `${toText(is)}\n  belongs to a new variant, and released programs do not expect it`)
     }
   }
   const unwaived = [...breaks].filter(([name]) => !waived.includes(name))
@@ -61,7 +65,13 @@ export function broken(
   ]
 }
 
-/** Whether a released program may supply the value: as an input, or as a result or a field of data that its tests build. */
+/** A field that may be `undefined` has the same type with and without `?`, so the types do not show this break. */
+function breaksByQuestionMark(was: PromiseLine, is: PromiseLine, isSupplied: boolean): boolean {
+  if (was.isRequired === true) return was.way !== 'takes' && mayBeLeftOut(is)
+  return isSupplied && mayBeLeftOut(was) && is.isRequired === true
+}
+
+/** Whether a released program may supply the value: as an input, or as a result, a callback's argument or a field of data that its tests build. */
 function supplying(released: Report): (line: PromiseLine) => boolean {
   const isMember = (name: string): boolean => name.startsWith('mandate') && name.startsWith(`${ownerOf(name)}.`)
   const methods = [...released.values()].filter(
@@ -70,7 +80,8 @@ function supplying(released: Report): (line: PromiseLine) => boolean {
   const handles = new Set(methods.map(({ name }) => ownerOf(name)))
   // No program builds the static side of a class, or the map from channels to their messages.
   const isData = (owner: string): boolean => !handles.has(owner) && !/^\S+ (typeof \w+|DiagnosticMessages)$/.test(owner)
-  return ({ name, way }) => way !== 'gives' || /^mandate.*\(\)$/.test(name) || (isMember(name) && isData(ownerOf(name)))
+  const isResultOrArgument = (name: string): boolean => released.has(name) && /^mandate.*\(\d*\)$/.test(name)
+  return ({ name, way }) => way !== 'gives' || isResultOrArgument(name) || (isMember(name) && isData(ownerOf(name)))
 }
 
 /** Whether today's promise of a name fits the released one. An exported type is compared once, by its own lines. */

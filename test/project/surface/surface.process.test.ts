@@ -43,13 +43,29 @@ test('a type that the release spelled out may be exported', () => {
   expect(broken(before, today, ofTypes, program)).toEqual([])
 })
 
-test('a new field of a result needs a question mark, even if it may be undefined', () => {
-  const path = projectPath('dist/shutdown/options.d.ts')
-  const added = 'export interface ShutdownResult { optional?: string; required: string | undefined; anything: unknown }'
-  const later = compileSurface(new Map([[path, `${readFileSync(path, 'utf8')}\n${added}`]]), program)
+describe('in edited declarations', () => {
   const before = reportOf(promisesOfTypes(program, released))
-  const told = broken(before, reportOf(promisesOfTypes(later, released)), [], later)
-  expect(told.map((text) => text.split(' ')[1])).toEqual(['ShutdownResult.required', 'ShutdownResult.anything'])
+
+  /** The names of the promises that break when `is` replaces the first `was` in a file of `dist`. */
+  function brokenBy(file: string, was: string, is: string): readonly (string | undefined)[] {
+    const path = projectPath('dist', file)
+    const text = readFileSync(path, 'utf8')
+    expect(text).toContain(was)
+    const later = compileSurface(new Map([[path, text.replace(was, is)]]), program)
+    return broken(before, reportOf(promisesOfTypes(later, released)), [], later).map((told) => told.split(' ')[1])
+  }
+
+  test('a new field of a result needs a question mark, even if it may be undefined', () => {
+    const was = 'interface ShutdownResult {'
+    const is = `${was} optional?: string; required: string | undefined; anything: unknown;`
+    expect(brokenBy('shutdown/options.d.ts', was, is)).toEqual(['ShutdownResult.required', 'ShutdownResult.anything'])
+  })
+
+  test('a field that an intersection adds needs a question mark', () => {
+    const was = 'renew: TraceSubject'
+    expect(brokenBy('telemetry/tracing.d.ts', was, `${was} & { zone?: string }`)).toEqual([])
+    expect(brokenBy('telemetry/tracing.d.ts', was, `${was} & { zone: string }`)).toEqual(['TraceFields.renew'])
+  })
 })
 
 /** What a later source may say instead of a line of the release, or beside all of them (no first line). */
@@ -93,6 +109,17 @@ const breaks: readonly Change[] = [
     'mandate httpErrorOf()',
     'mandate httpErrorOf() gives HttpError & { zone: string }',
   ],
+  [
+    'a callback’s argument whose new subtype requires a field',
+    'mandate/fleet ToMessages(1)',
+    'mandate/fleet ToMessages(1) gives FedRecord & { zone: string }',
+  ],
+  [
+    'a field that gains a question mark',
+    'mandate/fleet MessageStatus.sender',
+    'mandate/fleet MessageStatus.sender gives string | undefined',
+  ],
+  ['a new variant of a result', undefined, "mandate CoordinationKey{vote}.kind gives and takes 'vote'"],
   ['a required field of a result', undefined, 'mandate ShutdownResult.zone gives string'],
   ['a required field of a status', undefined, 'mandate LeadershipStatus.zone gives string'],
   ['a required field of an event', undefined, 'mandate DiagnosticMessages.acquired.zone gives string'],
@@ -120,6 +147,8 @@ const additions: readonly Change[] = [
   ],
   ['a result of fewer kinds', 'mandate TermEnding', "mandate TermEnding gives 'open' | 'vacated'"],
   ['an optional field of a status', undefined, 'mandate LeadershipStatus.rack gives string | undefined'],
+  ['a further argument of a callback', undefined, 'mandate/fleet ToMessages(2) gives string'],
+  ['a new variant of an option', undefined, "mandate SaslOptions{gssapi}.mechanism takes 'gssapi'"],
   ['a new channel', undefined, 'mandate DiagnosticMessages.paused gives object'],
   ['a first static method', undefined, 'mandate typeof CoordinationClient.create gives Function'],
   ['a field of a handle', undefined, 'mandate/fleet Shard.zone gives string'],

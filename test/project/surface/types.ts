@@ -84,9 +84,12 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
       entered.delete(type)
     }
     if (type.getCallSignatures().length > 0) return 'Function'
+    if (!released.has(place) || spelledOut.has(place)) return 'object'
     // The release may have had the exported type here that this one extends.
-    const bases = released.has(place) && !spelledOut.has(place) ? basesOf(type) : []
-    return [...bases.flatMap((base) => byType.get(base)?.name ?? []), 'object'].join(' & ')
+    const bases = basesOf(type).flatMap((base) => byType.get(base)?.name ?? [])
+    // The release lists no members here, so only this text can show a new required one.
+    const required = checker.getPropertiesOfType(type).filter(({ name }) => lines.get(`${place}.${name}`)?.isRequired)
+    return [...bases, ...required.map(({ name }) => `Record<'${name}', unknown>`), 'object'].join(' & ')
   }
 
   function unionOf(type: ts.UnionType, place: string, way: Direction): string {
