@@ -9,7 +9,8 @@ import { wiringMembers } from '../surface/types.js'
 function isExempt(node: ts.Node): boolean {
   const tags = ts.getJSDocTags(node).map(({ tagName }) => tagName.text)
   if (!tags.includes('hidden')) return tags.includes('useDeclaredType')
-  return ts.isConstructorDeclaration(node) || wiringMembers.some((name) => node.getText().startsWith(name))
+  if (ts.isConstructorDeclaration(node)) return true
+  return (ts.isClassElement(node) || ts.isTypeElement(node)) && wiringMembers.includes(node.name?.getText() ?? '')
 }
 
 test('no public declaration names a type that is not exported', () => {

@@ -6,17 +6,18 @@ import { expect, test } from 'vitest'
 import * as lists from '../../config/lists.js'
 import config from '../../config/vitest.config.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
-import { filesBelow, textOf } from '../docs/pages.js'
+import { textOf } from '../docs/pages.js'
+
+const files = ['test', 'tools', 'examples'].flatMap((folder) =>
+  readdirSync(projectPath(folder), { recursive: true })
+    .map((path) => `${folder}/${path}`)
+    .filter((path) => /\.test\.(ts|mjs)$/.test(path) && !path.includes('node_modules')),
+)
 
 test('each test file is in exactly one project besides `oldest` and `newest`, and each file of a list exists', () => {
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
   const output = execFileSync(projectPath('node_modules', '.bin', 'vitest'), words, { cwd: projectRoot })
   const listed: { file: string; projectName: string }[] = JSON.parse(String(output))
-  const files = ['test', 'tools', 'examples'].flatMap((folder) =>
-    readdirSync(projectPath(folder), { recursive: true })
-      .map((path) => `${folder}/${path}`)
-      .filter((path) => /\.test\.(ts|mjs)$/.test(path) && !path.includes('node_modules')),
-  )
   const once = listed.filter(({ projectName }) => projectName !== 'oldest' && projectName !== 'newest')
   expect(once.map(({ file }) => relative(projectRoot, file)).toSorted()).toEqual(files.toSorted())
   expect(Object.values(lists).flatMap((list) => list.filter((path) => !files.includes(path)))).toEqual([])
@@ -31,8 +32,8 @@ test('`npm test` and `.ci/run --all` together run every project but the measures
 
 // A quick file gets the modules that earlier files of its worker have loaded, and those keep their real imports.
 test('no quick test mocks a module', () => {
-  const mocking = filesBelow('test')
-    .filter((path) => /(?<!\.process|\.live|\.long)\.test\.ts$/.test(path) && !path.includes('node_modules'))
+  const mocking = files
+    .filter((path) => !/\.(process|live|long)\.test\./.test(path))
     .filter((path) => /\bvi\.(mock|doMock)\(/.test(textOf(path)))
   expect(mocking, 'use vi.spyOn, or name the file x.process.test.ts').toEqual([])
 })
