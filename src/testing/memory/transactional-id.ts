@@ -23,7 +23,7 @@ export interface EnlistedPartition {
   readonly partition: number
 }
 
-/** What the coordinator persists of a transactional id in the topic `__transaction_state`. @hidden */
+/** The coordinator persists this state of a transactional id in the topic `__transaction_state`. @hidden */
 export interface TransactionalState {
   /** The producer id that is currently assigned to the transactional id. */
   readonly producerId: bigint

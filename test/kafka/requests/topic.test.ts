@@ -215,7 +215,7 @@ describe('a topic that is missing', () => {
 
   test.each([
     ['one of three is down', 2, { holds: 3, internalOn: [1, 2, 3] }, '3 2', false],
-    ['one of three is down, and nothing shows it', 2, { holds: 3 }, '3 2', false],
+    ['one of three is down, and no topic lists it', 2, { holds: 3 }, '3 2', false],
     ['two of three are down', 1, { holds: 3, internalOn: [1, 2, 3] }, '3 2', false],
     ['one of three is down, with ZooKeeper', 2, { internalOn: [1, 2, 3] }, '2 1', true],
     ['two of three are down, with ZooKeeper', 1, { internalOn: [1, 2, 3] }, '1 1', true],

@@ -606,10 +606,10 @@ describe('TxnOffsetCommit (I9)', () => {
   })
 
   test.each([
-    ['answered at the second sending', [lost, offsetCommitAnswer(0)], 'fulfilled'],
-    ['never answered', ['silent', 'silent', 'silent', 'silent'], 'rejected'],
+    ['that succeeds only on a retry', [lost, offsetCommitAnswer(0)], 'fulfilled'],
+    ['that gets no response', ['silent', 'silent', 'silent', 'silent'], 'rejected'],
     [
-      'lost, with a connection that can then never be had',
+      'that is lost, and whose retry fails to authenticate,',
       [lost, { fails: 'authentication', written: false }],
       'rejected',
     ],

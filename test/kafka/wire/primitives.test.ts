@@ -105,17 +105,13 @@ describe('wire types', () => {
 
   test.each<[string, string, (reader: Reader) => unknown]>([
     ['a number that is cut off', '0001', (reader) => reader.int32()],
-    ['a text longer than the bytes', '0561', (reader) => new FieldReader(reader, true).string()],
+    ['a truncated string', '0561', (reader) => new FieldReader(reader, true).string()],
     ['a null text', '00', (reader) => new FieldReader(reader, true).string()],
     ['an endless varint', 'ffffffffffff', (reader) => reader.unsignedVarint()],
     ['an endless varlong', 'ffffffffffffffffffffff', (reader) => reader.skipVarlong()],
-    [
-      'an array longer than the bytes',
-      'ffffffff0f',
-      (reader) => new FieldReader(reader, true).array((element) => element.int8()),
-    ],
-    ['a tagged field longer than the bytes', '01000a', (reader) => reader.taggedFields()],
-    ['bytes behind the end', '00', (reader) => reader.expectEnd()],
+    ['a truncated array', 'ffffffff0f', (reader) => new FieldReader(reader, true).array((element) => element.int8())],
+    ['a truncated tagged field', '01000a', (reader) => reader.taggedFields()],
+    ['a message with trailing bytes', '00', (reader) => reader.expectEnd()],
     ['a negative length', '', (reader) => reader.view(-1)],
   ])('%s is malformed', (_, bytes, read) => {
     expect(() => read(new Reader(Buffer.from(bytes, 'hex')))).toThrow(MalformedError)

@@ -16,7 +16,7 @@ test.each([
   ['snappy', (bytes: Buffer) => compressSync(bytes)],
   ['lz4', (bytes: Buffer) => compressFrameSync(bytes)],
   ['zstd', zstdFrame],
-] as const)('a batch in %s gives what the uncompressed one gives', async (codec, pack) => {
+] as const)('a %s batch decodes like the uncompressed batch', async (codec, pack) => {
   expect(await read([packed(plain, codec, pack), plain])).toEqual(decodeBatches(Buffer.concat([plain, plain])))
 })
 

@@ -77,12 +77,12 @@ describe('the judgement', () => {
 
   test.each([
     ['a lost record', log.slice(1), 'a was acknowledged and is lost'],
-    ['a record told to be aborted', [...log.slice(0, 1), record('b', 1n), ...log.slice(2)], 'b is committed'],
+    ['a commit reported as aborted', [...log.slice(0, 1), record('b', 1n), ...log.slice(2)], 'b is committed'],
     ['a wrong offset', [record('a', 7n), ...log.slice(1)], 'a is at 7, and 0 was told'],
-    ['a double', [...log, record('a', 5n)], 'a is there 2 times'],
+    ['a duplicate', [...log, record('a', 5n)], 'a is there 2 times'],
     ['another order', [record('c', 0n), record('a', 0n)], 'another order'],
     ['an open transaction', [...log, record('x', 5n, { outcome: 'open' })], 'x is open'],
-    ['a stranger', [...log, record('x', 5n)], 'x was never written'],
+    ['a record that nobody wrote', [...log, record('x', 5n)], 'x was never written'],
     ['a stale record', [...log, record('c', 5n, { headers: [['mandate-term', Buffer.from('0')]] })], 'lies behind'],
   ])('finds %s', (_what, doctored, finding) => {
     expect(findings(history, doctored).join('\n')).toContain(finding)

@@ -63,7 +63,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         { what: 'an unknown kind', key: bytesOf(`00000009${length}${roleHex}0000`) },
         { what: 'broken UTF-8 for a role', key: bytesOf('000000010002c3280000') },
         { what: 'a lease key with a member', key: bytesOf(`00000001${length}${roleHex}000161`) },
-        { what: 'a key with bytes behind it', key: bytesOf(`00000001${length}${roleHex}000000`) },
+        { what: 'a key with trailing bytes', key: bytesOf(`00000001${length}${roleHex}000000`) },
         { what: 'a key of 900 KB', key: large },
       ]
       const poison: readonly { readonly record: HandMadeRecord; readonly told: object }[] = [

@@ -118,7 +118,7 @@ const scenes: readonly Scene[] = [
     expectShape: (shape) => expect(shape).toEqual({ logStart: 500n, batches: [] }),
   },
   {
-    name: 'has 20,000 aborted records behind the lease',
+    name: 'ends with 20,000 aborted records',
     prepare: async ({ role, hand, topic }) => {
       const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.pair)]])
       const batches = Array.from({ length: 20 }, () => ghosts(role, hand, 1_000))
@@ -131,7 +131,7 @@ const scenes: readonly Scene[] = [
     },
   },
   {
-    name: 'has holes and empty batches of compaction',
+    name: 'has compaction gaps and empty batches',
     settings: compacting,
     prepare: async ({ role, hand, topic, bootstrap, until }) => {
       const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.pair)]])

@@ -202,7 +202,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
           await renewal()
           ours.child.continue()
           expect((await leads).error).toMatchObject({ code: 'SUPERSEDED', role })
-          // Nobody mints any more: a fenced Java producer could not commit again.
+          // These commits show that our member mints no further epoch, which would fence the Java producer.
           for (let renewals = 0; renewals < 3; renewals += 1) await renewal()
           expect(leadersInOrder(await read(role)).slice(0, 2)).toEqual(['twin', 'twin'])
           await ours.end()

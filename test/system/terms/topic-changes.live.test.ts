@@ -59,17 +59,17 @@ async function makeAgain(topic: string, records: number, bootstrap: readonly str
 const changes: readonly Change[] = [
   { name: 'deleted', setting: 'existence', change: (admin, topic) => admin.deleteTopics({ topics: [topic] }) },
   {
-    name: 'made again, empty',
+    name: 'recreated empty',
     setting: 'topic id',
     change: (_, topic, bootstrap) => makeAgain(topic, 0, bootstrap),
   },
   {
-    name: 'made again, and longer than it was',
+    name: 'recreated with a longer log',
     setting: 'topic id',
     change: (_, topic, bootstrap) => makeAgain(topic, 500, bootstrap),
   },
   {
-    name: 'given partitions',
+    name: 'given more partitions',
     setting: 'partitions',
     change: async (admin, topic) => {
       await admin.createPartitions({ topicPartitions: [{ topic, count: newPartitions }] })

@@ -850,7 +850,7 @@ describe('a change to the topic being read', () => {
   }
 
   test.each([
-    { what: 'that was made again', now: { topicId: 'second' }, told: 'its topic id is second, was first' },
+    { what: 'that was recreated', now: { topicId: 'second' }, told: 'its topic id is second, was first' },
     {
       what: 'that gained partitions',
       now: { ...topicOf(topic, 1, 0, 5), ...first },
@@ -880,8 +880,8 @@ describe('a change to the topic being read', () => {
   )
 
   test.each([
-    { what: 'an id from before', now: { topicId: 'zeroth' } },
-    { what: 'absence', now: topicOf(topic, 1, 3) },
+    { what: 'an earlier topic id', now: { topicId: 'zeroth' } },
+    { what: 'no topic', now: topicOf(topic, 1, 3) },
   ])('is not inferred from a single response showing $what', async ({ now }) => {
     const { connection, runtime, logs } = await following()
     connection.next('Metadata', shownAs(now))
@@ -890,7 +890,7 @@ describe('a change to the topic being read', () => {
   })
 
   test.each([
-    { what: 'fewer partitions, which are an old answer', now: { ...topicOf(topic, 1, 0, 3), ...first } },
+    { what: 'stale metadata with fewer partitions', now: { ...topicOf(topic, 1, 0, 3), ...first } },
     { what: 'no topic id', now: topicOf(topic) },
     { what: 'a refusal', now: topicOf(topic, 1, 29) },
   ])('is not inferred from $what', async ({ now }) => {
@@ -927,7 +927,7 @@ describe('a change to the topic being read', () => {
   })
 
   test.each([
-    { what: 'an end below what was read', answer: fetched(0, [], 1), log: [batch(0n, 2)], end: 2 },
+    { what: 'an end offset that went back', answer: fetched(0, [], 1), log: [batch(0n, 2)], end: 2 },
     {
       what: 'a diverging epoch, even where the log has grown again',
       answer: { ...fetched(0, []), divergingEpoch: { epoch: 3, endOffset: 1n } },
