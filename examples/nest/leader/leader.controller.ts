@@ -7,6 +7,7 @@ import { role } from './leader.service.js'
 export class LeaderController {
   constructor(private readonly client: CoordinationClient) {}
 
+  // This route names a crashed leader until its lease expires. It briefly responds with 503 at startup and in a handover.
   @Get('leader')
   leader(): { holder: string; isSelf: boolean } {
     const holder = this.client.health().roles.find((one) => one.role === role)?.holder
