@@ -185,24 +185,30 @@ describeWithChromium('the console', () => {
     expect([...page.complaints, ...later.complaints]).toEqual([])
   })
 
-  test('shows problems first and fleets folded, also when it has just started', async () => {
-    const kafka = new MemoryCluster()
+  test.each(['brokers', 'holders'])('shows problems first and fleets folded at once, by the %s’ clocks', async (by) => {
     const leaseMs = 600_000
+    const [deadMs, lateMs] = [leaseMs + 900_000, 0.6 * leaseMs]
+    let brokersBehindMs = deadMs
+    const kafka = new MemoryCluster({ runtime: { ...systemRuntime, wallNow: () => Date.now() - brokersBehindMs } })
+    // Without this request, Kafka does not tell the age of a lease.
+    if (by === 'holders') kafka.rule({ api: 'ListTransactions', times: Infinity }, { do: 'answer', errorCode: 15 })
     const doomed = kafka.link()
-    /** The records of this client look as if they had been written `agoMs` ago. If that is above 0, it dies with `doomed`. */
+    /** This client's clock is `agoMs` behind. If that is above 0, the client dies with `doomed`. */
     function clientOf(memberId: string, agoMs = 0): CoordinationClient {
       const runtime = { ...systemRuntime, wallNow: () => Date.now() - agoMs }
       const client = new CoordinationClient({ kafka: agoMs > 0 ? doomed : kafka, memberId, leaseMs, runtime })
       onTestFinished(() => client.close({ timeoutMs: 0 }))
       return client
     }
-    const dead = clientOf('dead', leaseMs + 900_000)
+    const dead = clientOf('dead', deadMs)
     for (let index = 10; index < 25; index++) await new Fleet({ client: dead, name: `old-${index}` }).join()
     await dead.acquire('nightly')
+    brokersBehindMs = lateMs
+    await new Fleet({ client: clientOf('b', lateMs), name: 'tenants' }).join()
+    doomed.cut()
+    brokersBehindMs = 0
     await new Fleet({ client: clientOf('a'), name: 'devices' }).join()
     await new Fleet({ client: clientOf('a2'), name: 'tenants' }).join()
-    await new Fleet({ client: clientOf('b', 0.6 * leaseMs), name: 'tenants' }).join()
-    doomed.cut()
     const client = clientOf('console')
     const url = await consoleOf(client)
     const chromium = await Chromium.start()
