@@ -1,18 +1,16 @@
 /** A wrong path or pattern in the settings of vitest would drop tests from CI without a failure. */
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 import { expect, test } from 'vitest'
 import * as lists from '../../config/lists.js'
 import config from '../../config/vitest.config.js'
 import { projectPath, projectRoot } from '../../support/project-root.js'
-import { textOf } from '../docs/pages.js'
+import { filesBelow, textOf } from '../docs/pages.js'
 
-const files = ['test', 'tools', 'examples'].flatMap((folder) =>
-  readdirSync(projectPath(folder), { recursive: true })
-    .map((path) => `${folder}/${path}`)
-    .filter((path) => /\.test\.(ts|mjs)$/.test(path) && !path.includes('node_modules')),
-)
+const files = ['test', 'tools', 'examples']
+  .flatMap(filesBelow)
+  .filter((path) => /\.test\.(ts|mjs)$/.test(path) && !path.includes('node_modules'))
 
 test('each test file is in exactly one project besides `oldest` and `newest`, and each file of a list exists', () => {
   const words = ['list', '--filesOnly', '--json', '--config', 'test/config/vitest.config.ts']
