@@ -13,7 +13,7 @@
 import ts from 'typescript'
 import { projectPath } from '../../support/project-root.js'
 import { compileSurface, exportsOf } from './declarations.js'
-import { mayBeLeftOut, ownerOf, type PromiseLine, placesIn, type Report, toText } from './promise-line.js'
+import { mayBeLeftOut, ownerOf, type PromiseLine, placesIn, type Report, toText, unionPlaceOf } from './promise-line.js'
 
 const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
 /** With their defaults. A released program can give any type for one that the release has, and gets the default of a newer one. */
@@ -49,7 +49,7 @@ export function broken(
     if (!released.has(name) && isDemanded && owners.has(ownerOf(name)) && !growingLists.has(ownerOf(name))) {
       breaks.set(name, `${toText(is)}\n  is demanded, and released programs do not give it`)
     }
-    const union = released.get(/^(.*)\{[^{]*\}$/.exec(ownerOf(name))?.[1] ?? '')
+    const union = released.get(unionPlaceOf(ownerOf(name)) ?? '')
     if (union !== undefined && union.way !== 'takes' && !owners.has(ownerOf(name))) {
       breaks.set(name, `${toText(is)}\n  belongs to a new variant, and released programs do not expect it`)
     }

@@ -26,11 +26,15 @@ export function ownerOf(name: string): string {
   return name.replace(/(\.\[Symbol\.\w+\]|\.[^.()]+|\(\d*\)|\[[a-z]+\])$/, '')
 }
 
+/** `place{kind}` is one variant of the union at `place`. The result is undefined for any other place. */
+export function unionPlaceOf(variant: string): string | undefined {
+  return /^(.*)\{[^{]*\}$/.exec(variant)?.[1]
+}
+
 /** The places whose members, parameters or results the report lists. */
 export function placesIn(report: Report): ReadonlySet<string> {
   const owners = [...report.keys()].filter((name) => ownerOf(name) !== name).map(ownerOf)
-  // `place{kind}` is one member of the union at `place`.
-  return new Set(owners.flatMap((owner) => [owner, owner.replace(/\{[^{]*\}$/, '')]))
+  return new Set(owners.flatMap((owner) => [owner, unionPlaceOf(owner) ?? owner]))
 }
 
 function allowsUndefined(type: string): boolean {
