@@ -76,7 +76,14 @@ export const reasonsRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-export const lastRelease: Release = reasonsRelease
+/** The first release that stores the start of a term in its renewals. */
+export const termStartRelease: Release = {
+  version: '0.9.0',
+  commit: '7349f7ec1b656db460dc1cc5314c3e987bcfb2a4',
+  memberProgram: 'test/support/programs/member',
+}
+
+export const lastRelease: Release = termStartRelease
 
 const releases = [
   firstRelease,
@@ -87,6 +94,7 @@ const releases = [
   callsRelease,
   batchesRelease,
   reasonsRelease,
+  termStartRelease,
 ]
 
 /** This release and all later ones. */
