@@ -39,6 +39,11 @@ const slowestProbeMs = 1_000
 /** No clock shows this time. A broker that claims to be past it ignores the duration, as Kafka does before 3.8. */
 const never = 2 ** 52
 
+/** How long a caller waits for probes: under a second nearby, and ten round trips more for a dial, TLS, a login and the probes. */
+export function probeWaitMs(roundTripMs: number): number {
+  return 900 + Math.min(10 * roundTripMs, 3_000)
+}
+
 /** The bounds to try first: those that another measurement gave, unless they agree with the own clock. */
 export function guessOf(ownOffset: number, measured: ClockBounds | undefined): ClockBounds {
   if (measured !== undefined && !contains(measured, ownOffset)) return measured

@@ -13,6 +13,7 @@ import {
   type LeaseEnd,
   type LeaseEvidence,
   leaseEndOf,
+  probeWaitMs,
   timesToConfirm,
   timesToSearch,
   unbounded,
@@ -51,8 +52,6 @@ interface Measurement {
   bounds: ClockBounds
 }
 
-/** With the response's way to the caller, probes add less than a second to a call. */
-const longestProbingMs = 900
 /** A broker's clock can be set, so a measurement serves only for a short time. */
 const measurementLastsMs = 5_000
 /** Enough to find a clock within some days. */
@@ -81,10 +80,10 @@ export class LeaseAges {
         entryOf(byBroker, node.id, () => ({ node, samples: [] })).samples.push(sample)
     }
     const now = runtime.monotonicNow()
-    // The call must still be answered within its own time if the probes are not.
-    const within = { ...deadline, expiresAt: now + Math.min(longestProbingMs, (deadline.expiresAt - now) / 2) }
     const measured = new Map<Role, { readonly lookup: TransactionLookup; readonly bounds: ClockBounds }>()
     const dateAll = async (node: Node, samples: readonly Sample[]): Promise<void> => {
+      // The call must still be answered within its own time if the probes are not.
+      const within = { ...deadline, expiresAt: now + Math.min(waitMsFor(samples), (deadline.expiresAt - now) / 2) }
       const bounds = await withinTime(runtime, this.#requestsTo(node.id).ask(within, samples), within).catch(noBounds)
       for (const { role, lookup } of samples) measured.set(role, { lookup, bounds })
     }
@@ -103,7 +102,7 @@ export class LeaseAges {
   }
 
   async #measure(nodeId: number, samples: readonly Sample[]): Promise<ClockBounds> {
-    const { connection, coordinators, runtime } = this.#cluster
+    const { connection, coordinators, runtime, requestTimeoutMs } = this.#cluster
     const timesLeft = (bounds: ClockBounds): readonly number[] => timesToSearch(samples, bounds, runtime.monotonicNow())
     const known = this.#measured.get(nodeId)
     const isFresh = known !== undefined && longestSince(runtime, known.at) < measurementLastsMs
@@ -113,9 +112,11 @@ export class LeaseAges {
     const node = coordinators.known(transactionKey(probed.role))
     if (node?.id !== nodeId) return unbounded
     const at = instantOf(runtime)
-    const measurement = { node, deadline: { expiresAt: at.monotonic + longestProbingMs }, probed, bounds: unbounded }
+    // The measurement outlasts its caller's wait, so that a slow login serves the next call.
+    const deadline = { expiresAt: at.monotonic + waitMsFor(samples) + requestTimeoutMs }
+    const measurement = { node, deadline, probed, bounds: unbounded }
     try {
-      await withinTime(runtime, this.#narrow(measurement, timesLeft), measurement.deadline)
+      await withinTime(runtime, this.#narrow(measurement, timesLeft), deadline)
     } catch (error) {
       // A request that timed out by itself would make the client close all its idle sockets, also those for renewals.
       connection.reset(node, 'clock')
@@ -159,6 +160,10 @@ function sampleOf({ role, lease }: RoleState, lookup: TransactionLookup): Sample
   const { appendTime, lengthMs, receivedAt } = lease
   if (appendTime === undefined || receivedAt > answeredAt) return undefined
   return { role, lookup, startedAt: Number(startTimeMs), answeredAt, appendedAt: Number(appendTime), lengthMs }
+}
+
+function waitMsFor(samples: readonly Sample[]): number {
+  return probeWaitMs(samples.reduce((most, { lookup }) => Math.max(most, lookup.answeredAt - lookup.sentAt), 0))
 }
 
 function noBounds(error: unknown): ClockBounds {

@@ -1,7 +1,7 @@
 /** A new client tells a live lease from an expired one at once, by the clock of the transaction coordinator. */
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
-import type { LeadershipStatus } from '../../../src/index.js'
+import { describe, expect, test, vi } from 'vitest'
+import type { CoordinationClient, LeadershipStatus } from '../../../src/index.js'
 import type { ArrivedRequest, Fault } from '../../../src/testing/index.js'
 import { clock, cluster, durationOf, freshCluster, pause, record } from '../../support/memory.js'
 import { type ClientProcess, killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
@@ -9,6 +9,7 @@ import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const hourMs = 3_600_000
 const leaseMs = 30_000
+const requestTimeoutMs = 5_000
 const setup = { brokers: 3, topics: ['orders'] }
 useProcesses(setup)
 
@@ -19,6 +20,13 @@ async function leader(role = 'jobs', options = {}) {
 
 const observer = (wallOffsetMs = 0): ClientProcess['client'] => startProcess('observer', { wallOffsetMs }).client
 const look = (wallOffsetMs = 0): Promise<LeadershipStatus> => clock.settle(observer(wallOffsetMs).describe('jobs'))
+
+const callNames = ['describe', 'roles', 'watch'] as const
+const calls = {
+  describe: (client: CoordinationClient) => client.describe('jobs'),
+  roles: async (client: CoordinationClient) => (await client.roles())[0],
+  watch: async (client: CoordinationClient) => (await client.watch('jobs').next()).value,
+}
 
 /** The requests that reach the brokers from now on, without the long polls. */
 function requests(): readonly ArrivedRequest[] {
@@ -45,7 +53,7 @@ describe('a new client', () => {
       length: fc.constantFrom(2_000, leaseMs, 900_000),
       age: fc.double({ min: 0, max: 3, noNaN: true }),
       wallOffsetMs: fc.oneof(fc.integer({ min: -2_000, max: 2_000 }), fc.integer({ min: -hourMs, max: hourMs })),
-      call: fc.constantFrom('describe', 'roles', 'watch'),
+      call: fc.constantFrom(...callNames),
       probeMs: fc.integer({ min: 0, max: 5 }),
     })
     const property = fc.asyncProperty(cases, async ({ length, age, wallOffsetMs, call, probeMs }) => {
@@ -54,13 +62,7 @@ describe('a new client', () => {
       await clock.advance(Math.round(age * length))
       if (probeMs > 0) cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'delayAnswer', ms: probeMs })
       const process = startProcess('observer', { wallOffsetMs })
-      const { client } = process
-      const ask = {
-        describe: () => client.describe('jobs'),
-        roles: async () => (await client.roles())[0],
-        watch: async () => (await client.watch('jobs').next()).value,
-      }[call]
-      expectTruth(await clock.settle(ask()))
+      expectTruth(await clock.settle(calls[call](process.client)))
       killProcess(process)
     })
     await fc.assert(property, { numRuns: 100 })
@@ -182,7 +184,7 @@ describe('without evidence', () => {
     { do: 'delayAnswer', ms: 60_000 },
     { do: 'answer', errorCode: 14 },
     { do: 'answer', errorCode: 15 },
-  ])('the state is unproven within a second, and the next call probes again: %j', async (fault) => {
+  ])('the state is unproven within a second, and a call after the measurement probes again: %j', async (fault) => {
     await leader()
     await clock.advance(1_000)
     const client = observer()
@@ -191,7 +193,7 @@ describe('without evidence', () => {
     expect(await durationOf(told)).toBeLessThan(1_000)
     expect(await told).toMatchObject({ state: 'unproven' })
     rule.remove()
-    await clock.advance(1)
+    await clock.advance(fault.do === 'delayAnswer' ? requestTimeoutMs + 1 : 1)
     expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
   })
 
@@ -230,6 +232,79 @@ describe('without evidence', () => {
     expect(await told).toMatchObject([{ state: expect.any(String) }, { state: expect.any(String) }])
     await clock.advance(60_000)
     expect(leadership.signal.aborted).toBe(false)
+  })
+})
+
+describe('over a slow link', () => {
+  /** TCP, TLS 1.2, ApiVersions and SCRAM take seven round trips. */
+  function distantObserver(roundTripMs: number, { wallOffsetMs = 0, dialMs = 7 * roundTripMs } = {}) {
+    const process = startProcess('observer', { wallOffsetMs })
+    const { link } = process
+    const dial = link.dial.bind(link)
+    const dials = vi.spyOn(link, 'dial').mockImplementation((...given) => clock.setTimer(dialMs, () => dial(...given)))
+    const carry = link.carry.bind(link)
+    link.carry = (passage) => clock.setTimer(roundTripMs / 2, () => carry(passage))
+    return { ...process, dials }
+  }
+
+  describe.each([140, 300])('with a round trip of %i ms', (roundTripMs) => {
+    test.each([0, hourMs, -hourMs].flatMap((offMs) => callNames.map((call) => [call, offMs] as const)))(
+      'the first %s sees a dead leader, with a clock off by %i ms',
+      async (call, wallOffsetMs) => {
+        killProcess(await leader())
+        await clock.advance(60_000)
+        const { client } = distantObserver(roundTripMs, { wallOffsetMs })
+        expect(await clock.settle(calls[call](client))).toMatchObject({ state: 'expired' })
+      },
+    )
+
+    test('the first describe sees a live lease, and a later one does not dial', async () => {
+      killProcess(await leader('jobs', { leaseMs: 900_000 }))
+      await clock.advance(60_000)
+      const { client, dials } = distantObserver(roundTripMs)
+      expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+      await clock.advance(10_000)
+      dials.mockClear()
+      expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+      expect(dials).not.toHaveBeenCalled()
+    })
+  })
+
+  test('a dial that outlasts the call serves the next call', async () => {
+    killProcess(await leader())
+    await clock.advance(60_000)
+    const { client, dials } = distantObserver(0, { dialMs: 2_000 })
+    await clock.settle(client.describe('jobs', { waitMs: 1 }))
+    expect(await clock.settle(client.describe('jobs', { timeoutMs: 500 }))).toMatchObject({ state: 'unproven' })
+    dials.mockClear()
+    await clock.advance(2_000)
+    expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'expired' })
+    expect(dials).not.toHaveBeenCalled()
+  })
+
+  test('a slow lookup lengthens the wait for probes by at most 3 s', async () => {
+    killProcess(await leader())
+    const dropped = cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'drop' })
+    const told = distantObserver(1_000, { dialMs: 0 }).client.describe('jobs', { timeoutMs: 60_000 })
+    await clock.settle(dropped.hit())
+    // The probe took half a round trip to arrive.
+    expect(await durationOf(told)).toBe(3_900 - 500)
+  })
+
+  test.each([100, 2_000])('close ends a measurement after %i ms at once, and leaves no timer', async (afterMs) => {
+    killProcess(await leader())
+    const dropped = cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'drop' })
+    const { client, process } = startProcess('observer')
+    const setTimer = process.setTimer.bind(process)
+    const fired = vi.fn((callback: () => void) => callback())
+    vi.spyOn(process, 'setTimer').mockImplementation((ms, callback) => setTimer(ms, () => fired(callback)))
+    const told = Promise.allSettled([client.describe('jobs'), client.roles(), client.describe('jobs')])
+    await clock.settle(dropped.hit())
+    await clock.advance(afterMs)
+    expect(await durationOf(Promise.all([client.close(), told]))).toBe(0)
+    fired.mockClear()
+    await clock.advance(60_000)
+    expect(fired).not.toHaveBeenCalled()
   })
 })
 
