@@ -1,4 +1,7 @@
-/** The start of a term beside release 0.8.0, which neither writes nor reads its header. Kafka's own cleaner compacts the log. */
+/**
+ * The start of a term beside release 0.9.0, which stores it in a header, and 0.8.0, which neither writes nor reads that.
+ * Kafka's own cleaner compacts the log.
+ */
 import { beforeAll, expect, test, vi } from 'vitest'
 import { CoordinationClient, type Leadership } from '../../../src/index.js'
 import { describeWithDisk } from '../../consumer/disk-suites.js'
@@ -9,18 +12,21 @@ import { freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { buildOlder, olderPath, reasonsRelease } from './older-build.js'
+import { buildOlder, olderPath, reasonsRelease, termStartRelease } from './older-build.js'
 
 const current = { CoordinationClient }
 const released = { ...current }
+const withHeader = { ...current }
 const patience = { timeout: 120_000, interval: 200 }
 
 beforeAll(async () => {
-  await buildOlder(reasonsRelease)
-  Object.assign(released, await import(compiledProgram(olderPath(reasonsRelease, 'src/index.js'))))
+  for (const [build, release] of [[released, reasonsRelease] as const, [withHeader, termStartRelease] as const]) {
+    await buildOlder(release)
+    Object.assign(build, await import(compiledProgram(olderPath(release, 'src/index.js'))))
+  }
 })
 
-describeWithDisk('the start of a term beside release 0.8.0', quickCleaner, (cluster) => {
+describeWithDisk('the start of a term beside earlier releases', quickCleaner, (cluster) => {
   async function scene(type: string) {
     const { bootstrap } = cluster()
     // Compaction is off until the test has seen the first record.
@@ -78,6 +84,23 @@ describeWithDisk('the start of a term beside release 0.8.0', quickCleaner, (clus
       expect(leader.isLeading(role)).toBe(false)
     },
   )
+
+  test.each([
+    ['0.9.0', 'this build', withHeader, current],
+    ['this build', '0.9.0', current, withHeader],
+  ])('is stored by %s, and read by %s after compaction', async (_writer, _reader, writing, reading) => {
+    const { role, clientOf, timeOf, compact } = await scene('LogAppendTime')
+    await using leader = clientOf(writing)
+    const leadership = await leader.acquire(role)
+    const { term } = leadership
+    const beganAt = await timeOf(leadership)
+    expect(beganAt).toBeTypeOf('bigint')
+    await compact(leadership)
+
+    await using late = clientOf(reading)
+    expect(await late.describe(role)).toMatchObject({ term, beganAt })
+    expect(await late.history(role)).toMatchObject([{ term, beganAt, beganExact: true }])
+  })
 
   test('is known for a leader of 0.8.0 only to a client that has read its first record', async () => {
     const { role, clientOf, timeOf, compact } = await scene('LogAppendTime')
