@@ -6,7 +6,7 @@ import { isCoordinationError } from '../base/errors.js'
 import type { Role } from '../format/names.js'
 import { type Deadline, pause } from '../kafka/requests/deadline.js'
 import { describeTransactions } from '../kafka/requests/describe-transactions.js'
-import { concurrentTransactionsDelayMs } from '../kafka/requests/retry.js'
+import { backoffMs, concurrentTransactionsDelayMs } from '../kafka/requests/retry.js'
 import type { Services } from '../services/services.js'
 import type { CoordinationLog } from '../topics/coordination-log.js'
 import { wedgedAfterMs } from './term-errors.js'
@@ -22,7 +22,7 @@ export async function readLateMarkers(
   // An operator must still be able to describe a wedged role.
   const giveUpAt = startedAt + Math.min(wedgedAfterMs, (deadline.expiresAt - startedAt) / 2)
   let open = roles.flatMap((role) => log.unmarkedLeaseOffsets(role).map((offset) => ({ role, offset })))
-  for (let attempt = 0; open.length > 0; attempt++) {
+  for (let failures = 0, busy = 0; open.length > 0; ) {
     const unmarked = [...new Set(open.map(({ role }) => role))]
     const lookups = await describeTransactions(cluster, unmarked, deadline)
     // In any other state than PrepareCommit, each acknowledged commit has its markers.
@@ -34,6 +34,9 @@ export async function readLateMarkers(
       return mayBeLate && log.unmarkedLeaseOffsets(role).includes(offset)
     })
     if (open.length === 0 || runtime.monotonicNow() >= giveUpAt) return
-    await pause(runtime, concurrentTransactionsDelayMs(attempt), deadline)
+    // Quick repetitions help a coordinator that writes markers, but each would dial a crashed one again.
+    const isAnswered = open.every(({ role }) => lookups.has(role))
+    const delayMs = isAnswered ? concurrentTransactionsDelayMs(busy++) : backoffMs(runtime, failures++)
+    await pause(runtime, delayMs, { ...deadline, expiresAt: giveUpAt })
   }
 }

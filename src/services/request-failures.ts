@@ -15,6 +15,10 @@ export class RequestFailures {
   readonly #diagnostics: Diagnostics
   #last: { readonly error: Error; readonly at: number } | undefined
   #failingSince: number | undefined
+  /** The names of the brokers whose requests have failed since `#failingSince`. */
+  readonly #failing = new Set<string>()
+  /** Whether an address in the user's list has answered since then, so that a part of the cluster is up. */
+  #hasSeedAnswered = false
   #hasAlerted = false
   #waitingSince: number | undefined
   /** The first advertised address that was asked; null once any has answered. */
@@ -41,7 +45,7 @@ export class RequestFailures {
     error.message += `; ${brokerName(this.#unreached)} has not responded${advertisedHint}`
   }
 
-  /** No broker has answered for some seconds, and the program was alerted. */
+  /** No advertised address has answered for some seconds, and the program was alerted. */
   get isClusterSilent(): boolean {
     return this.#hasAlerted
   }
@@ -58,23 +62,28 @@ export class RequestFailures {
   }
 
   /** A request got no answer. */
-  note(error: Error): void {
+  note(to: Node | 'seed', error: Error): void {
     const now = this.#runtime.monotonicNow()
     this.#last = { error, at: now }
     this.#failingSince ??= now
+    if (to !== 'seed') this.#failing.add(brokerName(to))
     if (now - this.#failingSince < silentForMs || this.#hasAlerted) return
     this.#hasAlerted = true
     const seconds = Math.round((now - this.#failingSince) / 1_000)
-    const message = `No Kafka broker has answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
+    const named = `Kafka ${[...this.#failing].join(' and ')} ${this.#failing.size > 1 ? 'have' : 'has'} not`
+    const message = `${this.#hasSeedAnswered ? named : 'No Kafka broker has'} answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
     this.#diagnostics.alert({}, message)
   }
 
-  /** A broker answered. An answer to the address in the user's list does not count: the addresses that brokers advertise may still be wrong. */
+  /** A broker answered. An answer to the address in the user's list clears no broker's failure: the addresses that brokers advertise may still be wrong. */
   noteAnswer(from: Node | 'seed'): void {
+    this.#hasSeedAnswered = from === 'seed' && this.#failing.size > 0
+    if (this.#hasSeedAnswered) return
+    this.#failing.clear()
+    this.#failingSince = undefined
+    this.#hasAlerted = false
     if (from === 'seed') return
     this.#unreached = null
     this.#waitingSince = undefined
-    this.#failingSince = undefined
-    this.#hasAlerted = false
   }
 }

@@ -103,7 +103,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       diagnostics.alert({}, message)
     },
     silent: (broker, failure) => {
-      failures.note(failure)
+      failures.note(broker, failure)
       // Otherwise each role and partition would spend a request timeout of its own on finding out that the broker is dead.
       if (broker !== 'seed') forget(broker)
     },
