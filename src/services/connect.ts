@@ -21,7 +21,7 @@ import { checkNode } from '../version.js'
  */
 export function connect(
   kafka: unknown,
-  { runtime, compression, decoders }: Settings,
+  { runtime, compression, decoders, maxWriteConnections }: Settings,
   diagnostics: Diagnostics,
 ): ClusterConnection {
   checkNode()
@@ -36,6 +36,7 @@ export function connect(
     kafka,
     runtime,
     decoders,
+    maxWriteConnections,
     onThrottled: quotaWarning(runtime, diagnostics),
     debug: diagnostics.debug,
   })

@@ -13,12 +13,26 @@ interface Attempt {
   readonly sasl: unknown
 }
 
+export const closedByBroker = 'the broker closed the connection'
 const restarting = 'Kafka may be restarting, but if this listener'
+
+/** A broker closes a connection over its limit before it reads a byte, so that looks like a wrong setting too. */
+export const limitHint =
+  'it may limit connections (see max.connections.per.ip, and maxWriteConnections of the clients at this address)'
+
+export function isNobodyListening(error: unknown): boolean {
+  return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/.test(Object(error).code)
+}
+
+/** Whether the other side accepted the connection, and then closed it. */
+export function wasTurnedAway(error: Error): boolean {
+  return error.message === closedByBroker || /^(ECONNRESET|EPIPE)$/.test(Reflect.get(error, 'code'))
+}
 
 export function socketHint(error: Error, { stage, ssl, sasl }: Attempt): string | undefined {
   const code = String(Reflect.get(error, 'code'))
   const { ca, cert, pfx } = Object(ssl)
-  if (/^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/.test(code)) return 'check that Kafka is running, and check kafka.brokers'
+  if (isNobodyListening(error)) return 'check that Kafka is running, and check kafka.brokers'
   if (/ALTNAME/.test(code)) return "use a host name from the broker's certificate in kafka.brokers"
   if (/SELF_SIGNED|^UNABLE_TO_|CERT_SIGNATURE/.test(code)) return caHint(ca)
   if (stage === 'open') return sasl ? undefined : `${restarting} requires SASL, set kafka.sasl`

@@ -13,7 +13,7 @@ import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.j
 import type { ApiRange, Node } from '../requests/api-table.js'
 import { RequestFailure } from '../requests/connection.js'
 import { isLogInRefusal } from '../requests/error-table.js'
-import { saslHint, socketHint } from './first-contact.js'
+import { closedByBroker, limitHint, saslHint, socketHint, wasTurnedAway } from './first-contact.js'
 import {
   connectionOf,
   type KafkajsBroker,
@@ -61,6 +61,8 @@ export class Link {
   #sasl: KafkajsConnection['sasl']
   #socket: Socket | undefined
   #connectTimer: Timer | undefined
+  #connectBy = Number.NEGATIVE_INFINITY
+  #connectedAt = Number.POSITIVE_INFINITY
   #address: string
   #downBecause: Error | undefined
   /** Kept here, because kafkajs passes on only the message of what a socket factory throws. */
@@ -84,6 +86,11 @@ export class Link {
   /** The broker's name in messages. */
   get address(): string {
     return this.#address
+  }
+
+  /** How long the dial may go on: until `connectionTimeout`, but only `greetingMs` once the socket is connected. */
+  dialMsLeft(greetingMs: number): number {
+    return Math.min(this.#connectBy, this.#connectedAt + greetingMs) - this.#runtime.monotonicNow()
   }
 
   /** Dials. Rejects with a `RequestFailure` whose `written` is false; the link is down then. */
@@ -266,12 +273,14 @@ export class Link {
     connectionTimeout: number,
   ): Socket {
     if (this.#downBecause !== undefined) throw this.#downBecause
+    this.#connectBy = this.#runtime.monotonicNow() + connectionTimeout
     this.#connectTimer = this.#runtime.setTimer(connectionTimeout, () =>
       this.#fail(new Error(`connecting timed out after ${connectionTimeout} ms (connectionTimeout)`)),
     )
     let stage: 'connecting' | 'greeting' = 'connecting'
     const onConnect = (): void => {
       stage = 'greeting'
+      this.#connectedAt = this.#runtime.monotonicNow()
       this.#connectTimer?.cancel()
       options.onConnect()
     }
@@ -285,10 +294,11 @@ export class Link {
       const isOpen = this.#connection !== undefined
       const attempt = { stage: isOpen ? 'open' : stage, ssl: options.ssl, sasl: this.#sasl } as const
       const hint = this.#observer.isFirstContact() ? socketHint(error, attempt) : undefined
-      this.#fail(explained(error, (isOpen ? undefined : certificateProblem) ?? hint))
+      const limit = hint && !isOpen && wasTurnedAway(error) ? limitHint : undefined
+      this.#fail(!isOpen && certificateProblem ? explained(error, certificateProblem) : explained(error, limit, hint))
     }
     // Node.js turns an end during the TLS handshake into an error, which is the one that kafkajs logs.
-    socket.once('end', () => fail(socket.errored ?? new Error('the broker closed the connection')))
+    socket.once('end', () => fail(socket.errored ?? new Error(closedByBroker)))
     socket.once('close', () => fail(new Error('the connection closed')))
     socket.once('error', fail)
     return socket

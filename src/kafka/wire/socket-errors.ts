@@ -31,7 +31,7 @@ export function localFaultOf(error: unknown): Error | undefined {
 }
 
 /** Changes the error itself, because kafkajs logs the same object, and the command line reports that log line. */
-export function explained(error: Error, hint: string | undefined): Error {
-  Reflect.set(error, 'message', [tlsMessageOf(error).trim(), hint].filter(Boolean).join('; '))
+export function explained(error: Error, ...hints: readonly (string | undefined)[]): Error {
+  Reflect.set(error, 'message', [tlsMessageOf(error).trim(), ...hints].filter(Boolean).join('; '))
   return error
 }

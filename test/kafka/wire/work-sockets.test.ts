@@ -12,7 +12,7 @@ import { answerVersions, endTxnAnswer, type ScriptedRequest, startScriptedBroker
 
 const soon = { interval: 2, timeout: 20_000 }
 
-async function setUp() {
+async function setUp(options = {}) {
   const greeting = { next: 'answer' as 'answer' | 'refuse' | 'ignore' }
   const broker = await startScriptedBroker((request) => {
     if (request.api !== 'ApiVersions') return
@@ -28,7 +28,7 @@ async function setUp() {
     },
   })
   const clock = new ManualClock()
-  const connection = openKafkaConnection({ kafka, runtime: clock })
+  const connection = openKafkaConnection({ kafka, runtime: clock, ...options })
   onTestFinished(async () => {
     connection.close()
     await broker.stop()
@@ -178,6 +178,92 @@ describe('the sockets for transactions', () => {
     await clock.advance(60_000)
     greeting.next = 'answer'
     await grow(4)
+  })
+})
+
+describe('under a limit on connections', () => {
+  const question = { api: 'ApiVersions' } as const
+
+  async function refusedBeside(sockets: number) {
+    const world = await setUp()
+    const { grow, greeting, connection, node, within } = world
+    await grow(sockets)
+    const refuse = async (to: typeof node | 'seed' = node) => {
+      greeting.next = 'refuse'
+      const refused = connection.request(to, to === node ? 'mint' : 'work', question, within(5_000))
+      await expect(refused).rejects.toThrow(/max.connections.per.ip.*maxWriteConnections/)
+      greeting.next = 'answer'
+    }
+    return { ...world, refuse }
+  }
+
+  test.each([1, 3])('maxWriteConnections of %i is the most that 12 busy roles get', async (maxWriteConnections) => {
+    const { grow, round, dialled } = await setUp({ maxWriteConnections })
+    await grow(12, maxWriteConnections)
+    await round(12)
+    expect(dialled).toHaveLength(maxWriteConnections)
+  })
+
+  test('a refused dial closes the further sockets for ten minutes', async () => {
+    const { refuse, open, round, clock, grow } = await refusedBeside(5)
+    await refuse()
+    for (let count = 0; count < 12; count++) {
+      expect([await round(3), open()]).toEqual([[0, 0, 0], 1])
+      await clock.advance(50_000)
+    }
+    await grow(5)
+  })
+
+  test('a refused further socket makes room for a neighbour', async () => {
+    const { greeting, open, round } = await refusedBeside(5)
+    greeting.next = 'refuse'
+    await round(6)
+    await vi.waitFor(() => expect(open()).toBe(1), soon)
+  })
+
+  test('a dial that the broker leaves waiting makes room too', async () => {
+    const { greeting, open, connection, node, within, clock } = await refusedBeside(5)
+    greeting.next = 'ignore'
+    const waiting = connection.request(node, 'mint', question, within(20_000)).catch(() => 'failed')
+    await clock.advance(20_000)
+    expect([await waiting, open()]).toEqual(['failed', 1])
+  })
+
+  test('an id keeps its socket until its last response, and loses no request', async () => {
+    const { refuse, hold, held, answerAll, open } = await refusedBeside(3)
+    expect([await hold('a'), await hold('b')]).toEqual([0, 1])
+    await refuse()
+    expect([await hold('b'), await hold('c'), open()]).toEqual([1, 0, 2])
+    const outcomes = held.map(({ outcome }) => outcome)
+    await answerAll()
+    expect(await Promise.all(outcomes)).toMatchObject(Array(4).fill({ errorCode: 0 }))
+    expect([open(), await hold('b')]).toEqual([1, 0])
+  })
+
+  test.each(['seed', 'another broker'])('a refusal by %s makes room for ten seconds', async (who) => {
+    const { refuse, node, open, round, clock, grow } = await refusedBeside(3)
+    await refuse(who === 'seed' ? who : { ...node, id: 2 })
+    expect([await round(3), open()]).toEqual([[0, 0, 0], 1])
+    await clock.advance(10_000)
+    await grow(3)
+  })
+
+  test('a broker that is down costs the other brokers no socket', async () => {
+    const { connection, node, within, open } = await refusedBeside(3)
+    const down = await startScriptedBroker()
+    await down.stop()
+    const refused = connection.request({ ...node, id: 2, port: down.port }, 'work', question, within(5_000))
+    await expect(refused).rejects.toThrow('ECONNREFUSED')
+    expect(open()).toBe(3)
+  })
+
+  test('a broker that refused dials while it stopped gets further sockets right after its restart', async () => {
+    const { refuse, broker, open, grow } = await refusedBeside(3)
+    await refuse()
+    for (const socket of broker.sockets) socket.destroy()
+    await vi.waitFor(() => expect(open()).toBe(0), soon)
+    await refuse()
+    await grow(3)
   })
 })
 

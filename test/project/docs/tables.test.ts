@@ -153,6 +153,7 @@ const optionDefaults: { [Option in keyof Required<ClientOptions>]: unknown } = {
   staggerMs: settings.policy.staggerMs,
   transactionTimeoutMs: settings.policy.transactionTimeoutMs,
   requestTimeoutMs: settings.requestTimeoutMs,
+  maxWriteConnections: settings.maxWriteConnections,
   maxQueuedBytes: settings.maxQueuedBytes,
   maxBacklogBytes: undefined,
   stampRecords: settings.stampRecords,

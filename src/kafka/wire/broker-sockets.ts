@@ -1,0 +1,87 @@
+/**
+ * The channels of one client to one broker, and the choice among its `work` sockets.
+ *
+ * A broker handles one request of a socket at a time, also while it waits for replicas. So busy roles get further sockets.
+ * These only add speed, and give way when a dial fails, because the broker may limit connections.
+ */
+import { entryOf } from '../../base/maps.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { ChannelName } from '../requests/connection.js'
+import type { Channel, ChannelOptions } from './channel.js'
+
+/** For the channels that are used rarely, and for further sockets. */
+export const idleCloseMs = 60_000
+/** How long a client does without further sockets after they have filled a limit. Each new try can keep out a neighbour. */
+const limitedForMs = 600_000
+
+type CreateChannel = (options: Pick<ChannelOptions, 'name' | 'idleCloseMs' | 'givesWay'>) => Channel
+
+export class BrokerSockets {
+  readonly #runtime: Runtime
+  readonly #mostWorkSockets: number
+  readonly #create: CreateChannel
+  readonly #named = new Map<ChannelName, Channel>()
+  readonly #further: Channel[] = []
+  #givesWayUntil = Number.NEGATIVE_INFINITY
+
+  constructor(runtime: Runtime, mostWorkSockets: number, create: CreateChannel) {
+    this.#runtime = runtime
+    this.#mostWorkSockets = mostWorkSockets
+    this.#create = create
+  }
+
+  /** The channels that exist, or those of one name. */
+  channels(name?: ChannelName): readonly Channel[] {
+    const named = [...this.#named].flatMap(([own, channel]) => (name === undefined || own === name ? [channel] : []))
+    return name === undefined || name === 'work' ? [...named, ...this.#further] : named
+  }
+
+  /** An id keeps its socket, and so its order, while it has a request there. No request waits for a further dial. */
+  channelFor(name: ChannelName, transactionalId: string | null = null): Channel {
+    const first = entryOf(this.#named, name, () =>
+      this.#create({ name, idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined }),
+    )
+    if (name !== 'work') return first
+    // A broker that stops refuses dials too. It then closes the open sockets, which a limit does not.
+    if (!first.isConnected && !this.#further.some(isConnected)) this.#givesWayUntil = Number.NEGATIVE_INFINITY
+    if (transactionalId === null || first.pending.has(transactionalId)) return first
+    let best = first
+    for (const socket of this.#further) {
+      if (socket.pending.has(transactionalId)) return socket
+      if (socket.isConnected && socket.pending.size < best.pending.size) best = socket
+    }
+    if (first.pending.size === 0 || this.#givesWay()) return first
+    if (best.pending.size > 0) this.#dialFurther()
+    return best
+  }
+
+  /** Gives way after a failed dial, if an open socket shows that the broker is up. Returns whether one does. */
+  noteFailedDial(): boolean {
+    if (!this.channels().some(isConnected)) return false
+    this.giveWay(this.#further.some(isConnected) ? limitedForMs : idleCloseMs)
+    return true
+  }
+
+  /** Closes each further socket as soon as it is idle, and opens none for `forMs`. */
+  giveWay(forMs: number): void {
+    this.#givesWayUntil = Math.max(this.#givesWayUntil, this.#runtime.monotonicNow() + forMs)
+    for (const socket of this.#further) socket.closeIfGivingWay()
+    this.#named.get('clock')?.dropIfIdle()
+  }
+
+  #givesWay(): boolean {
+    return this.#runtime.monotonicNow() < this.#givesWayUntil
+  }
+
+  /** Never beside another dial, because a broker may admit only so many connections a second. */
+  #dialFurther(): void {
+    for (const channel of this.#named.values()) if (channel.isDialling) return
+    if (this.#further.every(isConnected) && this.#further.length + 1 < this.#mostWorkSockets)
+      this.#further.push(this.#create({ name: 'work', idleCloseMs, givesWay: () => this.#givesWay() }))
+    this.#further.find((socket) => !socket.isConnected)?.dialAhead(idleCloseMs)
+  }
+}
+
+function isConnected(channel: Channel): boolean {
+  return channel.isConnected
+}
