@@ -15,6 +15,7 @@ const soon = { interval: 2, timeout: 15_000 }
 
 async function setUp(options = {}) {
   const broker = await startDevBroker()
+  broker.cluster.createTopic('orders')
   const sockets: Socket[] = []
   const kafka = kafkaAt(broker.bootstrap, {
     socketFactory: ({ host, port, onConnect }) => {
@@ -48,11 +49,17 @@ test('each use adds the connections that the manual states', async () => {
   await leadership.send({ topic: 'orders', messages: [{ value: 'one' }] }, { note: '1' })
   await leadership.lastNote()
   await adds('jobs')
-  const batches = client.read({ topic: 'orders', from: 'beginning' })[Symbol.asyncIterator]()
+  const batches = client.read('orders', { from: 'earliest' })[Symbol.asyncIterator]()
   await batches.next()
   await adds('`read`')
   await new Fleet({ client, name: 'plain' }).join()
   await adds('each fleet ')
+  const accounts = { name: 'accounts', placement: 'partition', durable: { initial: () => ({ balance: 0 }) } } as const
+  const fleet = new Fleet({ client, ...accounts })
+  await fleet.join()
+  await using account = await fleet.open('ann')
+  await account.update((state) => ++state.balance)
+  await adds('each fleet ', "each fleet's")
 })
 
 test.each([
