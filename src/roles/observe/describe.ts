@@ -10,7 +10,7 @@ import { type Authority, authorityOf } from '../../election/authority.js'
 import type { LeaseEnd } from '../../election/lease-age.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import type { RoleState } from '../../election/role-state.js'
-import { holdsAnything, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
+import { holdsAnything, isAgeInDoubt, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
 import type { Role } from '../../format/names.js'
 import { FencingToken } from '../../format/token.js'
 import { type Deadline, pause } from '../../kafka/requests/deadline.js'
@@ -128,7 +128,7 @@ export function undatedOf(
   return [...roles].flatMap((known) => {
     const { state, lookup } = known
     if (state === undefined || lookup === undefined) return []
-    return statusOf(services, log, state.role, known).state === 'unproven' ? [{ state, lookup }] : []
+    return isAgeInDoubt(statusOf(services, log, state.role, known)) ? [{ state, lookup }] : []
   })
 }
 

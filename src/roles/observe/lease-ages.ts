@@ -29,7 +29,7 @@ import { isOperatingFailure, OperatingFailure } from '../../kafka/requests/failu
 import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 
-/** A role whose lease is `unproven`, with a lookup that was sent after that lease was read. */
+/** A role whose lease is of doubtful age, with a lookup that was sent after that lease was read. */
 export interface UndatedRole {
   readonly state: RoleState
   readonly lookup: TransactionLookup
@@ -156,7 +156,8 @@ export class LeaseAges {
 
 function sampleOf({ role, lease }: RoleState, lookup: TransactionLookup): Sample | undefined {
   const { found, startTimeMs, answeredAt } = lookup
-  if (lease?.kind !== 'lease' || !found || startTimeMs < 0n) return undefined
+  // Before Kafka 4.1 an epoch bump keeps the start, so only the state shows the bump.
+  if (lease?.kind !== 'lease' || !found || startTimeMs < 0n || lookup.state === 'Empty') return undefined
   const { appendTime, lengthMs, receivedAt } = lease
   if (appendTime === undefined || receivedAt > answeredAt) return undefined
   return { role, lookup, startedAt: Number(startTimeMs), answeredAt, appendedAt: Number(appendTime), lengthMs }
@@ -190,7 +191,7 @@ async function probe(cluster: Cluster, measurement: Measurement, times: readonly
     const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs } as const
     const { errorCode, transactions } = await connection.request(node, 'clock', request, options)
     const listed = transactions.find(({ transactionalId }) => transactionalId === role)
-    // After an epoch bump the id is Empty and has no start, so Kafka lists it for any duration.
+    // After an epoch bump the id is Empty. From Kafka 4.1 on it has no start, and is listed for any duration.
     if (dispositionOf('ListTransactions', errorCode) !== 'ok' || listed?.state === 'Empty') throw unusable(role)
     return { longerThanMs, isListed: listed !== undefined }
   }

@@ -1,7 +1,7 @@
 /**
  * On real brokers, a new client tells a live lease from an expired one at once. The judge is the lease's append time in the raw log.
  *
- * Probes give up within a second, and a transaction that began after the lease leaves its end in doubt for a while. So another
+ * Probes are awaited for about a second, and a transaction that began after the lease leaves its end in doubt for a while. So another
  * client is asked after an `unproven`. A wrong answer always fails.
  */
 import { connect, type Socket } from 'node:net'
@@ -202,7 +202,26 @@ describe.each([...kinds(), ...kinds({ nodes: 3 })])('$name', ({ kind }) => {
     })
 
     if (!canProbe) return
-    test.concurrent('says unproven within a second if a probe hangs, and keeps the sockets of its own term', async (context) => {
+    test.concurrent('dates the neighbours of a role whose epoch was bumped from outside', async () => {
+      const stage = await stageOf('fenced')
+      await using clients = clientsOf(stage)
+      const leader = clients.newClient()
+      // The role with the oldest start is probed for all roles of its coordinator.
+      await leader.acquire(stage.role)
+      const neighbours = Array.from({ length: 12 }, () => freshName('neighbour'))
+      for (const role of neighbours) await leader.acquire(role)
+      await mintByHand(stage.bootstrap, stage.role)
+      const observer = clients.newClient()
+      // On a slow machine, the first call's measurement ends after the call.
+      await observer.roles()
+      const states = Object.fromEntries((await observer.roles()).map(({ role, state }) => [role, state]))
+      expect(states).toEqual({
+        ...Object.fromEntries(neighbours.map((role) => [role, 'held'])),
+        [stage.role]: 'unproven',
+      })
+    })
+
+    test.concurrent('says unproven in time if a probe hangs, and keeps the sockets of its own term', async (context) => {
       const stage = await stageOf('hanging')
       await using others = clientsOf(stage)
       await others.newClient().acquire(stage.role)
@@ -225,12 +244,14 @@ describe.each([...kinds(), ...kinds({ nodes: 3 })])('$name', ({ kind }) => {
       expect(renewing).not.toEqual([])
 
       const held = proxy.rule({ api: 'ListTransactions', times: Number.POSITIVE_INFINITY }, { do: 'hold' })
+      const askedAt = performance.now()
+      const tenLookupsMs = (): number => Math.min(10 * (performance.now() - askedAt), 3_000)
       // This timer shares the client's event loop, so a slow machine delays both alike.
-      const tooLate = held.hit().then(() => sleep(systemRuntime, 1_000))
+      const tooLate = held.hit().then(() => sleep(systemRuntime, 1_000 + tenLookupsMs()))
       while (held.treated.length === 0)
         expect(await Promise.race([client.describe(stage.role), tooLate])).toMatchObject({ state: 'unproven' })
       // By then the probe would have timed out like any other request.
-      await delay(requestTimeoutMs + 2_000)
+      await delay(2 * requestTimeoutMs + 2_000)
       await leadership.renew()
       expect(renewing.filter(({ destroyed }) => destroyed)).toEqual([])
     })

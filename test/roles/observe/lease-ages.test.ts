@@ -308,6 +308,59 @@ describe('over a slow link', () => {
   })
 })
 
+describe('a monitor that was frozen while its leader renewed', () => {
+  async function thawedMonitor({ isAsleep = false, diesAfterMs = 21_000 } = {}): Promise<CoordinationClient> {
+    const led = await leader()
+    const { client, process } = startProcess('monitor')
+    await clock.settle(client.roles())
+    if (isAsleep) process.suspend()
+    else process.stop()
+    await clock.advance(diesAfterMs)
+    killProcess(led)
+    await clock.advance(120_000 - diesAfterMs)
+    if (isAsleep) process.wake()
+    else process.continue()
+    await clock.advance(100)
+    return client
+  }
+
+  test.each([false, true].flatMap((isAsleep) => callNames.map((call) => [call, isAsleep] as const)))(
+    'sees by a new %s that the lease has expired (its monotonic clock stood still: %s)',
+    async (call, isAsleep) => {
+      const client = await thawedMonitor({ isAsleep })
+      expect(await clock.settle(calls[call](client))).toMatchObject({ state: 'expired', lease: { expiresInMs: 0 } })
+    },
+  )
+
+  test('sees a lease end on time that was still live at the thaw', async () => {
+    const client = await thawedMonitor({ diesAfterMs: 105_000 })
+    const { state, lease } = await clock.settle(client.describe('jobs'))
+    expect(state).toBe('held')
+    await clock.advance(Number(lease?.deadline) - clock.wallNow() + 1_000)
+    expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'expired' })
+  })
+
+  test('counts from the receipt with waitMs', async () => {
+    const client = await thawedMonitor()
+    expect(await clock.settle(client.describe('jobs', { waitMs: 1 }))).toMatchObject({ state: 'held' })
+  })
+})
+
+test.each([
+  { leaderOffMs: 0, readerOffMs: hourMs, probesFail: false },
+  { leaderOffMs: -hourMs, readerOffMs: 0, probesFail: false },
+  { leaderOffMs: 0, readerOffMs: hourMs, probesFail: true },
+])('a renewed lease stays held if only a wrong clock puts its deadline in the past: %j', async (given) => {
+  await leader('jobs', { wallOffsetMs: given.leaderOffMs })
+  if (given.probesFail) cluster.rule({ api: 'ListTransactions', times: 1_000 }, { do: 'cut' })
+  const client = observer(given.readerOffMs)
+  await clock.settle(client.describe('jobs'))
+  for (let renewal = 0; renewal < 4; renewal++) {
+    await clock.advance(11_000)
+    expect(await clock.settle(client.describe('jobs'))).toMatchObject({ state: 'held' })
+  }
+})
+
 describe('with waitMs', () => {
   test('describe waits for a renewal, also after a plain call', async () => {
     killProcess(await leader())

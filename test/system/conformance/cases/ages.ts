@@ -67,6 +67,18 @@ export const ageCases: readonly ContractCase[] = [
     },
   },
   {
+    name: 'keeps the start at an epoch bump before Kafka 4.1, though the id is Empty',
+    where: (facts) => filtersByAge(facts) && isBefore(facts, 4.1),
+    body: async (client) => {
+      const [id, topic] = [freshName('id'), await client.topic()]
+      const pair = await client.minted(id)
+      const startMs = await begun(client, id, pair, topic)
+      await client.ended(id, pair, true)
+      await expectAge(client, id, await client.minted(id), startMs)
+      expect(await client.describe(id)).toMatchObject({ state: 'Empty' })
+    },
+  },
+  {
     name: 'lists only the ids that are both old enough and of a producer that is asked for',
     where: filtersByAge,
     body: async (client) => {
