@@ -51,6 +51,8 @@ test.each<{ readonly refusing: readonly ApiName[] }>([
     ]),
   )
   await expect(clock.settle(observer.describe('billing'))).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+  await expect(clock.settle(observer.watch('billing').next())).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+  expect(roles.find(({ role }) => role === 'billing')).toMatchObject({ state: 'unknown' })
   await clock.settle(Promise.all([observer.close(), member.close()]))
   expect(await watching).toMatchObject({ code: 'CLOSED' })
 })
