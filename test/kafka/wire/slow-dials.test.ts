@@ -1,4 +1,5 @@
 /** Dials that take longer than a request may, as with slow name lookups. */
+import { once } from 'node:events'
 import { Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
@@ -21,7 +22,8 @@ async function slowKafka(connectionTimeout: number, onDial = (_finish: () => voi
       return socket
     },
   })
-  return { kafka, dials }
+  const port = Number(broker.bootstrap[0]?.split(':').at(-1))
+  return { kafka, dials, node: { id: 1, host: '127.0.0.1', port } }
 }
 
 async function afterTimeout() {
@@ -66,6 +68,23 @@ test('close ends a slow dial at once', async () => {
   const { connection, open, clock } = await afterTimeout()
   connection.close()
   expect([open(), clock.pendingTimers]).toEqual([[false], 0])
+})
+
+test.each([4_900, 8_000])('a dial ahead that takes %i ms waits for a request until connectionTimeout', async (ms) => {
+  const { kafka, dials, node } = await slowKafka(9_000)
+  const clock = new ManualClock()
+  const connection = openKafkaConnection({ kafka, runtime: clock })
+  onTestFinished(() => connection.close())
+  connection.dialAhead?.(node, 'poll', { expiresAt: clock.monotonicNow() + 5_000 })
+  const { socket, finish } = await vi.waitUntil(() => dials[0], { interval: 1, timeout: 20_000 })
+  await clock.advance(ms)
+  expect(socket.destroyed).toBe(false)
+  finish()
+  await once(socket, 'data')
+  await clock.advance(8_999 - ms)
+  expect(socket.destroyed).toBe(false)
+  await clock.advance(1)
+  expect([socket.destroyed, clock.pendingTimers]).toEqual([true, 0])
 })
 
 test('a client leads although each dial takes longer than requestTimeoutMs', async () => {
