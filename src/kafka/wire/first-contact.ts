@@ -21,7 +21,7 @@ export const limitHint =
   'it may limit connections (see max.connections.per.ip, and maxWriteConnections of the clients at this address)'
 
 export function isNobodyListening(error: unknown): boolean {
-  return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/.test(Object(error).code)
+  return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|EHOSTDOWN)$/.test(Object(error).code)
 }
 
 /** Whether the other side accepted the connection, and then closed it. */

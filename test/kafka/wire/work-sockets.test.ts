@@ -257,6 +257,16 @@ describe('under a limit on connections', () => {
     expect(open()).toBe(3)
   })
 
+  test.each(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN'])('%s costs the other brokers no socket', async (code) => {
+    const { connection, node, within, open, greeting, dialled } = await refusedBeside(3)
+    greeting.next = 'ignore'
+    const failed = connection.request({ ...node, id: 2 }, 'work', question, within(5_000))
+    const socket = await vi.waitUntil(() => dialled[3], soon)
+    socket.destroy(Object.assign(new Error(code), { code }))
+    await expect(failed).rejects.toThrow(code)
+    expect(open()).toBe(3)
+  })
+
   test('a broker that refused dials while it stopped gets further sockets right after its restart', async () => {
     const { refuse, broker, open, grow } = await refusedBeside(3)
     await refuse()
