@@ -41,6 +41,8 @@ export interface Runtime {
   random(): number
   /** Returns a name that no other process has: host, process id and 8 random hex digits. */
   processName(): string
+  /** @internal Stands in for `at-exit.ts` in a simulated process. */
+  readonly atExit?: (act: () => void) => () => void
   /**
    * Reports how much this process has worked so far. Without this method, a fleet counts neither the event loop nor the
    * CPU as load.

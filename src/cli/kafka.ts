@@ -1,6 +1,6 @@
 /** Turns the settings of the command line into the options `kafka` and `logger` of a client. It opens no connection. */
 import type { KafkaOptions } from '../index.js'
-import type { Logger } from '../telemetry/diagnostics.js'
+import { type Logger, standbyEvent } from '../telemetry/diagnostics.js'
 import type { KafkaSettings, TlsSettings } from './settings/configuration.js'
 import { withCommandLineNames } from './settings/setting-names.js'
 
@@ -19,7 +19,10 @@ export function openKafka(settings: Omit<KafkaSettings, 'warnings'>, logger: Log
       if (fields.namespace === 'Connection' && stack !== undefined) problem = withCommandLineNames(message.trim())
       logger.debug(fields, message)
     },
-    info: (fields, message) => logger.info(fields, message),
+    info(fields: { readonly event?: unknown }, message) {
+      // The commands explain their waits themselves.
+      if (fields.event !== standbyEvent) logger.info(fields, message)
+    },
     warn: (fields, message) => logger.warn(fields, withCommandLineNames(message)),
     error: (fields, message) => logger.error(fields, message),
   }

@@ -273,10 +273,14 @@ export interface Observer extends TraceObserver {
   wroteDeadLetters?(feed: { readonly fleet: string; readonly topic: string }, count: number): void
 }
 
+/** The `event` of the line in which a standby says whom it waits for. No channel has that name. */
+export const standbyEvent = 'standby'
+
 export interface Diagnostics {
   readonly observers: Set<Observer>
   emit<Name extends DiagnosticName>(name: Name, message: DiagnosticMessages[Name]): void
   readonly debug: (fields: object, message: string) => void
+  info(fields: object, message: string): void
   warn(fields: object, message: string): void
   /** As `warn`. Without a logger it becomes a warning of the process, for what a program must not wait for in silence. */
   alert(fields: AlertFields, message: string): void
@@ -315,6 +319,7 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
       log(levels[name], { component: 'mandate', event: name, ...message, ...cause }, `mandate ${name}`)
     },
     debug: (fields, message) => log('debug', fields, message),
+    info: (fields, message) => log('info', { component: 'mandate', ...fields }, message),
     warn,
     alert(fields, message) {
       if (logger !== undefined) return warn(fields, message)

@@ -126,6 +126,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
     beganAt: undefined,
     leaseSentAt: instantOf(clock),
     log: logOf(services),
+    brakeMs: 0,
     split: { staggerMs: 0, detectMs: 0, mintMs: 0, firstLeaseMs: 0 },
   })
 }

@@ -3,7 +3,12 @@ import { coordinationError, retriableError, withBrokerAdvice } from '../../base/
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
 import { produceUntilAnswered } from './produce.js'
+import type { ProducedBatch } from './record-types.js'
 import type { PartitionRecords } from './transaction.js'
+
+export function plainBatch(records: ProducedBatch['records']): ProducedBatch {
+  return { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
+}
 
 /** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */
 export async function appendPlain(
@@ -12,10 +17,7 @@ export async function appendPlain(
   targets: readonly PartitionRecords[],
   deadline: Deadline,
 ): Promise<readonly bigint[]> {
-  const batches = targets.map(({ topic, partition, records }) => {
-    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
-    return { topic, partition, batch }
-  })
+  const batches = targets.map(({ topic, partition, records }) => ({ topic, partition, batch: plainBatch(records) }))
   const outcomes = await produceUntilAnswered(cluster, null, batches, deadline)
   return outcomes.map((outcome, index) => {
     const { topic = '', partition = 0 } = targets[index] ?? {}

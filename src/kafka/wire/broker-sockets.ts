@@ -2,7 +2,7 @@
  * The channels of one client to one broker, and the choice among its `work` sockets.
  *
  * A broker handles one request of a socket at a time, also while it waits for replicas. So busy roles get further sockets.
- * These only add speed, and give way when a dial fails, because the broker may limit connections.
+ * These and `exit` only add speed. They give way when a dial fails, because the broker may limit connections.
  */
 import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
@@ -38,9 +38,7 @@ export class BrokerSockets {
 
   /** An id keeps its socket, and so its order, while it has a request there. No request waits for a further dial. */
   channelFor(name: ChannelName, transactionalId: string | null = null): Channel {
-    const first = entryOf(this.#named, name, () =>
-      this.#create({ name, idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined }),
-    )
+    const first = entryOf(this.#named, name, () => this.#open(name, name === 'exit'))
     if (name !== 'work') return first
     // A broker that stops refuses dials too. It then closes the open sockets, which a limit does not.
     if (!first.isConnected && !this.#further.some(isConnected)) this.#givesWayUntil = Number.NEGATIVE_INFINITY
@@ -62,11 +60,16 @@ export class BrokerSockets {
     return true
   }
 
-  /** Closes each further socket as soon as it is idle, and opens none for `forMs`. */
+  /** Closes each optional socket as soon as it is idle, and opens none for `forMs`. */
   giveWay(forMs: number): void {
     this.#givesWayUntil = Math.max(this.#givesWayUntil, this.#runtime.monotonicNow() + forMs)
-    for (const socket of this.#further) socket.closeIfGivingWay()
+    for (const socket of this.channels()) socket.closeIfGivingWay()
     this.#named.get('clock')?.dropIfIdle()
+  }
+
+  #open(name: ChannelName, isOptional: boolean): Channel {
+    if (isOptional) return this.#create({ name, idleCloseMs, givesWay: () => this.#givesWay() })
+    return this.#create({ name, idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined })
   }
 
   #givesWay(): boolean {
@@ -77,7 +80,7 @@ export class BrokerSockets {
   #dialFurther(): void {
     for (const channel of this.#named.values()) if (channel.isDialling) return
     if (this.#further.every(isConnected) && this.#further.length + 1 < this.#mostWorkSockets)
-      this.#further.push(this.#create({ name: 'work', idleCloseMs, givesWay: () => this.#givesWay() }))
+      this.#further.push(this.#open('work', true))
     this.#further.find((socket) => !socket.isConnected)?.dialAhead(idleCloseMs)
   }
 }

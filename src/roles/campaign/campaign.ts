@@ -30,6 +30,7 @@ import { backoffMs, concurrentTransactionsDelayMs, untilAborted } from '../../ka
 import type { CampaignHealth } from '../../services/health.js'
 import { nextIncarnation } from '../../services/role-memory.js'
 import type { ClientServices } from '../../services/services.js'
+import { standbyEvent } from '../../telemetry/diagnostics.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { registrationRecord, registrationTombstone } from '../../topics/coordination-records.js'
 import { readLateMarkers } from '../late-markers.js'
@@ -66,6 +67,7 @@ export class Campaign {
   #busy: { since: number; warning: WarningLimit; lookups: number; wedgedIn: string | undefined } | undefined
   #failing: { readonly since: number; readonly firstAt: number } | undefined
   #saidAt: number
+  #owesStandbyLine: boolean
 
   constructor(
     services: ClientServices,
@@ -74,7 +76,9 @@ export class Campaign {
     policy: LeasePolicy,
     signal: AbortSignal,
     health: Pick<CampaignHealth, 'failed' | 'succeeded' | 'waits'>,
+    logsAsStandby = false,
   ) {
+    this.#owesStandbyLine = logsAsStandby
     this.#services = services
     this.#health = health
     this.#log = log
@@ -185,6 +189,7 @@ export class Campaign {
         if (this.#isLeaseLive()) {
           this.#outage.clear()
           this.#busy = undefined
+          this.#logStandbyLine()
         }
         if (evaluation.reregister) await this.#register().catch((error) => this.#backOffOrThrow(error))
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
@@ -410,6 +415,18 @@ export class Campaign {
     this.#signal.throwIfAborted()
     const delayMs = Math.min((until ?? Number.POSITIVE_INFINITY) - now, this.#policy.leaseMs)
     return waitAtMost(runtime, delayMs, this.#news.wait())
+  }
+
+  /** Without this line, a process that starts behind a dead leader is silent for a whole lease. */
+  #logStandbyLine(): void {
+    const lease = this.#log.stateOf(this.#role)?.lease
+    if (!this.#owesStandbyLine || lease?.kind !== 'lease') return
+    this.#owesStandbyLine = false
+    const { member: holder, lengthMs: leaseMs } = lease
+    this.#services.diagnostics.info(
+      { event: standbyEvent, role: this.#role, member: this.#me().memberId, holder, leaseMs },
+      `Waiting as a standby for role '${this.#role}': '${holder}' holds a lease of ${leaseMs} ms`,
+    )
   }
 
   #say(outcome: string, reason: string): void {

@@ -69,6 +69,7 @@ function world(options: WorldOptions = {}): World {
     emit: (name, message) => told.push({ name, message }),
     debug: () => undefined,
     warn: (message) => told.push({ name: 'warn', message }),
+    info: () => undefined,
     alert: (message) => told.push({ name: 'alert', message }),
   }
   const services = openServices(settings, connection, diagnostics)
