@@ -8,7 +8,12 @@ import { CoordinationClient, gracefulShutdown } from 'mandate'
 const { KAFKA_BROKERS = 'localhost:9092', LEASE_MS = 30_000 } = process.env
 const devices = new Map(Object.entries(JSON.parse(process.env.DEVICES ?? '{"pump":"http://127.0.0.1:8081"}')))
 const logger = { ...console, debug() {} }
-const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, leaseMs: Number(LEASE_MS), logger })
+const client = new CoordinationClient({
+  kafka: { brokers: KAFKA_BROKERS },
+  leaseMs: Number(LEASE_MS),
+  exitNotice: true, // After a crash, a standby leads at once. That is safe, because the devices refuse older terms.
+  logger,
+})
 gracefulShutdown({ client })
 
 async function commitCommands(leadership) {

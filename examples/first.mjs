@@ -20,7 +20,8 @@ await admin.connect()
 await admin.createTopics({ topics: [{ topic: 'greetings', numPartitions: 1 }], waitForLeaders: false })
 await admin.disconnect()
 
-const client = new CoordinationClient({ kafka })
+// With `exitNotice`, a standby leads at once after an uncaught error. Keep it only while all effects are fenced.
+const client = new CoordinationClient({ kafka, exitNotice: true })
 // Closes the client at Ctrl-C or SIGTERM. Closing resigns the role, so the next process leads at once and `lead` resolves.
 gracefulShutdown({ client })
 

@@ -11,6 +11,7 @@ const client = new CoordinationClient({
   kafka: { brokers: KAFKA_BROKERS },
   memberId: POD_NAME,
   leaseMs: Number(LEASE_MS),
+  exitNotice: true, // After a crash, a standby leads at once. Keep this only while all effects are fenced.
 })
 
 let hasReachedKafka = false

@@ -9,7 +9,7 @@ const [kind, role, address, position] = process.argv.slice(2)
 const { setValve } = await import(`../${kind}-controller.mjs`)
 const kafka = new Kafka({ brokers: process.env.KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
 // The lease is short for the story's sake, so a busy machine may need several terms for the first write.
-const client = new CoordinationClient({ kafka, leaseMs: 2000 })
+const client = new CoordinationClient({ kafka, leaseMs: 2000, exitNotice: true })
 
 async function leadAndWrite() {
   for (;;) {

@@ -9,6 +9,7 @@ const createClient = () =>
   new CoordinationClient({
     kafka: { brokers: process.env.KAFKA_BROKERS ?? 'localhost:9092' },
     memberId: process.env.POD_NAME,
+    exitNotice: true, // After a crash, a standby leads at once. Keep this only while all effects are fenced.
     logger: new Logger('mandate'),
   })
 
