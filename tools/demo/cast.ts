@@ -23,6 +23,7 @@ const forEverMs = 2 ** 31 - 1
 /** One process of the cast. */
 export class Member {
   readonly name: string
+  readonly task: MemberTask
   readonly ended: Promise<ChildEnd>
   /** When it last began to resign, on the machine's clock in ms. */
   resigningAt: number | undefined
@@ -30,6 +31,7 @@ export class Member {
 
   constructor(task: MemberTask) {
     this.name = task.memberId
+    this.task = task
     this.#child = Child.start('tools/demo/member.js', { arguments: [JSON.stringify(task)] })
     this.ended = this.#child.ended
   }
@@ -65,7 +67,7 @@ export class Member {
 
 /** All processes of one run, and their events. */
 export class Cast {
-  readonly members: readonly Member[]
+  readonly members: Member[] = []
   /** When the processes were started, on the machine's clock in ms. */
   readonly startedAt: number = machineNow()
   /** In order of arrival. */
@@ -79,9 +81,15 @@ export class Cast {
   /** `signal` ends every wait. */
   constructor(tasks: readonly MemberTask[], signal: AbortSignal) {
     this.#signal = signal
-    this.members = tasks.map((task) => new Member(task))
-    for (const member of this.members) void this.#listen(member)
+    for (const task of tasks) this.start(task)
     signal.addEventListener('abort', () => this.#notify(), { once: true })
+  }
+
+  start(task: MemberTask): Member {
+    const member = new Member(task)
+    this.members.push(member)
+    void this.#listen(member)
+    return member
   }
 
   /** The other members that have not been dismissed. */

@@ -12,7 +12,7 @@ export interface Run {
   readonly role: string
   /** Every guarded write that a writer told of. */
   readonly writes: readonly Write[]
-  /** Terms whose leader was killed: its last write may be in the log without a report. */
+  /** Terms whose leader crashed or was killed: its last write may be in the log without a report. */
   readonly killedTerms: readonly bigint[]
 }
 

@@ -51,9 +51,9 @@ export interface WireWrite {
   readonly durationMs: number
 }
 
-/** `write` = try one guarded write under the last token held; `resign` = give the role up and end; `end` = end. */
+/** `write` = try one guarded write under the last token held; `resign` = give the role up and end; `end` = end; `crash` = throw. */
 export interface MemberCommand {
-  readonly do: 'write' | 'resign' | 'end'
+  readonly do: 'write' | 'resign' | 'end' | 'crash'
 }
 
 /** Milliseconds on the machine's monotonic clock, which all its processes share. */

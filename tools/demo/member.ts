@@ -21,6 +21,7 @@ const client = new CoordinationClient({
   leaseMs: 3_000,
   renewIntervalMs: 1_000,
   staggerMs: 500,
+  exitNotice: true,
 })
 
 class ChangedItsMind extends Error {}
@@ -90,6 +91,7 @@ async function lead(leadership: Leadership): Promise<void> {
 const commands = createInterface({ input: process.stdin })
 commands.on('line', (line) => {
   const command: MemberCommand = JSON.parse(line)
+  if (command.do === 'crash') throw new Error('a bug')
   if (command.do === 'resign') resigning.abort()
   else if (command.do === 'end') stopping.abort()
   else if (held !== undefined) void write(held, true)

@@ -1,5 +1,5 @@
 /**
- * The story that the demo tells: a leader is killed, the next one is stopped and woken, the third one resigns.
+ * The story that the demo tells: a leader crashes, the next one is killed, the third is stopped and woken, the fourth resigns.
  *
  * Each step waits for the event that it describes, and throws if the event does not come. `checker.ts` then checks the log independently.
  */
@@ -27,7 +27,7 @@ const checkIntervalMs = 50
 /** A leader writes several times within this time, so a signal after a random delay can hit any step of a write. */
 const anyInstantMs = 10
 
-/** Runs all steps; resolves with the terms whose leader was killed. */
+/** Runs all steps; resolves with the terms whose leader crashed or was killed. */
 export async function play(stage: Stage): Promise<{ readonly killedTerms: readonly bigint[] }> {
   const first = await acquired(stage, undefined)
   const startedIn = ms(first.at - stage.cast.startedAt)
@@ -35,15 +35,36 @@ export async function play(stage: Stage): Promise<{ readonly killedTerms: readon
   await waiting(stage, stage.cast.othersThan(first.member))
   await commanded(stage, first)
 
-  const second = await killed(stage, first)
+  const second = await crashed(stage, first)
   await commanded(stage, second)
 
-  const third = await stoppedAndWoken(stage, second)
-  const fourth = await resigned(stage, third)
-  await commanded(stage, fourth)
+  const third = await killed(stage, second)
+  await commanded(stage, third)
 
-  await described(stage, fourth)
-  return { killedTerms: [first.term] }
+  const fourth = await stoppedAndWoken(stage, third)
+  const fifth = await resigned(stage, fourth)
+  await commanded(stage, fifth)
+
+  await described(stage, fifth)
+  return { killedTerms: [first.term, second.term] }
+}
+
+/** Comes first, because a leader that follows an expired lease would not hand over during its own first lease. */
+async function crashed(stage: Stage, leader: Term): Promise<Term> {
+  const { cast, tell } = stage
+  const { member } = leader
+  cast.dismiss(member)
+  tell('')
+  tell(`${member.name} crashes with an uncaught exception, in the middle of its writing`)
+  const at = machineNow()
+  member.tell('crash')
+  const next = await acquired(stage, leader)
+  tell(`${next.member.name} leads ${ms(next.at - at)} later: ${named(next)}`)
+  tell('  (with the option exitNotice, a process ends its lease as it exits)')
+  const replacement = cast.start({ ...member.task, memberId: `node-${cast.members.length + 1}` })
+  tell(`${replacement.name} (pid ${replacement.pid}) starts in place of ${member.name}`)
+  await waiting(stage, cast.othersThan(next.member))
+  return next
 }
 
 async function killed(stage: Stage, leader: Term): Promise<Term> {

@@ -37,7 +37,7 @@ export async function followTutorial(page: string): Promise<void> {
 
   expect(blocks.filter(([, , language]) => language === 'console').length).toBeGreaterThan(10)
   const terms = [...desk.terms.values()].map(Number)
-  expect(terms).toHaveLength(2)
+  expect(terms).toHaveLength(3)
   expect(terms).toEqual([...new Set(terms)].sort((a, b) => a - b))
 }
 
@@ -97,15 +97,16 @@ class Desk {
       this.#folder = join(this.#folder, text.slice(3))
       return
     }
-    const typed = text.startsWith('kill ') ? text.replace(/\d+$/, (shown) => this.#victim(shown)) : text
+    const code = text.startsWith('kill -9 ') ? null : 1
+    const typed = text.startsWith('kill ') ? text.replace(/\d+$/, (shown) => this.#victim(shown, code)) : text
     this.#terminals.set(terminal, new Command(typed, this.#folder))
   }
 
   /** The real id of a process of the page, which must be one that this test started. */
-  #victim(shown: string): string {
+  #victim(shown: string, expectedCode: number | null): string {
     const command = [...this.#terminals.values()].find(({ pid }) => String(pid) === this.#processIds.get(shown))
     if (command === undefined) throw new Error(`No terminal runs the page's process ${shown}`)
-    command.expectedCode = null
+    command.expectedCode = expectedCode
     return String(command.pid)
   }
 

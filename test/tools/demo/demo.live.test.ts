@@ -19,6 +19,9 @@ const story: readonly RegExp[] = [
   /^node-\d leads \d+ ms after the processes started: token \d+:\d+, term \d+$/,
   /^ {2}in the queue: node-\d \(rank 0\), node-\d \(rank 1\)$/,
   /^ {2}\d+ guarded commands committed, median [\d.]+ ms$/,
+  /^node-\d crashes with an uncaught exception/,
+  /^node-\d leads [\d.]+ ms later: token/,
+  /^ {2}in the queue: node-\d \(rank 0\), node-4 \(rank 1\)$/,
   /^node-\d is killed with kill -9/,
   /^node-\d leads \d+ ms later: token/,
   /^ {2}\d+ guarded commands committed/,
@@ -54,7 +57,8 @@ async function expectHeld(program: Program): Promise<void> {
 /** The process ids that the demo told of. */
 async function memberPids(program: Program): Promise<readonly number[]> {
   const [, pids = ''] = await program.line(/\(pid ([\d, ]+)\) compete for/)
-  return pids.split(', ').map(Number)
+  const [, replacement] = await program.line(/\(pid (\d+)\) starts in place of/)
+  return [...pids.split(', '), replacement].map(Number)
 }
 
 function isAlive(pid: number): boolean {
@@ -98,7 +102,7 @@ async function expectHeldOnItsOwn(...args: readonly string[]): Promise<number> {
     const [, address = ''] = await program.line(answersOn)
     expect(await isListening(address)).toBe(true)
     const pids = await memberPids(program)
-    expect(pids).toHaveLength(3)
+    expect(pids).toHaveLength(4)
     await expectHeld(program)
     expect(pids.filter(isAlive)).toEqual([])
     expect(await isListening(address)).toBe(false)
