@@ -73,3 +73,10 @@ test.each([
     expect(open()).toBe(stated('a role') + (writers - 1) * stated('each further role'))
   }, soon)
 })
+
+test('exitNotice adds the connection that the manual states, for all roles together', async () => {
+  const { client, open } = await setUp({ maxWriteConnections: 1, exitNotice: true })
+  await client.acquire('one')
+  await client.acquire('two')
+  await vi.waitFor(() => expect(open()).toBe(stated('a role') + stated('`exitNotice`')), soon)
+})
