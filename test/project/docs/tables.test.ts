@@ -266,5 +266,5 @@ function defaultIn(cell: string | undefined): unknown {
   const part = /^leaseMs(?: \/ (\d))?$/.exec(code)
   if (part !== null) return settings.policy.leaseMs / Number(part[1] ?? 1)
   if (/^\d+$/.test(code)) return Number(code)
-  return code === 'true' ? true : code
+  return code === 'true' || code === 'false' ? code === 'true' : code
 }
