@@ -13,7 +13,7 @@ const walletsLeaseMs = 5_000
 const maxSeed = 2 ** 32 - 1
 
 export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2] [--eager-cleaner]
-                        [--placement count|partition] [--wallets-only] [--transfers | --calls]
+                        [--placement count|partition] [--wallets-only] [--transfers | --calls | --crashes]
        npm run chaos -- --check FOLDER
   --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
@@ -25,6 +25,7 @@ export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [
   --transfers            as --placement partition --wallets-only, but messages and timers move money between the wallets
   --calls                as --placement partition --wallets-only, but callers use the methods and reads of a definition;
                          one of the three members runs the last release
+  --crashes              members set exitNotice, and end by an exception, a rejection or process.exit
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
 
@@ -44,6 +45,7 @@ export function readArguments(args: string[]): Request {
       'wallets-only': { type: 'boolean', default: false },
       transfers: { type: 'boolean', default: false },
       calls: { type: 'boolean', default: false },
+      crashes: { type: 'boolean', default: false },
       check: { type: 'string' },
       help: { type: 'boolean' },
     },
@@ -76,6 +78,8 @@ export function readArguments(args: string[]): Request {
   if (hasTransfers && placement === 'count') throw new Error('--transfers needs --placement partition, not "count"')
   if (hasCalls && placement === 'count') throw new Error('--calls needs --placement partition, not "count"')
   if (hasCalls && hasTransfers) throw new Error('Give either --calls or --transfers, not both')
+  if (values.crashes && hasOnlyWallets)
+    throw new Error('--crashes needs roles; leave out --wallets-only, --transfers and --calls')
   return {
     minutes: Number(minutes),
     seed: Number(seed),
@@ -86,5 +90,6 @@ export function readArguments(args: string[]): Request {
     hasOnlyWallets,
     hasTransfers,
     hasCalls,
+    hasCrashes: values.crashes,
   }
 }

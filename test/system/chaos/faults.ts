@@ -39,7 +39,7 @@ export interface Injection extends Target {
    * Resolves when the fault is over. Rejects if it could not be made, as when another lane has taken a broker away.
    * A fault that finds its victim only while it runs names it by `aim`.
    */
-  readonly run: (aim: (target: Target) => void) => Promise<unknown>
+  readonly run: (aim: (target: Target & { readonly beganAt?: number }) => void) => Promise<unknown>
 }
 
 const healingMs = 120_000
@@ -124,6 +124,20 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
       return { run: () => moveLeaders(cluster, [transactionState, ...(stage.hasGroups ? [topics.offsets] : [])]) }
     case 'kill member':
       return replace('SIGKILL', forMs)
+    case 'throw':
+    case 'reject':
+    case 'exit':
+      return {
+        run: async (aim) => {
+          // Roles gather on the oldest member, so a random one seldom leads.
+          const status = await client.describe(pick(roles, victim)).catch(() => undefined)
+          const leader = members.find(({ memberId }) => memberId === status?.holder) ?? pod
+          aim({ member: leader.memberId, beganAt: Date.now() })
+          await leader.crash(kind)
+          await delay(forMs / 3)
+          await leader.startAgain(pick(['same id', 'new id'] as const, variant))
+        },
+      }
     case 'kill before EndTxn':
       return killAt('before EndTxn')
     case 'kill after EndTxn':

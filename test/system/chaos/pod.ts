@@ -4,8 +4,10 @@ import type { FrameProxy } from '../../support/frame-proxy.js'
 import { type Build, pathIn } from '../interop/service.js'
 import type { Journal } from './journal.js'
 import type { Command, Task } from './programs/setup.js'
+import type { Crash } from './schedule.js'
 import { killedByMessage } from './transfers/workload.js'
 import { countProfile, idMs, type Profile } from './wallets/workload.js'
+import { plannedCrash } from './workload.js'
 
 export interface PodOptions {
   readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod' | 'transfer-pod' | 'method-pod'
@@ -20,6 +22,7 @@ export interface PodOptions {
   readonly port?: number
   readonly podPorts?: readonly number[]
   readonly hasCalls?: boolean
+  readonly exitNotice?: boolean | undefined
   /** Default: the current one. */
   readonly build?: Build
 }
@@ -36,7 +39,7 @@ export class Pod implements AsyncDisposable {
   #started: Promise<unknown> | undefined
   #starts = 0
   #version = 1
-  #endedBy: NodeJS.Signals | undefined
+  #endedBy: 'SIGKILL' | 'SIGTERM' | Crash | undefined
 
   constructor(options: PodOptions) {
     this.#options = options
@@ -63,6 +66,14 @@ export class Pod implements AsyncDisposable {
     // A process that has only just replaced a killed one has no handler for the signal yet.
     if (signal === 'SIGTERM') await this.#started?.catch(() => undefined)
     await this.#child.kill(signal)
+    clearTimeout(enforce)
+  }
+
+  async crash(how: Crash): Promise<void> {
+    this.#endedBy = how
+    const enforce = setTimeout(() => void this.#child.kill(), closingMs)
+    this.send({ do: how })
+    await this.#child.ended
     clearTimeout(enforce)
   }
 
@@ -96,6 +107,7 @@ export class Pod implements AsyncDisposable {
       port,
       podPorts,
       hasCalls: this.#options.hasCalls ?? false,
+      exitNotice: this.#options.exitNotice ?? false,
       version: String(this.#version),
       memberId: this.#memberId,
       process: `${name}.${this.#starts++}`,
@@ -113,8 +125,15 @@ export class Pod implements AsyncDisposable {
         if (this.#endedBy === undefined) this.#child = this.#spawn()
         return
       }
-      const isAsAsked = this.#endedBy === 'SIGTERM' ? code === 0 : signal === this.#endedBy
-      if (!isAsAsked)
+      const isUncaught = code === 1 && child.stderr.includes(plannedCrash.message)
+      const fits = {
+        SIGTERM: code === 0,
+        SIGKILL: signal === 'SIGKILL',
+        throw: isUncaught,
+        reject: isUncaught,
+        exit: code === plannedCrash.exitCode,
+      }
+      if (this.#endedBy === undefined || !fits[this.#endedBy])
         note({ event: 'crashed', message: `${task.process} ended with ${signal ?? code}: ${child.stderr}` })
     })
     return child

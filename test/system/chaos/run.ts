@@ -133,6 +133,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
       idMs,
       podPorts,
       hasCalls,
+      exitNotice: options.hasCrashes,
       build: hasCalls && name === 'c' ? lastRelease : 'current',
       ...own,
       proxy: await startFrameProxy(bootstrap),
@@ -289,6 +290,7 @@ function logRecordOf(record: RawRecord): LogRecord {
     key: record.key?.toString('latin1') ?? '',
     value: record.value?.toString('latin1') ?? '',
     termHeader: headerText(record, 'mandate-term'),
+    exitedHeader: headerText(record, 'mandate-exited-term'),
     token: `${record.producerId}:${record.producerEpoch}`,
     outcome: record.outcome,
   }

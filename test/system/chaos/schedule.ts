@@ -16,6 +16,7 @@ const kinds = {
     'freeze member',
     'deploy',
   ],
+  crashes: ['throw', 'reject', 'exit'],
   calls: ['step clock', 'resign', 'hand off', 'depose role', 'depose member'],
   watcher: ['pause watcher', 'silence watcher'],
   outage: ['kill all members'],
@@ -24,6 +25,7 @@ const kinds = {
 } as const
 
 export type FaultKind = (typeof kinds)[keyof typeof kinds][number]
+export type Crash = (typeof kinds.crashes)[number]
 
 /** The faults of a pod that take its wallets away. */
 export const movingWallets: readonly FaultKind[] = [
@@ -51,8 +53,9 @@ export function lanesOf({
   placement,
   hasOnlyWallets,
   hasTransfers,
+  hasCrashes,
   leaseMs,
-}: Pick<RunOptions, 'placement' | 'hasOnlyWallets' | 'hasTransfers' | 'leaseMs'>): readonly Lane[] {
+}: Pick<RunOptions, 'placement' | 'hasOnlyWallets' | 'hasTransfers' | 'hasCrashes' | 'leaseMs'>): readonly Lane[] {
   const ofPods = hasTransfers
     ? { kinds: [...movingWallets, ...kinds.outage], minutes: 0 }
     : { kinds: movingWallets, minutes: 5 }
@@ -69,7 +72,9 @@ export function lanesOf({
       ]
     : [
         { kinds: kinds.brokers, meanGapMs: 25_000, minutes: 10 },
-        { kinds: kinds.members, meanGapMs: 10_000, minutes: 10 },
+        hasCrashes
+          ? { kinds: kinds.crashes, meanGapMs: 12_000, minutes: 0 }
+          : { kinds: kinds.members, meanGapMs: 10_000, minutes: 10 },
         { kinds: kinds.calls, meanGapMs: 6_000, minutes: 10 },
         { kinds: kinds.watcher, meanGapMs: 50_000, minutes: 10 },
       ]

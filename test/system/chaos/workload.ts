@@ -5,6 +5,8 @@ export const longestLeaseMs = 15_000
 export const fleetName = 'fleet'
 export const shardSet = 'shards'
 export const shardCount = 16
+/** These tell a crash that the run has asked for from any other. */
+export const plannedCrash = { message: 'The run asked for this crash', exitCode: 67 } as const
 
 export const topics = {
   coordination: '__coordination_state',

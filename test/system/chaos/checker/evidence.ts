@@ -17,6 +17,8 @@ export interface RunOptions {
   readonly hasTransfers: boolean
   /** Whether callers use the methods and reads of a definition. The wallets then run alone, by partition. */
   readonly hasCalls: boolean
+  /** Whether members set `exitNotice` and crash, in place of their other faults. */
+  readonly hasCrashes?: boolean
 }
 
 export interface Evidence extends RunOptions {
@@ -45,6 +47,7 @@ export interface LogRecord {
   readonly key: string
   readonly value: string
   readonly termHeader?: string | undefined
+  readonly exitedHeader?: string | undefined
   /** Producer id and epoch of the batch, which the broker has checked. */
   readonly token: string
   readonly outcome: Outcome

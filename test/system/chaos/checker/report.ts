@@ -49,7 +49,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     `bookings that Java's consumer read: ${[...history.bookings.values()].flat().length}`,
   ]
   return [
-    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}, placement ${history.placement}${history.hasOnlyWallets ? ', wallets only' : ''}${hasTransfers ? ', transfers' : ''}${history.hasCalls ? ', calls' : ''}`,
+    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}, placement ${history.placement}${history.hasOnlyWallets ? ', wallets only' : ''}${hasTransfers ? ', transfers' : ''}${history.hasCalls ? ', calls' : ''}${history.hasCrashes ? ', crashes' : ''}`,
     tally(
       'faults',
       faults.flatMap(({ kind, failure }) => (failure === undefined ? kind : [])),

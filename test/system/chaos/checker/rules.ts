@@ -6,6 +6,7 @@ import { type Entry, entriesOf, groupBy, type LogRecord, neighbours, type RunOpt
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded, isOwnersToken, isVisible, termOf } from './history.js'
 import { unexplainedMoves } from './moves.js'
+import { falseNotices, noticeCoverage, uselessNotices } from './notice-rules.js'
 import { partitionCoverage, uncompactedState, writesOfOthers } from './partition-rules.js'
 import {
   changedMoney,
@@ -68,7 +69,7 @@ export const linearizable = 'linearizable'
 
 /** A short run may end before each fault has had its turn, so it need not cover them. */
 export function rulesFor(options: RunOptions): Rules {
-  const { minutes, hasEagerCleaner, hasOnlyWallets, hasTransfers } = options
+  const { minutes, hasEagerCleaner, hasOnlyWallets, hasTransfers, hasCrashes } = options
   const isByPartition = options.placement === 'partition'
   const ofCalls = {
     ...(!hasOnlyWallets && ofStreams),
@@ -79,12 +80,14 @@ export function rulesFor(options: RunOptions): Rules {
   return {
     ...(hasTransfers ? ofTransfers : ofCalls),
     ...(hasEagerCleaner && { 'cleaner ran': uncleanedTopics }),
-    ...(lanesOf(options).some((lane) => minutes >= lane.minutes) && { coverage: omissions }),
+    ...(hasCrashes && { 'true notices': falseNotices, 'notices hand over': uselessNotices }),
+    ...(!hasCrashes && lanesOf(options).some((lane) => minutes >= lane.minutes) && { coverage: omissions }),
   }
 }
 
 /** The counts that must not be 0. */
 export function coverageOf(history: History): Readonly<Record<string, number>> {
+  if (history.hasCrashes) return noticeCoverage(history)
   if (history.hasTransfers) return transferCoverage(history)
   return { ...walletCoverage(history), ...(history.placement === 'partition' && partitionCoverage(history)) }
 }

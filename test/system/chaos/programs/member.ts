@@ -6,6 +6,7 @@ import {
   busyEntities,
   consumingRoles,
   fleetName,
+  plannedCrash,
   quietEntities,
   shardCount,
   shardSet,
@@ -31,6 +32,9 @@ let isResting = false
 onCommand((command) => {
   if (command.do === 'rest') isResting = true
   if (command.do === 'resign') for (const role of command.roles) void leaderships.get(role)?.resign()
+  if (command.do === 'throw') throw new Error(plannedCrash.message)
+  if (command.do === 'reject') void Promise.reject(new Error(plannedCrash.message))
+  if (command.do === 'exit') process.exit(plannedCrash.exitCode)
 })
 
 const pause = (ms: number, signal: AbortSignal): Promise<void> => delay(ms, undefined, { signal }).catch(() => {})

@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline'
 import type { Journal } from '../journal.js'
 import { openJournal } from '../journal.js'
+import type { Crash } from '../schedule.js'
 import type { Profile } from '../wallets/workload.js'
 
 export interface Task {
@@ -21,10 +22,12 @@ export interface Task {
   readonly podPorts: readonly number[]
   /** Whether the wallets are a definition with methods. */
   readonly hasCalls: boolean
+  readonly exitNotice: boolean
 }
 
 export type Command =
   | { readonly do: 'step clock'; readonly skewMs: number }
+  | { readonly do: Crash }
   | { readonly do: 'resign'; readonly roles: readonly string[] }
   /** The wallet's async functions and each `finish` hang until that time has passed. */
   | { readonly do: 'hang'; readonly wallet: string; readonly forMs: number }
