@@ -1,6 +1,6 @@
 /**
  * A simulated process: time, timers and incoming events as one process has them. It can be stopped and continued (its clocks go
- * on), its machine suspended (only the wall clock goes on), its wall clock set, and it can compute or be killed.
+ * on), its machine suspended (only the wall clock goes on), its wall clock set, and it can compute, exit or be killed.
  *
  * It knows nothing of Kafka. All of its chance comes from the seed.
  */
@@ -20,6 +20,7 @@ export class SimulatedProcess implements Runtime {
   readonly #clock: ManualClock
   readonly #random: () => number
   readonly #alarms = new Set<Alarm>()
+  readonly #lastActs = new Set<() => void>()
   #state: 'running' | 'stopped' | 'suspended' | 'dead' = 'running'
   #suspendedMs = 0
   #suspendedSince = 0
@@ -90,6 +91,17 @@ export class SimulatedProcess implements Runtime {
   /** The wall clock is set forward or back. */
   stepWall(ms: number): void {
     this.#wallOffset += ms
+  }
+
+  readonly atExit = (act: () => void): (() => void) => {
+    this.#lastActs.add(act)
+    return () => void this.#lastActs.delete(act)
+  }
+
+  /** `process.exit` or an uncaught error: the last acts run, and no event follows. */
+  exit(): void {
+    for (const act of this.#lastActs) act()
+    this.kill()
   }
 
   kill(): void {

@@ -3,6 +3,7 @@
  * decoders of the frozen format.
  */
 import { compareIncarnations } from '../../../src/format/headers.js'
+import { exitViolations, withExits } from './exit-checkers.js'
 import type { Attempt, History, SentMint, Tenure } from './history.js'
 import { coordinationTopic, groupId, guardedTopic } from './names.js'
 import type { CommittedLease } from './raw-lease.js'
@@ -46,6 +47,7 @@ export function violationsOf(world: World): string[] {
     ...toldTooEarly(world.history, leases),
     ...unreadSuccessors(world),
     ...passedBy(world, leases),
+    ...(world.setting.hasExits ? exitViolations(world, leases) : []),
   ]
 }
 
@@ -198,12 +200,18 @@ function strayOffsets({ cluster, history }: World, writes: readonly CommittedWri
     : [`the group stands at ${place?.offset}, before that of ${later.id}, which was acknowledged`]
 }
 
-export function leasesOf({ setting, history, logs }: World): readonly CommittedLease[] {
+export function leasesOf(world: World): readonly CommittedLease[] {
+  const { setting, history, logs } = world
   const isMinted = (role: string, token: string): boolean =>
     history.minted.some((one) => one.role === role && one.token === token)
-  return Array.from({ length: setting.coordinationPartitions }, (_, partition) =>
+  const leases = Array.from({ length: setting.coordinationPartitions }, (_, partition) =>
     committedLeases(logs.of(coordinationTopic, partition), isMinted),
   ).flat()
+  return setting.hasExits ? withExits(world, leases) : leases
+}
+
+function endOf({ appendedAt, lengthMs, exitedAt = Number.POSITIVE_INFINITY }: CommittedLease): number {
+  return Math.min(appendedAt + lengthMs, exitedAt)
 }
 
 /** Along the log, once a token's lease follows another's, the earlier token never has one again. */
@@ -226,14 +234,14 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
     if (!isPlain || isDeposal) return []
     const known = leases.findLast((lease) => lease.role === role && lease.decidedAt <= at - knowledgeMs)
     if (known?.member === undefined || known.member === memberId) return []
-    const endsAt = known.appendedAt + known.lengthMs
+    const endsAt = endOf(known)
     if (at >= endsAt - roundingMs) return []
     // A forgotten id, or one that a stranger minted, is nobody's lease any more.
     if (history.forced.some((forcedAt) => forcedAt >= known.appendedAt && forcedAt <= at)) return []
     if (isBeyondProof(history, known, mint)) return []
-    // A tombstone or another member's lease may have come in between.
+    // A tombstone or another member's lease, or a further term with its notice, may have come in between.
     const later = leases.filter((lease) => lease.role === role && lease.offset > known.offset && lease.decidedAt <= at)
-    if (later.some(({ member }) => member !== known.member)) return []
+    if (later.some((lease) => lease.member !== known.member || endOf(lease) <= at)) return []
     return [
       `${life} minted ${role} ${(endsAt - at).toFixed(0)} ms before the lease of ${known.member} at ${known.offset} ran out`,
     ]
@@ -261,7 +269,7 @@ function passedBy(world: World, leases: readonly CommittedLease[]): string[] {
     const known = knownLeases(leases, role, at)
     // Its own role a member takes back at once.
     if (known.length === 0 || known.some(({ member }) => member === memberId)) return []
-    const vacantAt = Math.min(...known.map(({ appendedAt, lengthMs }) => appendedAt + lengthMs))
+    const vacantAt = Math.min(...known.map(endOf))
     if (history.forced.some((forcedAt) => forcedAt >= vacantAt - setting.leaseMs && forcedAt <= at)) return []
     if (known.some((lease) => isBeyondProof(history, lease, mint))) return []
     // The holder stands behind everybody.

@@ -20,7 +20,7 @@ export type Fault = (world: World, ms: number) => (() => void) | undefined
 
 const nothing = (): void => {}
 
-function oneOf<T>(world: World, choices: readonly T[]): T | undefined {
+export function oneOf<T>(world: World, choices: readonly T[]): T | undefined {
   return choices[Math.floor(world.random() * choices.length)]
 }
 
@@ -40,7 +40,7 @@ function anyLife(world: World): MemberLife | undefined {
 }
 
 /** A leader where there is one: faults are most interesting there. */
-function likelyLeader(world: World): MemberLife | undefined {
+export function likelyLeader(world: World): MemberLife | undefined {
   const leaders = world.living.filter(
     (life) => life.process.isRunning && world.setting.roles.some((role) => life.leadership(role) !== undefined),
   )

@@ -61,6 +61,14 @@ export interface Minted {
   readonly readBelow: bigint
 }
 
+/** A leader's exit notice, when it was sent. */
+export interface SentNotice {
+  readonly role: string
+  readonly life: string
+  readonly term: bigint
+  readonly at: number
+}
+
 export interface Description {
   readonly role: string
   readonly from: number
@@ -74,6 +82,7 @@ export class History {
   readonly attempts: Attempt[] = []
   readonly tenures: Tenure[] = []
   readonly sentMints: SentMint[] = []
+  readonly sentNotices: SentNotice[] = []
   readonly minted: Minted[] = []
   /** Each producer id that a role has had, and the wall time at which it was first seen. */
   readonly producerIds: { readonly role: string; readonly id: bigint; readonly at: number }[] = []

@@ -35,6 +35,7 @@ export interface LifeOptions {
   readonly leaseMs: number
   readonly requestTimeoutMs: number
   readonly fetchesOneBatch: boolean
+  readonly exitNotice: boolean
   /** A life begins to lead. */
   readonly onLed: (life: MemberLife, role: string) => void
   /** A life stops, because it was told that a later one uses its id. */
@@ -62,7 +63,7 @@ export class MemberLife {
   readonly bornAt: number
   readonly client: CoordinationClient
   /** Called with each request of this life, before it is on its way. */
-  onRequest: ((api: ApiName) => void) | undefined
+  onRequest: ((api: ApiName, request: ApiRequest<ApiName>) => void) | undefined
   readonly #options: LifeOptions
   readonly #stop = new AbortController()
   readonly #leading = new Map<string, Leadership>()
@@ -97,6 +98,7 @@ export class MemberLife {
       topic: options.coordinationTopic,
       leaseMs: options.leaseMs,
       requestTimeoutMs: options.requestTimeoutMs,
+      exitNotice: options.exitNotice,
       // Without one, clients warn on standard error of each outage.
       logger: silentLogger,
     })
@@ -189,7 +191,7 @@ export class MemberLife {
   #noteRequest(request: ApiRequest<ApiName>): void {
     const { history, clock, memberId } = this.#options
     const life = this.process.name
-    this.onRequest?.(request.api)
+    this.onRequest?.(request.api, request)
     if (this.roles.length > 0) this.#options.onRequest(this, request.api)
     if (request.api !== 'InitProducerId') return
     const { transactionalId: role } = request

@@ -18,6 +18,8 @@ export interface CommittedLease {
   /** Milliseconds since 1970 by the log's stamps, which are true in a `LogCopy`. */
   readonly appendedAt: number
   readonly decidedAt: number
+  /** When the first exit notice of its own term was appended. */
+  readonly exitedAt?: number
 }
 
 /** Each data batch with the marker that decided it; undecided ones are left out. */

@@ -48,6 +48,17 @@ export function leaseholderOf(batches: readonly StoredBatch[], token: string): I
   return own.flatMap(({ records }) => records).flatMap(({ headers }) => incarnationOf(headers) ?? [])[0]
 }
 
+/** The member and the term that a record names, if it is a leader's exit notice for the role. */
+export function noticeIn(
+  { key, value, headers }: Pick<StoredBatch['records'][number], 'key' | 'value' | 'headers'>,
+  role: string,
+): { readonly member: string; readonly term: bigint } | undefined {
+  const term = headers.find(([name]) => name === 'mandate-exited-term')?.[1]
+  if (!term || value !== null) return undefined
+  const member = registeredUnder(key, role)
+  return member === undefined ? undefined : { member, term: BigInt(Buffer.from(term).toString()) }
+}
+
 /** The member that a key of a registration names. */
 function registeredUnder(key: Uint8Array | null, role: string): string | undefined {
   try {

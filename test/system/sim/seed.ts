@@ -5,6 +5,7 @@
  */
 import { violationsOf } from './checkers.js'
 import type { Counts } from './counts.js'
+import { scheduleExits } from './exits.js'
 import { scheduleFaults } from './faults.js'
 import { runJobStory } from './jobs/story.js'
 import { coordinationTopic, groupId } from './names.js'
@@ -22,18 +23,21 @@ export interface Verdict {
 /** After the last fault every role has a holder within this time: two leases, the noticing of a dead broker, the scan for timeouts. */
 const restMs = 30_000
 
-/** Each even seed goes on with a story of jobs. That story has a cluster and random numbers of its own, so it shifts nothing in the first. */
+/**
+ * Each even seed goes on with a story of jobs, and every fourth seed with a story of exits. These have a cluster and random numbers of
+ * their own, so they shift nothing in the first.
+ */
 export async function runSeed(seed: number): Promise<Verdict> {
-  const first = await runLeadStory(seed)
-  if (seed % 2 === 1) return first
-  const { violations, counts, story } = await runJobStory(seed)
+  const first = await runLeadStory(new World(seed))
+  if (seed % 4 === 3) return first
+  const name = seed % 2 === 0 ? 'jobs' : 'exits'
+  const { violations, counts, story } = name === 'jobs' ? await runJobStory(seed) : await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } }))
   // Kept apart, or this story would help the first to reach its minimums.
-  for (const [what, times] of counts.entries) first.counts.note(`jobs, ${what}`, times)
+  for (const [what, times] of counts.entries) first.counts.note(`${name}, ${what}`, times)
   return { ...first, violations: [...first.violations, ...violations], story: [...first.story, ...story] }
 }
 
-async function runLeadStory(seed: number): Promise<Verdict> {
-  const world = new World(seed)
+async function runLeadStory(world: World): Promise<Verdict> {
   const { setting, clock, random, counts, history } = world
   world.tell(JSON.stringify(setting))
   world.tell(String(world.brokerClocks))
@@ -45,6 +49,7 @@ async function runLeadStory(seed: number): Promise<Verdict> {
   const newcomers = new Newcomers(world)
 
   const endings = scheduleFaults(world)
+  if (setting.hasExits) scheduleExits(world)
   await world.advance(setting.faultMs)
   for (const end of endings) end()
   for (const port of world.ports) port.end()
@@ -94,7 +99,7 @@ async function runLeadStory(seed: number): Promise<Verdict> {
   const violations = [...violationsOf(world), ...falseSightings(world, newcomers)]
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const life of world.lives) life.process.kill()
-  return { seed, violations, counts, story: history.story }
+  return { seed: setting.seed, violations, counts, story: history.story }
 
   /** Whatever the watch missed, it ends on the truth: told again and again, for a leader may resign at any moment. */
   async function checkWatch(at: World): Promise<void> {

@@ -20,6 +20,8 @@ export interface Setting {
   readonly maxMessageBytes: number
   /** Other ports abort their first transaction and stand still, so they hold an epoch of which the log shows nothing. */
   readonly portsStumble: boolean
+  /** Members set `exitNotice`, and exit besides their other faults. */
+  readonly hasExits?: boolean
 }
 
 export function settingOf(seed: number, random: () => number): Setting {

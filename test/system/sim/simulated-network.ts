@@ -35,6 +35,7 @@ export class SimulatedNetwork implements Network {
   readonly #random: () => number
   readonly #counts: Counts
   readonly weather: NetworkWeather
+  losesNotices = false
   readonly #silent = new Set<string>()
   #held: (() => void)[] = []
 
@@ -67,6 +68,7 @@ export class SimulatedNetwork implements Network {
   }
 
   carry(passage: Passage): void {
+    if (this.losesNotices && passage.channel === 'exit') return
     const { weather } = this
     const key = `${passage.direction} ${passage.nodeId}`
     if (this.#silent.has(key)) {

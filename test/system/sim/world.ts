@@ -169,6 +169,7 @@ export class World {
       leaseMs: this.setting.leaseMs,
       requestTimeoutMs: this.setting.requestTimeoutMs,
       fetchesOneBatch: this.setting.fetchesOneBatch,
+      exitNotice: this.setting.hasExits === true && roles.length > 0,
       onLed: (led, role) => this.#expectNoOther(led, role),
       onSuperseded: (life, role) => this.#expectLater(life, role),
       onRequest: (sender, api) => {
