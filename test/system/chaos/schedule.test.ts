@@ -57,6 +57,11 @@ test('calls run alone and by partition', () => {
   expect(() => readArguments(['--calls', '--transfers'])).toThrow('not both')
 })
 
+test('crashes need roles', () => {
+  expect(readArguments(['--crashes'])).toMatchObject({ hasCrashes: true, hasOnlyWallets: false })
+  expect(() => readArguments(['--crashes', '--calls'])).toThrow('--crashes needs roles')
+})
+
 test.each([
   ['--minutes', '0'],
   ['--minutes', 'ten'],

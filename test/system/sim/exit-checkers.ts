@@ -33,7 +33,9 @@ function loggedNotices(world: World): readonly LoggedNotice[] {
 export function withExits(world: World, leases: readonly CommittedLease[]): readonly CommittedLease[] {
   const notices = loggedNotices(world)
   return leases.map((lease) => {
-    const own = notices.find(({ role, member, token }) => role === lease.role && member === lease.member && token === lease.token)
+    const own = notices.find(
+      ({ role, member, token }) => role === lease.role && member === lease.member && token === lease.token,
+    )
     return own === undefined ? lease : { ...lease, exitedAt: own.at }
   })
 }
@@ -52,7 +54,9 @@ function wrongNotices({ history, setting }: World, leases: readonly CommittedLea
     const before = leases.findLast((one) => one.role === role && one.offset < term)
     // A lease under an earlier producer id may be beyond proof (I7).
     if (before?.member === undefined || before.token.split(':')[0] !== tenure.token.split(':')[0]) return []
-    const mint = history.sentMints.findLast((one) => one.role === role && one.life === life && one.isPlain && !one.isDeposal && one.at <= tenure.from)
+    const mint = history.sentMints.findLast(
+      (one) => one.role === role && one.life === life && one.isPlain && !one.isDeposal && one.at <= tenure.from,
+    )
     const isBraked = mint !== undefined && at < mint.at + setting.leaseMs - roundingMs
     return isBraked ? [`${named}, within a lease of its takeover from ${before.member}, who had not resigned`] : []
   })
@@ -62,11 +66,15 @@ function wrongNotices({ history, setting }: World, leases: readonly CommittedLea
 function earlyExpiries({ history }: World, leases: readonly CommittedLease[]): string[] {
   return [...history.watched.values()].flat().flatMap(({ at, status }) => {
     if (status.state !== 'expired') return []
-    const lease = leases.find((one) => one.token === String(status.token) && one.deadline === Number(status.lease?.deadline))
+    const lease = leases.find(
+      (one) => one.token === String(status.token) && one.deadline === Number(status.lease?.deadline),
+    )
     if (lease === undefined || (lease.exitedAt !== undefined && lease.exitedAt <= at)) return []
     const leftMs = lease.appendedAt + lease.lengthMs - at
     if (leftMs <= roundingMs) return []
-    return [`the watch called term ${status.term} of ${status.role} expired ${leftMs.toFixed(0)} ms early, without a notice of that term`]
+    return [
+      `the watch called term ${status.term} of ${status.role} expired ${leftMs.toFixed(0)} ms early, without a notice of that term`,
+    ]
   })
 }
 
@@ -76,7 +84,8 @@ function countEffects(world: World, leases: readonly CommittedLease[]): void {
     const met = ofRole.findLast(({ appendedAt }) => appendedAt <= at)
     if (met?.member === undefined) continue
     const next = ofRole.find((one) => one.offset > met.offset && one.token !== token)
-    if (met.token !== token) world.counts.note(`notice: met a later term of ${met.member === member ? 'its' : 'another'} member`)
+    if (met.token !== token)
+      world.counts.note(`notice: met a later term of ${met.member === member ? 'its' : 'another'} member`)
     else if (next !== undefined && next.member !== member && next.appendedAt < met.appendedAt + met.lengthMs)
       world.counts.note('notice: a standby led within the lease')
   }

@@ -7,6 +7,13 @@ import type { Counts } from './counts.js'
 export type Minimums = Readonly<Record<string, number>>
 
 export const minimumsOfRoles: Minimums = {
+  'exits, notice: prompt': 50,
+  'exits, notice: lost': 50,
+  'exits, notice: late': 50,
+  'exits, notice: doubled': 50,
+  'exits, notice: a standby led within the lease': 60,
+  'exits, notice: met a later term of its member': 30,
+  'exits, notice: met a later term of another member': 30,
   'newcomer: held': 1_500,
   "newcomer: held, brokers' clocks differ": 1_200,
   'newcomer: held by describe': 800,

@@ -62,7 +62,8 @@ function wrongIn(sighting: Sighting, truth: Truth, leases: readonly CommittedLea
     )
     if (renewal !== undefined) return `by a lease before the renewal at ${renewal.offset}`
     if (holderLeftMs > agedMs + roundingMs) return `while its holder has ${holderLeftMs.toFixed(0)} ms left`
-    if (to < Math.min(endsFrom, lease.exitedAt ?? endsFrom) - roundingMs) return `${(endsFrom - to).toFixed(0)} ms before its end`
+    if (to < Math.min(endsFrom, lease.exitedAt ?? endsFrom) - roundingMs)
+      return `${(endsFrom - to).toFixed(0)} ms before its end`
     return expiresInMs === 0 ? undefined : `with expiresInMs ${expiresInMs}`
   }
   if (expiresInMs === undefined || expiresInMs > lease.lengthMs) return `with expiresInMs ${expiresInMs}`

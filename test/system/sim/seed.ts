@@ -31,7 +31,10 @@ export async function runSeed(seed: number): Promise<Verdict> {
   const first = await runLeadStory(new World(seed))
   if (seed % 4 === 3) return first
   const name = seed % 2 === 0 ? 'jobs' : 'exits'
-  const { violations, counts, story } = name === 'jobs' ? await runJobStory(seed) : await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } }))
+  const { violations, counts, story } =
+    name === 'jobs'
+      ? await runJobStory(seed)
+      : await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } }))
   // Kept apart, or this story would help the first to reach its minimums.
   for (const [what, times] of counts.entries) first.counts.note(`${name}, ${what}`, times)
   return { ...first, violations: [...first.violations, ...violations], story: [...first.story, ...story] }

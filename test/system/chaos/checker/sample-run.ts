@@ -42,6 +42,11 @@ function lease(offset: number, token: string, role: string, member: string): Log
   )
 }
 
+export function notice(offset: number, role: string, member: string, term: number): LogRecord {
+  const key = version().int16(0).string(role).string(member)
+  return { ...record(topics.coordination, offset, '-1:-1', key, ''), exitedHeader: `${term}` }
+}
+
 function memberRow(
   offset: number,
   token: string,
