@@ -49,6 +49,7 @@ function exit(world: World, life: MemberLife, lateMs: number): void {
   function deliver(request: ApiRequest<'Produce'>): void {
     world.tell(`the notice of ${name} arrives late`)
     const context = { version: seamVersions.Produce.version, clientId: null }
-    for (const { id } of cluster.nodes) if (cluster.accepts(id)) void cluster.serve(id, request, context)
+    for (const { id } of cluster.nodes)
+      if (cluster.accepts(id)) void cluster.serve(id, { ...request, acks: -1 }, context)
   }
 }
