@@ -26,8 +26,10 @@ function listen(): void {
   process.on('exit', marked(onExit)).on('newListener', keepPlace)
   // Process 1 survives a signal that it raises, and Windows can raise neither of these.
   if (process.pid === 1 || process.platform === 'win32') return
+  // On Bun a listener undoes `nohup`. Deno calls a prepended listener last, when a `once` listener is gone already.
+  if ('bun' in process.versions || 'deno' in process.versions) return
   for (const signal of ['SIGHUP', 'SIGUSR2'] as const) {
-    const listener = marked(() => onSignal(signal))
+    const listener = marked((_name?: string, number?: number) => onSignal(signal, number))
     signalListeners.set(signal, listener)
     process.prependOnceListener(signal, listener)
   }
@@ -39,8 +41,10 @@ function onExit(): void {
 }
 
 /** This listener has removed itself, so the program's own listeners count the same number as without it. */
-function onSignal(signal: NodeJS.Signals): void {
+function onSignal(signal: NodeJS.Signals, number: number | undefined): void {
   signalListeners.delete(signal)
+  // A program's `process.emit` ends no process. A real signal comes with its number.
+  if (number === undefined) return
   const others = process.listeners(signal)
   if (others.every((listener) => mark in listener)) runActs()
   if (others.length === 0) process.kill(process.pid, signal)
@@ -62,6 +66,8 @@ function keepPlace(event: string | symbol, added: object): void {
   // Node.js adds the listener after this event.
   queueMicrotask(() => {
     if (event === 'exit' && lastActs.size > 0) process.off('exit', onExit).on('exit', onExit)
+    // Without any listener, even for a moment, Node.js drops a signal that is pending.
+    if (process.listenerCount(event) < 2) return
     for (const [signal, listener] of signalListeners)
       if (signal === event) process.off(signal, listener).prependOnceListener(signal, listener)
   })

@@ -21,6 +21,8 @@ export const gate: readonly string[] = [
   'test/system/interruptions/roles.process.test.ts',
   // The first call of an idle client succeeds after routine work on the cluster.
   'test/system/interruptions/routine-roles.process.test.ts',
+  // A process that crashes hands over, and ends as it would without the notice.
+  'test/shutdown/exit-notice.process.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
   'test/system/terms/epochs.live.test.ts',

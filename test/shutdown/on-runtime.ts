@@ -10,10 +10,10 @@ import { selfSignedCertificate } from '../support/certificate.js'
 import { Child, compiledProgram } from '../support/child.js'
 
 /** The executable, and its arguments before the program. */
-type Command = readonly [string, ...string[]]
+export type Command = readonly [string, ...string[]]
 
-const offline = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
-const said = (child: Child): string[] => child.events.map(({ event }) => event)
+export const offline = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
+export const said = (child: Child): string[] => child.events.map(({ event }) => event)
 
 async function start([executable, ...flags]: Command, program: string, variant: string, more = {}): Promise<Child> {
   const cluster = new MemoryCluster()
