@@ -51,14 +51,18 @@ export const gate: readonly string[] = [
   'test/project/docs/api.process.test.ts',
 ]
 
-/** These run a second time, on a Kafka that can lose a marker. */
-export const onNewestKafka: readonly string[] = ['test/system/terms/leaderless.live.test.ts']
+/** These run a second time, on the newest Kafka, which can lose a marker. */
+export const onNewestKafka: readonly string[] = [
+  'test/system/terms/leaderless.live.test.ts',
+  'test/system/terms/exit-notice.live.test.ts',
+]
 
 /** These run a second time, on the oldest Kafka. */
 export const onOldestKafka: readonly string[] = [
   ...promises.filter((path) => path.endsWith('.live.test.ts')),
   'test/system/terms/late-writes.live.test.ts',
   'test/roles/observe/lease-ages.live.test.ts',
+  'test/system/terms/exit-notice.live.test.ts',
 ]
 
 /** Each keeps one core busy, and would starve a test that waits on a real clock. */

@@ -1,0 +1,85 @@
+/** Members that do not know the exit notice take it for a plain tombstone of a registration, and wait for the lease. */
+import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { Child, compiledProgram } from '../../support/child.js'
+import { tokensInOrder } from '../../support/coordination-topic.js'
+import { describeOnBothVersions } from '../../support/kafka-suites.js'
+import { ExitingMember, exitedTerms } from '../terms/exiting-member.js'
+import { Contest, deadlineOf, longLease } from './contest.js'
+import { discardGroupAfterEach } from './group-member.js'
+import { buildOlder, olderPath, termStartRelease } from './older-build.js'
+import { describeWithPorts, type Port, ports } from './port-program.js'
+import type { Command } from './programs/any-build.js'
+
+/** A member of another implementation, which contends from its start. */
+interface Stranger {
+  readonly child: Child
+  leads(): Promise<unknown>
+  resign(): Promise<unknown>
+}
+
+beforeAll(() => buildOlder(termStartRelease))
+
+describeOnBothVersions('a member with exitNotice', (cluster) => {
+  let contest: Contest
+  beforeEach(async () => {
+    contest = await Contest.open(cluster().bootstrap)
+  })
+  afterEach(() => contest.close())
+  discardGroupAfterEach()
+
+  const optionsOf = (memberId: string) => ({ kafka: { brokers: contest.bootstrap }, topic: contest.topic, memberId })
+  const startOurs = (memberId: string): ExitingMember =>
+    new ExitingMember({ ...optionsOf(memberId), leaseMs: 10_000, renewIntervalMs: 1_000 }, contest.role)
+
+  async function startRelease(): Promise<Stranger> {
+    const words = [compiledProgram(olderPath(termStartRelease, 'src/index.js')), JSON.stringify(optionsOf('theirs'))]
+    const child = Child.start('test/system/interop/programs/any-build.js', { arguments: words })
+    onTestFinished(async () => void (await child.kill()))
+    await child.next('ready')
+    const ask = async (command: Command): Promise<void> => expect((await child.ask(command)).error).toBeUndefined()
+    const roles = [contest.role]
+    const acquired = ask({ do: 'acquire', roles })
+    return { child, leads: () => acquired, resign: () => ask({ do: 'resign', roles }) }
+  }
+
+  async function startPort(port: Port): Promise<Stranger> {
+    const member = await contest.start(port, 'theirs', longLease)
+    return {
+      child: member.child,
+      leads: async () => await member.hasWritten((await member.leads()).token, 2),
+      resign: () => member.call({ do: 'resign' }),
+    }
+  }
+
+  async function shareRole(startStranger: () => Promise<Stranger>): Promise<void> {
+    const first = startOurs('ours')
+    const crashed = await first.leads()
+    const stranger = await startStranger()
+    await contest.untilQueue(['theirs'])
+    await first.die('exception')
+    await stranger.leads()
+
+    // Neither the old notice nor that of a standby may end the stranger's term.
+    const standby = startOurs('ours')
+    await contest.untilQueue(['ours'])
+    await standby.die('rejection')
+    await contest.untilQueue([])
+    const last = startOurs('last')
+    await contest.untilQueue(['last'])
+    expect(await contest.describe()).toMatchObject({ holder: 'theirs', state: 'held' })
+    await stranger.resign()
+    const { token } = await last.leads()
+
+    const log = await contest.log()
+    const theirs = log.leases.find(({ member }) => member === 'theirs')
+    expect(tokensInOrder(log).map((term) => term.token)).toEqual([crashed.token, theirs?.token, token])
+    expect(theirs?.raw.timestamp).toBeGreaterThanOrEqual(deadlineOf(log, crashed.token))
+    expect(await exitedTerms(contest.bootstrap, contest.topic)).toEqual([crashed.term])
+    expect(stranger.child.events.filter(({ event }) => event === 'lost')).toEqual([])
+  }
+
+  test(`shares a role with release ${termStartRelease.version}`, () => shareRole(startRelease))
+  for (const port of ports) {
+    describeWithPorts(`and ${port}`, [port], () => test('share a role', () => shareRole(() => startPort(port))))
+  }
+})
