@@ -18,6 +18,8 @@ import { deaths, ExitingMember, exitedTerms } from './exiting-member.js'
 const crashes = rounds(3, 100)
 /** Of a login by PLAIN. Its renewal is due after half of that. */
 const sessionMs = 20_000
+/** On a busy machine, a TLS handshake can outlast the default timeouts and fail the first write. */
+const timeoutMs = 30_000
 
 for (const nodes of [1, 3] as const) {
   describeWithBrokers(nodes === 1 ? 'one broker' : 'three brokers', () => {
@@ -41,6 +43,7 @@ for (const nodes of [1, 3] as const) {
     const bySasl = (mechanism: 'plain' | 'scram-sha-256'): KafkaOptions => ({
       brokers: cluster.nodes.map(({ saslPort }) => `127.0.0.1:${saslPort}`),
       ssl: { ca },
+      connectionTimeout: timeoutMs,
       sasl: { mechanism, username: 'app', password: 'secret' },
     })
 
@@ -54,7 +57,7 @@ for (const nodes of [1, 3] as const) {
         await Promise.all(
           deaths.map(async (by) => {
             while (started++ < crashes) {
-              const leader = new ExitingMember({ kafka, topic }, freshName('role'))
+              const leader = new ExitingMember({ kafka, topic, requestTimeoutMs: timeoutMs }, freshName('role'))
               terms.push((await leader.leads()).term)
               await leader.ask({ do: 'flood', topic: output })
               // The deaths meet different steps of a transaction.
