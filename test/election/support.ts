@@ -62,10 +62,15 @@ export function registration(offset: number, name: string, options: Registration
   })
 }
 
-export function registrationTombstone(offset: number, name: string, options: ReceiptOptions = {}): ReadRecord {
+export function registrationTombstone(
+  offset: number,
+  name: string,
+  options: ReceiptOptions & { readonly exited?: string | undefined } = {},
+): ReadRecord {
   return read(offset, options, {
     key: encodeKey({ kind: 'registration', role, member: parseMemberId(name) }),
     value: null,
+    headers: options.exited === undefined ? [] : [['mandate-exited-term', Buffer.from(options.exited)]],
   })
 }
 

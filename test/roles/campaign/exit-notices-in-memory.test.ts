@@ -1,0 +1,76 @@
+/** What standbys and observers make of an exit notice on a `MemoryCluster`, and what a standby logs. */
+import { expect, test } from 'vitest'
+import { closableRuntime } from '../../../src/base/closable-runtime.js'
+import { openKafka } from '../../../src/cli/kafka.js'
+import { silentLogger } from '../../support/logger.js'
+import { clock, cluster, durationOf, newClient, until, useCluster, withDelays } from '../../support/memory.js'
+
+useCluster({ ...withDelays, brokers: 3 })
+
+function mortal(memberId: string) {
+  const acts = new Set<() => void>()
+  const atExit = (act: () => void) => {
+    acts.add(act)
+    return () => void acts.delete(act)
+  }
+  const runtime = { ...closableRuntime(clock, new AbortController().signal), atExit }
+  const client = newClient({ kafka: cluster, runtime, memberId, exitNotice: true, logger: silentLogger })
+  const exit = () => {
+    for (const act of acts) act()
+  }
+  return { client, exit }
+}
+
+test('describe, roles and watch show the lease as expired at once, and tryAcquire takes the role', async () => {
+  const { client, exit } = mortal('a')
+  await clock.settle(client.acquire('role'))
+  await clock.advance(1_000)
+  const observer = newClient()
+  const watch = observer.watch('role')[Symbol.asyncIterator]()
+  expect((await clock.settle(watch.next())).value).toMatchObject({ state: 'held' })
+  const next = watch.next()
+  exit()
+  expect(await durationOf(next)).toBeLessThan(100)
+  const expired = { state: 'expired', holder: 'a', lease: { expiresInMs: 0 } }
+  expect((await next).value).toMatchObject(expired)
+  for (const reader of [observer, newClient()])
+    expect(await clock.settle(reader.describe('role'))).toMatchObject(expired)
+  expect(await clock.settle(newClient().roles())).toMatchObject([expired])
+  const taken = newClient().tryAcquire('role')
+  expect(await durationOf(taken)).toBeLessThan(100)
+  expect(await taken).toBeDefined()
+})
+
+test.each([
+  [29_000, 'held'],
+  [30_000, 'expired'],
+])('a successor that exits after %i ms leaves its lease %s', async (ms, state) => {
+  const [a, b] = [mortal('a'), mortal('b')]
+  await clock.settle(a.client.acquire('role'))
+  const won = b.client.acquire('role')
+  await clock.advance(1_000)
+  a.exit()
+  expect(await durationOf(won)).toBeLessThan(100)
+  await clock.advance(ms)
+  b.exit()
+  await clock.advance(100)
+  expect(await clock.settle(newClient().describe('role'))).toMatchObject({ holder: 'b', state })
+})
+
+test('a standby logs once whom it waits for; tryAcquire and the commands do not', async () => {
+  const lines: unknown[] = []
+  const logger = { ...silentLogger, info: (...line: unknown[]) => void lines.push(line) }
+  await clock.settle(newClient({ memberId: 'a', leaseMs: 9_000 }).acquire('role'))
+  await clock.settle(newClient({ logger }).tryAcquire('role'))
+  const settings = { brokers: [], clientId: '', connectionTimeoutMs: 1, tls: undefined, sasl: undefined }
+  void newClient({ logger: openKafka(settings, logger).options.logger }).acquire('role')
+  void newClient({ memberId: 'b', logger }).acquire('role')
+  await until(() => lines.length > 0, 100)
+  await clock.advance(70_000)
+  expect(lines).toEqual([
+    [
+      { component: 'mandate', event: 'standby', role: 'role', member: 'b', holder: 'a', leaseMs: 9_000 },
+      "Waiting as a standby for role 'role': 'a' holds a lease of 9000 ms",
+    ],
+  ])
+})
