@@ -19,7 +19,7 @@ const streams = ['Kafka Streams'] as const
 
 const comparisons: readonly Headline[] = [
   { measure: 'acquire', title: 'Acquiring a free role', better: 'lower', rivals: stores },
-  { measure: 'kill', title: 'Failover after a crash, 6 s leases', better: 'lower', rivals: stores },
+  { measure: 'kill', title: 'Failover after SIGKILL, 6 s leases', better: 'lower', rivals: stores },
   { measure: 'held-roles', title: 'Leading 200 roles, 6 s leases', better: 'lower', rivals: stores },
   { measure: 'write-one', title: 'One fenced write', better: 'lower', rivals: writers },
   { measure: 'write-512-200b', title: 'Fenced writes, 512 in flight', better: 'higher', rivals: writers },
@@ -57,5 +57,9 @@ const services: readonly Headline[] = [
   },
 ]
 
+const crashes: readonly Headline[] = [
+  { measure: 'crash', title: 'Failover after an exception, 6 s leases', better: 'lower', rivals: stores.slice(0, 3) },
+]
+
 /** By the name of the page of results that has their figures. */
-export const headlines: Readonly<Record<string, readonly Headline[]>> = { comparisons, services }
+export const headlines: Readonly<Record<string, readonly Headline[]>> = { comparisons, crashes, services }

@@ -2,13 +2,13 @@
 import { CoordinationClient } from '../../../src/index.js'
 import { kafkaAt } from '../../../test/support/kafkajs.js'
 import { makeTopics } from '../../../test/support/topics.js'
-import type { OpenRival } from './rival.js'
+import type { Rival, RivalOptions } from './rival.js'
 
 const topic = 'bench-rivals-data'
 
-export const openMandate: OpenRival = async ({ bench, member, leaseMs }) => {
+export async function openMandate({ bench, member, leaseMs }: RivalOptions, exitNotice = false): Promise<Rival> {
   await makeTopics(bench.brokers, [{ topic, numPartitions: 1 }])
-  const client = new CoordinationClient({ kafka: kafkaAt(bench.brokers), memberId: member, leaseMs })
+  const client = new CoordinationClient({ kafka: kafkaAt(bench.brokers), memberId: member, leaseMs, exitNotice })
   return {
     async campaign(role) {
       const leadership = await client.acquire(role)

@@ -1,7 +1,7 @@
 /** What becomes of a role whose leader dies or stands still, and what many roles cost: this library and its rivals. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Measure, Subject } from '../measure.js'
-import type { Rival, Term } from './rival.js'
+import type { Ending, Rival, Term } from './rival.js'
 import type { RivalName } from './rivals.js'
 import { freshRole, leaseMs, type Members, subjectsOf, type Timeouts } from './subjects.js'
 
@@ -30,22 +30,28 @@ function subjectsWith(
   )
 }
 
-/** The time from `kill -9` of a leader until the next one leads. The kill comes at any moment between two renewals. */
-async function timeToReplace(next: Rival, startLeader: Members['startLeader']): Promise<number> {
+/** The time from the `end` of a leader, or else its `kill -9`, until the next one leads. The end comes at any moment between two renewals. */
+async function timeToReplace(
+  next: Rival,
+  startLeader: Members['startLeader'],
+  end?: Ending,
+  waitMs = queueMs + (Math.random() * leaseMs) / 3,
+): Promise<number> {
   const role = freshRole()
   const leader = await startLeader([role])
   const won = next.campaign(role)
-  await delay(queueMs + (Math.random() * leaseMs) / 3)
+  await delay(waitMs)
   const killedAt = performance.now()
-  await leader.kill()
+  if (end === undefined) await leader.kill()
+  else leader.send({ end })
   const term = await won
   const took = performance.now() - killedAt
   await term.resign()
   return took
 }
 
-function timesToReplace(next: Rival, startLeader: Members['startLeader']): Promise<readonly number[]> {
-  return Promise.all(Array.from({ length: killedLeaders }, () => timeToReplace(next, startLeader)))
+function timesToReplace(next: Rival, startLeader: Members['startLeader'], end?: Ending): Promise<readonly number[]> {
+  return Promise.all(Array.from({ length: killedLeaders }, () => timeToReplace(next, startLeader, end)))
 }
 
 /** Stops a leader after it has checked that it leads, lets the next one write, and counts which writes of the old one are accepted then. */
@@ -135,6 +141,32 @@ export const rivalMeasures: readonly Measure[] = [
     better: 'lower',
     rounds: 1,
     subjects: subjectsWith(names, timesToReplace, shortestTimeouts),
+  },
+  {
+    name: 'crash',
+    title: `From an uncaught exception in a leader until the next one leads, ${leases}`,
+    unit: 'ms',
+    better: 'lower',
+    rounds: 1,
+    subjects: subjectsWith(['mandateWithNotice', 'etcd', 'zookeeper', 'postgresql'], (next, startLeader) =>
+      timesToReplace(next, startLeader, 'exception'),
+    ),
+  },
+  {
+    name: 'crash-ways',
+    title: 'From the end of a leader with exitNotice until the next one leads, leases of 30 s',
+    unit: 'ms',
+    better: 'lower',
+    rounds: 15,
+    subjects: (['resignation', 'exception', 'rejection', 'exit'] as const).flatMap((end) =>
+      subjectsWith(
+        ['mandateWithNotice'],
+        async (next, startLeader) => [await timeToReplace(next, startLeader, end, 300)],
+        {
+          mandateWithNotice: 30_000,
+        },
+      ).map((subject) => ({ ...subject, name: `mandate, ${end}` })),
+    ),
   },
   {
     name: 'held-roles',

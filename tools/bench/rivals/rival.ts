@@ -17,6 +17,9 @@ export interface Term {
   resign(): Promise<unknown>
 }
 
+/** How a leader's process can end by itself. */
+export type Ending = 'resignation' | 'exception' | 'rejection' | 'exit'
+
 export interface RivalOptions {
   /** `host:port` of the rival's server. Those that use Kafka find its brokers in `bench`. */
   readonly address: string

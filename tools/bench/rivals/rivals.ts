@@ -25,6 +25,7 @@ function adapter(file: string): OpenRival {
 
 export type RivalName =
   | 'mandate'
+  | 'mandateWithNotice'
   | 'etcd'
   | 'zookeeper'
   | 'postgresql'
@@ -35,6 +36,7 @@ export type RivalName =
 
 export const rivals: Readonly<Record<RivalName, RivalKind>> = {
   mandate: { name: 'mandate', open: openMandate },
+  mandateWithNotice: { name: 'mandate with exitNotice', open: (options) => openMandate(options, true) },
   etcd: { name: 'etcd', server: etcd, open: adapter('etcd.mjs') },
   zookeeper: { name: 'ZooKeeper', server: zookeeper, open: adapter('zookeeper.mjs') },
   postgresql: { name: 'PostgreSQL', server: postgresql, open: adapter('postgresql.mjs') },
