@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { type Runtime, systemRuntime } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
@@ -12,6 +13,12 @@ import { projectPath } from '../../support/project-root.js'
 const page = readFileSync(projectPath('docs/operations/cluster.md'), 'utf8')
 const stated = (use: string) => Number(new RegExp(`^\\| ${use}.*\\| (\\d+) \\|$`, 'm').exec(page)?.[1])
 const soon = { interval: 2, timeout: 15_000 }
+
+/** A step that takes a second opens a connection to ask which brokers are left. With this, a slow machine opens none. */
+const runtime: Runtime = {
+  ...systemRuntime,
+  setTimer: (ms, callback) => systemRuntime.setTimer(ms < 500 ? ms : ms + 20_000, callback),
+}
 
 async function setUp(options = {}) {
   const broker = await startDevBroker()
@@ -24,7 +31,7 @@ async function setUp(options = {}) {
       return socket
     },
   })
-  const client = new CoordinationClient({ kafka, logger: silentLogger, ...options })
+  const client = new CoordinationClient({ kafka, runtime, logger: silentLogger, ...options })
   onTestFinished(async () => {
     await client.close({ timeoutMs: 0 })
     await broker.close()
