@@ -112,7 +112,14 @@ export const systemRuntime: Runtime = {
     const cpuMs = (user + system) / 1_000
     // Bun's global `performance` lacks this method. The clock stays the global one, which fake timers replace. Where
     // the loop is not measured, the method is missing or gives 0, and the CPU time is the best guess.
-    return { busyMs: nodePerformance.eventLoopUtilization?.().active || cpuMs, cpuMs, cores: usableCores() }
+    return {
+      busyMs: nodePerformance.eventLoopUtilization?.().active || cpuMs,
+      cpuMs,
+      // This reads files, and a renewal needs only `busyMs`.
+      get cores() {
+        return usableCores()
+      },
+    }
   },
 }
 

@@ -53,7 +53,13 @@ export const checkOptionsOf: OptionChecks<ClientCalls> = {
   acquire: optionChecker('client.acquire', acquireTable),
   tryAcquire: optionChecker('client.tryAcquire', acquireTable),
   lead: optionChecker('client.lead', { ...acquireTable, onError: oneOf('reject', 'retry') }),
-  schedule: optionChecker('client.schedule', { ...acquireTable, timeZone: unchecked, missed: runOrSkip, ...runTable }),
+  schedule: optionChecker('client.schedule', {
+    ...acquireTable,
+    timeZone: unchecked,
+    maxAttempts: wholeNumber(1),
+    missed: runOrSkip,
+    ...runTable,
+  }),
   runOncePer: optionChecker('client.runOncePer', {
     signal: aSignal,
     waitedMs: rule('milliseconds from 0', (value) => Number.isFinite(value) && Number(value) >= 0),

@@ -1,6 +1,7 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
 import { dateOf, sleep } from '../base/runtime.js'
 import { thrownText } from '../base/thrown.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import type { Role } from '../format/names.js'
 import type { RunRow } from '../format/notes/rows.js'
 import type { AcquireOptions } from '../options/call-options.js'
@@ -30,6 +31,11 @@ export interface ScheduleOptions extends AcquireOptions {
    */
   readonly interrupted?: 'run' | 'skip' | undefined
   /**
+   * The most attempts of one run. If the last one is interrupted too, the run is recorded as `failed`, and the schedule
+   * continues. An attempt that a deploy interrupts counts. Default: no limit.
+   */
+  readonly maxAttempts?: number | undefined
+  /**
    * What to do if the broker's clock was set back to before the last run. `wait` runs nothing until the clock has
    * passed that run, and `run` continues the schedule. Default `wait`.
    */
@@ -38,6 +44,7 @@ export interface ScheduleOptions extends AcquireOptions {
 
 /** The broker's clock is read again after this time, because the monotonic clock drifts, and stands still while the machine is suspended. */
 const longestWaitMs = 600_000
+const interruptionAdvice = 'Check whether the job crashes the process or blocks the event loop, as execSync does'
 
 /** @throws `CONFIG` for a bad argument. */
 export async function scheduledWork(
@@ -48,6 +55,7 @@ export async function scheduledWork(
   options: ScheduleOptions,
 ): Promise<(leadership: Leadership) => Promise<never>> {
   const { missed = 'run', interrupted = 'run', clockSetBack = 'wait', timeZone = 'UTC' } = options
+  const { maxAttempts = Number.POSITIVE_INFINITY } = options
   const nextDue = await parseCron(cron, timeZone)
   const { runtime, diagnostics, health } = services
   const hint = dialectHint(cron)
@@ -58,6 +66,8 @@ export async function scheduledWork(
   diagnostics.emit('scheduled', { role, cron, timeZone, next: previewOf(nextDue, runtime.wallNow(), timeZone) })
   /** The term may end while this row is written. If this process leads next, the run is then not repeated. */
   let lastEnd: RunRow | undefined
+  const repeatWarnings = new WarningLimit({ runtime, everyMs: 60_000 })
+  const nameOf = ({ dueAt }: RunRow): string => `The run of '${role}' that was due at ${dateOf(dueAt).toISOString()}`
 
   /** Runs the job of a row that is recorded as running. Returns when the job ended. */
   async function run(leadership: Leadership, journal: Journal, row: RunRow): Promise<number> {
@@ -71,7 +81,7 @@ export async function scheduledWork(
     } catch (error) {
       outcome = signal.aborted ? 'interrupted' : 'failed'
       const fields = { role, err: error }
-      const subject = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()}`
+      const subject = nameOf(row)
       const next = 'It is not retried; the schedule continues. Fix the cause, and run the job by hand if it cannot wait'
       if (outcome === 'failed') diagnostics.alert(fields, `${subject} failed: ${thrownText(error)}. ${next}`)
       else if (!onlyReportsStop(error, leadership))
@@ -115,11 +125,21 @@ export async function scheduledWork(
     let dueAt = openDueAt(journal)
     signal.throwIfAborted()
     const dropped = skippedByChange(journal, dueAt)
-    if (last?.outcome === 'interrupted' && interrupted === 'run') {
+    if (last?.outcome !== 'interrupted' || interrupted === 'skip') await journal.record(dropped, dueAt)
+    else if (last.attempt >= maxAttempts) {
+      await journal.record([{ ...last, outcome: 'failed', endedAt: last.endedAt ?? journal.now() }, ...dropped], dueAt)
+      const message = `${nameOf(last)} has failed: attempt ${last.attempt} was interrupted, and maxAttempts is ${maxAttempts}. The schedule continues. ${interruptionAdvice}, and run the job by hand if it cannot wait`
+      diagnostics.alert({ role }, message)
+    } else {
       const again = journal.newRow('running', { dueAt: last.dueAt, attempt: last.attempt + 1 })
+      // A leader that shuts down records the end itself. The warning comes first, so that it is printed before the job blocks.
+      if (again.attempt >= 3 && last.endedAt === undefined && repeatWarnings.allows()) {
+        const message = `${nameOf(last)} begins attempt ${again.attempt}, because its leader crashed or lost the role. ${interruptionAdvice}. Raise leaseMs for a job that must block, or limit the attempts with maxAttempts`
+        diagnostics.alert({ role }, message)
+      }
       await journal.record([...dropped, again], dueAt)
       idleSince = await run(leadership, journal, again)
-    } else await journal.record(dropped, dueAt)
+    }
     for (;;) {
       signal.throwIfAborted()
       const now = journal.now()

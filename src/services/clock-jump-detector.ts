@@ -2,7 +2,7 @@
  * Detects that the machine was suspended, or its wall clock set: once a second it compares the wall clock with the monotonic clock, which stands
  * still while a machine is suspended.
  *
- * All leaderships of a client share one timer.
+ * All leaderships of a client share one timer. Its delays also show a blocked event loop.
  */
 import type { Runtime, Timer } from '../base/runtime.js'
 
@@ -21,9 +21,16 @@ export class ClockJumpDetector {
   readonly #listeners = new Set<() => void>()
   #timer: Timer | undefined
   #offset = 0
+  #dueAt = 0
+  #lateMs = 0
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
+  }
+
+  /** The sum of the timer's delays so far, in ms. */
+  get lateMs(): number {
+    return this.#lateMs + (this.#timer === undefined ? 0 : Math.max(0, this.#runtime.monotonicNow() - this.#dueAt))
   }
 
   listen(jumped: () => void): () => void {
@@ -41,6 +48,8 @@ export class ClockJumpDetector {
   }
 
   #arm(): void {
+    this.#lateMs = this.lateMs
+    this.#dueAt = this.#runtime.monotonicNow() + intervalMs
     this.#timer = this.#runtime.setTimer(intervalMs, () => {
       const offset = clockOffset(this.#runtime)
       const jumped = Math.abs(offset - this.#offset) > clockJumpMs

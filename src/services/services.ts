@@ -8,6 +8,7 @@ import { closableRuntime } from '../base/closable-runtime.js'
 import { shortestRetentionMs } from '../base/retention.js'
 import type { Runtime } from '../base/runtime.js'
 import { UserWork } from '../base/user-work.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import type { RenewalGroup } from '../election/renewal-group.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
@@ -68,6 +69,8 @@ export interface Services {
 /** With those that only campaigns and terms need. */
 export interface ClientServices extends Services {
   readonly clockJumps: ClockJumpDetector
+  /** Shared by all roles, because one block ends all their terms. */
+  readonly blockWarnings: WarningLimit
   readonly removedBrokers: RemovedBrokers
   readonly health: HealthRegistry
   readonly memory: RoleMemory
@@ -179,6 +182,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     lookups: new SharedLookups(cluster),
     silentBrokers: new SilentBrokers(cluster),
     removedBrokers,
+    blockWarnings: new WarningLimit({ runtime, everyMs: 60_000 }),
     clockJumps: new ClockJumpDetector(runtime),
     health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
     cluster,

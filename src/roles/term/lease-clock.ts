@@ -9,6 +9,7 @@ import type { LeasePolicy } from '../../election/policy.js'
 import { behindMs, groupToJoin, type RenewalGroup } from '../../election/renewal-group.js'
 import { renewalReserveMs } from '../../options/timeouts.js'
 import type { ClientServices } from '../../services/services.js'
+import { BlockedTime } from './blocked-time.js'
 
 /** Each may be called more than once. */
 export interface LeaseClockEvents {
@@ -25,6 +26,7 @@ export class LeaseClock {
   readonly #policy: LeasePolicy
   readonly #events: LeaseClockEvents
   readonly #group: RenewalGroup
+  readonly #blocked: BlockedTime
   /** Just before the newest confirmed lease was sent, which is earlier than anybody else saw it. */
   #sentAt: Instant
   #confirmedAt: number
@@ -33,6 +35,7 @@ export class LeaseClock {
   #isRescheduled = false
   #renewTimer: Timer | undefined
   #deadlineTimer: Timer | undefined
+  #deadlineTimerAt = Number.POSITIVE_INFINITY
   #state: 'ready' | 'renewing' | 'ending' | 'stopped' = 'ready'
 
   constructor(services: ClientServices, policy: LeasePolicy, sentAt: Instant, events: LeaseClockEvents) {
@@ -41,6 +44,7 @@ export class LeaseClock {
     this.#runtime = runtime
     this.#policy = policy
     this.#events = events
+    this.#blocked = new BlockedTime(services)
     this.#sentAt = sentAt
     this.#confirmedAt = runtime.monotonicNow()
     const latest = sentAt.monotonic + intervalMs
@@ -68,6 +72,11 @@ export class LeaseClock {
   /** Ms since a renewal was confirmed, or the first lease. */
   get confirmedMsAgo(): number {
     return this.#runtime.monotonicNow() - this.#confirmedAt
+  }
+
+  /** For how long the event loop was blocked during this lease. It is complete once the clock has stopped. */
+  get blockedMs(): number {
+    return this.#blocked.ms
   }
 
   get isRenewalDue(): boolean {
@@ -117,6 +126,8 @@ export class LeaseClock {
     this.#isLate = false
     this.#isRescheduled = false
     this.#arm()
+    // A block may have held up this confirmation, and so used up the new lease too.
+    if (this.remainingMs > this.#policy.leaseMs / 2) this.#blocked.restart()
   }
 
   renewIn(delayMs: number): void {
@@ -142,13 +153,15 @@ export class LeaseClock {
   #arm(): void {
     this.#renewTimer?.cancel()
     this.#deadlineTimer?.cancel()
-    if (this.#state === 'ready' || this.#state === 'stopped') return
     const now = this.#runtime.monotonicNow()
+    this.#blocked.noteDelay(now - this.#deadlineTimerAt)
+    if (this.#state === 'ready' || this.#state === 'stopped') return
     if (this.#state === 'renewing') {
       this.#renewTimer = this.#runtime.setTimer(this.#renewAt - now, () => this.#events.renewalDue())
     }
     const lateAt = this.#confirmedAt + this.#policy.leaseMs / 2
     const next = this.#isLate ? this.deadline : Math.min(this.deadline, lateAt)
+    this.#deadlineTimerAt = Math.max(next, now)
     this.#deadlineTimer = this.#runtime.setTimer(next - now, () => this.#deadlineIsNear())
   }
 

@@ -271,6 +271,7 @@ export class Term {
 
   #windUp(error: CoordinationError): void {
     this.#clock.stop()
+    if (this.#clock.isExpired) this.#reportBlock()
     for (const unlisten of this.#unlisten) unlisten()
     this.producer.stop(error)
     this.#renewals.refuse(error)
@@ -283,6 +284,14 @@ export class Term {
     }
     this.#over.abort(error)
     this.#work.abort(error)
+  }
+
+  #reportBlock(): void {
+    const { role, leaseMs } = this
+    const { blockedMs } = this.#clock
+    if (blockedMs < leaseMs / 3 || !this.#services.blockWarnings.allows()) return
+    const message = `This process lost '${role}', because it blocked the event loop for at least ${Math.round(blockedMs)} ms of a lease of ${leaseMs} ms. Its work may be repeated. Use asynchronous calls or a worker thread, or raise leaseMs; see docs/guides/fail-over.md#work-that-blocks-the-event-loop`
+    this.#services.diagnostics.alert({ role }, message)
   }
 
   async #resign(): Promise<ResignOutcome> {

@@ -86,7 +86,7 @@ class HeldTerm {
         return { cancel: process.after(delayMs, callback) }
       },
     }
-    const services = { runtime, renewalGroups: process.groups } as ClientServices
+    const services = { runtime, clockJumps: { lateMs: 0 }, renewalGroups: process.groups } as ClientServices
     const { monotonic, wall } = instantOf(services.runtime)
     const sentAt = { monotonic: monotonic - confirmMs, wall: wall - confirmMs }
     const policy = leasePolicy({ leaseMs: 900_000, renewIntervalMs: intervalMs })
