@@ -1,0 +1,9 @@
+/** The guide "Relay a feed" prints the program that `examples/relay.live.test.ts` runs. */
+import { expect, test } from 'vitest'
+import { textOf } from './pages.js'
+
+test('the guide prints the whole relay, which has at most 55 lines', () => {
+  const example = textOf('examples/relay.mjs')
+  expect(textOf('docs/guides/relay.md')).toContain(`\`\`\`js\n${example}\`\`\``)
+  expect(example.trimEnd().split('\n').length).toBeLessThanOrEqual(55)
+})
