@@ -10,7 +10,7 @@ const fleet = new Fleet({ client, name: groupId, version: process.env.VERSION })
 gracefulShutdown({ client })
 
 await fleet.lead('orders', partitions, async (shard) => {
-  for await (const { messages, offsets } of shard.read(orders, { groupId })) {
+  for await (const { messages, offsets } of shard.read(orders, { groupId, maxMessages: 500 })) {
     await shard.send({ topic: invoices, messages: await Promise.all(messages.map(invoiceOf)) }, { offsets })
   }
 })

@@ -22,11 +22,14 @@ async function* iterate<Batch>(loop: Loop, plan: ReadPlan, next: NextBatch<Batch
   try {
     await loop.open()
     // The list is emptied, because a variable of the generator would keep the last batch while the loop waits.
-    for (let held = await next(loop, plan); held !== undefined; held = await next(loop, plan))
+    for (let held = await next(loop, plan); held !== undefined; held = await next(loop, plan)) {
       if (held.length > 0) yield held.pop() as Batch
+      loop.noteHeld(0)
+    }
   } catch (error) {
     if (error !== left) throw error
   } finally {
+    loop.noteHeld(0)
     loop.end()
   }
 }
@@ -37,6 +40,7 @@ export async function nextBatch(loop: Loop, plan: ReadPlan): Promise<(ReadBatch 
   if (taken === undefined || taken.records.length === 0) return taken && []
   const { topic, partition } = taken.buffer.source
   const messages = taken.records.map((record) => messageOf(record, plan.keepsNullHeaders))
+  loop.noteHeld(messages.length)
   const batch = { topic, partition, messages, nextOffset: taken.buffer.position.offset.toString() }
   return [plan.groupId === undefined ? batch : { ...batch, offsets: offsetsOf(plan.groupId, [taken]) }]
 }
@@ -48,5 +52,6 @@ export async function nextCombinedBatch(loop: Loop, plan: ReadPlan): Promise<Com
     const source = { topic: buffer.source.topic, partition: buffer.source.partition }
     return records.map((record) => Object.assign(messageOf(record, plan.keepsNullHeaders), { source }))
   })
+  loop.noteHeld(messages.length)
   return [{ messages, offsets: offsetsOf(plan.groupId ?? '', parts) }]
 }

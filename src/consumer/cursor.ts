@@ -22,6 +22,8 @@ export class Cursor {
   #owed: bigint | undefined
   #failedSend: { readonly offset: bigint; readonly error: unknown } | undefined
   #isCommitDue = false
+  /** Called when a send with an offset of this partition begins. */
+  onSend: (() => void) | undefined
 
   constructor(
     buffer: FetchBuffer,

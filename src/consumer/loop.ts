@@ -19,6 +19,7 @@ import type { Group } from './group.js'
 import type { ReadPlan, Start } from './options.js'
 import type { ReadOwner } from './owner.js'
 import { type Reading, sharedReading } from './reading.js'
+import { timeBatch } from './slow-batch.js'
 import { chosenStart, firstStart, noOffsetError, type StoredStart, storedStart } from './start.js'
 
 export interface Taken {
@@ -66,6 +67,7 @@ export class Loop {
   readonly #changed = new Set<Cursor>()
   readonly #unfinished = new Set<Source>()
   #chosen: Promise<readonly Chosen[]> | undefined
+  #stopTiming: (() => void) | undefined
   readonly #change = new Notifier()
   /** Called with each buffer before its first Fetch. */
   onBuffer: (buffer: FetchBuffer) => void = () => undefined
@@ -95,6 +97,12 @@ export class Loop {
   /** Ends the loop, which throws `reason`. */
   end(reason?: unknown): void {
     if (!this.#signal.aborted) this.#ending.abort(reason)
+  }
+
+  /** Notes how many messages the user's handler holds from now on. */
+  noteHeld(count: number): void {
+    this.#stopTiming?.()
+    this.#stopTiming = timeBatch(this.#owner, this.#plan, count)
   }
 
   /** Begins to read. Call it once, before `next`. */
@@ -305,6 +313,7 @@ export class Loop {
         this.#changed.add(cursor)
         this.#change.notify()
       })
+      cursor.onSend = () => this.noteHeld(0)
       partition.cursor = cursor
       this.#cursors.push(cursor)
       writer?.commits.add(cursor)

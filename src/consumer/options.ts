@@ -49,7 +49,7 @@ export interface ReadOptions extends TableOptions {
   readonly until?: 'end' | undefined
   /**
    * The maximum number of messages in one batch. The default and the upper limit are 5000, and a greater value causes a
-   * warning. Batches are smaller if the client reads many partitions.
+   * warning. Batches are smaller if the client reads many partitions. Lower it if your handler is slow.
    */
   readonly maxMessages?: number | undefined
 }
@@ -86,6 +86,7 @@ export interface ReadPlan {
   readonly listed: readonly Omit<StartOffset, 'offset'>[]
   readonly stopsAtEnd: boolean
   readonly maxMessages: number
+  readonly setsMaxMessages: boolean
   /** False for shards, whose messages promise that each header has a value. */
   readonly keepsNullHeaders: boolean
   readonly signal: AbortSignal | undefined
@@ -164,6 +165,7 @@ export function readPlanOf(
     listed: Array.isArray(from) ? from.map(({ topic, partition }: StartOffset) => ({ topic, partition })) : [],
     stopsAtEnd: until === 'end' || isTable,
     maxMessages: options.maxMessages ?? maxBatchMessages,
+    setsMaxMessages: options.maxMessages !== undefined,
     keepsNullHeaders: call !== 'shard.read',
     signal,
     warning: typeof from === 'number' ? unlikelyTimeWarning(from) : undefined,

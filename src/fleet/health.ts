@@ -81,7 +81,7 @@ export function healthOf({ settings, firstReads }: Services, facts: HealthFacts)
   const problem =
     (waitedMs > workTimeoutMs(leaseMs)
       ? (workloads.find((workload) => workload instanceof Feeds)?.problem ??
-        `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served; look for work of it that hangs, or a slow Kafka`)
+        `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served; look for work of it that hangs, or a slow Kafka. If a shard's batches take long, lower maxMessages`)
       : undefined) ??
     member?.ended?.message ??
     (member && !hasSession ? 'The lease of this member has expired; it is trying to rejoin' : undefined) ??

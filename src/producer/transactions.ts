@@ -23,6 +23,7 @@ import { endTimeoutMs, replicationTimeoutMs } from '../options/timeouts.js'
 import type { ClientServices } from '../services/services.js'
 import { leaseRecord } from '../topics/coordination-records.js'
 import type { Accumulator } from './accumulator.js'
+import type { Call } from './call.js'
 import { ownTopics } from './own-topics.js'
 import { PlacementCheck } from './placement-check.js'
 import { refusedError } from './refusals.js'
@@ -31,6 +32,9 @@ import type { LeaseTimes, TermIdentity, TermStanding, TermView, WedgeWatch } fro
 type WriteDeadline = Required<Pick<Deadline, 'expiresAt' | 'answersUntil' | 'replicationTimeoutMs'>>
 
 export type Fill<T> = (transaction: Transaction, deadline: WriteDeadline) => Promise<T>
+
+/** Splitting any other call would save no time worth the advice. */
+const isLarge = ({ messageCount, bytes }: Call): boolean => messageCount > 1 && bytes > 65_536
 
 export class Transactions {
   readonly #services: ClientServices
@@ -47,6 +51,7 @@ export class Transactions {
   readonly #lostMarkers: LostMarkers
   readonly #placement: PlacementCheck
   #lastNotesOffset: bigint | undefined
+  #hasLargeCall = false
 
   constructor(services: ClientServices, { won, clock, wedge, state }: TermView) {
     this.#services = services
@@ -91,6 +96,7 @@ export class Transactions {
     entries: readonly (PartitionBuffers | PartitionRecords)[],
     deadline: Deadline,
   ): Promise<readonly Appended[]> {
+    this.#hasLargeCall ||= shared.calls.some(isLarge)
     const written = transaction.write(entries, shared.offsets, deadline)
     return shared.layouts.length === 0 ? written : this.#placement.confirm(shared, written, deadline)
   }
@@ -144,6 +150,7 @@ export class Transactions {
     const transaction = new Transaction(cluster, epoch, this.#lostMarkers)
     const partition = this.#partition
     let outcome = 'aborted'
+    this.#hasLargeCall = false
     try {
       const result = await fill(transaction, {
         replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy),
@@ -177,7 +184,11 @@ export class Transactions {
       if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
       if (error instanceof TransactionFailure && runtime.monotonicNow() >= this.#clock.budgetDeadline) {
         const limitMs = Math.max(0, Math.round(until - startedAt))
-        this.#advice.set(error, `; it had ${limitMs} ms, so send less in one call, or raise leaseMs`)
+        const check = 'check that the brokers are up and reachable'
+        const advice = this.#hasLargeCall
+          ? `send less in one call, or raise leaseMs; also ${check}`
+          : `${check}, or raise leaseMs`
+        this.#advice.set(error, `; it had ${limitMs} ms, so ${advice}`)
       }
       throw await this.#abort(transaction, error)
     } finally {

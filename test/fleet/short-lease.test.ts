@@ -153,3 +153,24 @@ test('a send that is too large for the lease is refused with advice, and the ter
   await clock.settle(leadership.send(record('small')))
   expect(await written()).toHaveLength(1)
 })
+
+test.each([
+  [1, 10],
+  [1, 100_000],
+  [20, 10],
+])('a send of %i records of %i bytes in an outage points to the brokers', async (length, bytes) => {
+  const leadership = await clock.settle(processOf('a').client.acquire('role'))
+  await clock.settle(leadership.send({ topic: 'orders', messages: Array(2).fill({ value: Buffer.alloc(100_000) }) }))
+  cluster.rule(
+    {
+      times: Number.POSITIVE_INFINITY,
+      when: ({ request }) =>
+        request.api === 'AddPartitionsToTxn' && request.topics.some(({ topic }) => topic === 'orders'),
+    },
+    { do: 'answer', errorCode: 15 },
+  )
+  const messages = Array.from({ length }, () => ({ value: Buffer.alloc(bytes) }))
+  expect(String(await failure(leadership.send({ topic: 'orders', messages })))).toMatch(
+    /it had \d+ ms, so check that the brokers/,
+  )
+})

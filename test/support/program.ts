@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { inheritedEnvironment, strictNode } from './child.js'
+import { failOnMistakes } from './mistakes.js'
 import { projectPath, projectRoot } from './project-root.js'
 import { hangsAfterMs } from './timeouts.js'
 
@@ -16,6 +17,7 @@ export class Program {
   readonly #process: ChildProcess
   readonly #watchers = new Set<() => void>()
   #stderr = ''
+  #wasFrozen = false
   /** The exit code is known earlier, while lines may still be unread. */
   #isClosed = false
 
@@ -44,6 +46,9 @@ export class Program {
         this.#notify()
       })
     }
+    // Tools and test programs cause faults on purpose, and the `run.mjs` of an example freezes its children.
+    if (!/^(build\/(.*\/)?)?(tools|test)\//.test(path))
+      failOnMistakes([stdout, stderr], () => this.#wasFrozen || path.endsWith('/run.mjs'))
     this.ended = new Promise((resolve, reject) => {
       this.#process.once('error', reject)
       this.#process.once('close', (code) => resolve(code))
@@ -85,6 +90,7 @@ export class Program {
   }
 
   signal(signal: NodeJS.Signals): void {
+    this.#wasFrozen ||= signal === 'SIGSTOP'
     this.#process.kill(signal)
   }
 

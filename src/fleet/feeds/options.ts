@@ -2,7 +2,7 @@
 import { badValueError } from '../../base/config-errors.js'
 import { checkValue } from '../../base/option-checks.js'
 import { aFunction } from '../../base/option-rules.js'
-import { checkTopicName, readPlanOf } from '../../client/internals.js'
+import { checkTopicName, maxBatchMessages, readPlanOf } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import type { ConsumedMessage, GuardedRecord } from '../../index.js'
 import type { ShardReadOptions } from '../shards/shard.js'
@@ -40,7 +40,8 @@ export interface FeedPlan {
 
 /** @throws `CONFIG` */
 export function feedPlanOf(fleet: FleetName, topic: string, toMessages: ToMessages, options: FeedOptions): FeedPlan {
-  const { groupId = defaultGroupOf(fleet), from, maxMessages, deadLetters } = options
+  // A feed commits within a batch, so it sets maxMessages to turn off the warning about slow batches.
+  const { groupId = defaultGroupOf(fleet), from, maxMessages = maxBatchMessages, deadLetters } = options
   const read = { groupId, from, maxMessages }
   readPlanOf('shard.read', [topic], read)
   checkValue('toMessages', toMessages, aFunction)

@@ -2,7 +2,15 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { uncharged } from '../../base/loop-time.js'
-import { batchesOf, Commits, nextBatch, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
+import {
+  batchesOf,
+  Commits,
+  nextBatch,
+  overlapWarning,
+  type ReadOwner,
+  readPlanOf,
+  tableOf,
+} from '../../client/internals.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import type { ConsumedMessage, GroupBatch, GroupReadOptions, RecordPosition } from '../../index.js'
 import type { Traffic } from '../member/traffic.js'
@@ -84,6 +92,7 @@ export function openShard(term: ShardTerm): OpenShard {
   const closed = new AbortController()
   const { signal, unlink } = linkedSignal([ownership.signal, moving, closed.signal])
   const commits = new Commits(services, term.progressed)
+  const watch = overlapWarning(services, { fleet }, name)
   const tables = new Set<string>()
   let hasLoopEndedForMove = false
   const owner: ReadOwner = {
@@ -102,7 +111,10 @@ export function openShard(term: ShardTerm): OpenShard {
       commits,
       // Every member may write the fleet topic, so positions need no further permission.
       positionsTopic: () => Promise.resolve(fleetTopic(services.settings.topic)),
-      commit: (offsets) => shard.send([], { offsets }),
+      async commit(offsets) {
+        closed.signal.throwIfAborted()
+        return await commits.during((track) => send([], track({ offsets })))
+      },
     },
   }
   const failed = (error: unknown): never => {
@@ -138,7 +150,7 @@ export function openShard(term: ShardTerm): OpenShard {
     toJSON: () => ({ ...ownership.toJSON(), number }),
     async send(records, options) {
       closed.signal.throwIfAborted()
-      return await commits.during((track) => send(records, track(options)))
+      return await commits.during((track) => watch(options, send(records, track(options))))
     },
     async *read(topics, options) {
       // When the shard begins to move, the read loop ends without an error. A later `read` must throw instead: if it

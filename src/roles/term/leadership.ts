@@ -18,6 +18,7 @@ import type { FencingToken } from '../../format/token.js'
 import type { SendOptions } from '../../producer/call.js'
 import type { Sendable } from '../../producer/codec.js'
 import type { TransactionScope } from '../../producer/guarded-transaction.js'
+import { overlapWarning, type WatchSend } from '../../producer/overlap-warning.js'
 import type { RecordPosition } from '../../producer/records.js'
 import type { RoleNote } from '../../topics/notes-view.js'
 import type { ResignOutcome, Term } from './term.js'
@@ -53,6 +54,7 @@ export class Leadership implements AsyncDisposable {
   readonly term: bigint
 
   readonly #term: Term
+  readonly #watch: WatchSend
   /** Made at the first `read` or `table`, so that other leaders pay nothing for it. */
   #reader: TermReader | undefined
 
@@ -63,6 +65,7 @@ export class Leadership implements AsyncDisposable {
     this.token = term.token
     this.term = term.number
     this.#term = term
+    this.#watch = overlapWarning(term.services, { role: term.role }, term.role)
     terms.set(this, term)
   }
 
@@ -84,7 +87,8 @@ export class Leadership implements AsyncDisposable {
    * `offsets` are committed together, or not at all. Resolves after the commit, with the position of each message in
    * the order given.
    *
-   * Concurrent calls share a transaction, in the order of the calls.
+   * Concurrent calls share a transaction, in the order of the calls. But await a call with a `note`, or with a
+   * partition's offset, before the next such call: the later one can commit although the earlier one fails.
    *
    * @example
    * ```ts
@@ -101,10 +105,10 @@ export class Leadership implements AsyncDisposable {
   send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
     const commits = this.#reader?.writer.commits
     if (commits !== undefined && options?.offsets !== undefined) {
-      return commits.during((track) => this.#term.producer.send(records, track(options)))
+      return commits.during((track) => this.#watch(options, this.#term.producer.send(records, track(options))))
     }
     commits?.noteSendWithoutOffsets()
-    return this.#term.producer.send(records, options)
+    return this.#watch(options, this.#term.producer.send(records, options))
   }
 
   /**

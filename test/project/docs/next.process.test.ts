@@ -9,6 +9,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { freePorts } from '../../support/free-ports.js'
 import { installed } from '../../support/installed.js'
+import { failOnMistakes } from '../../support/mistakes.js'
 import { projectPath } from '../../support/project-root.js'
 import { sectionOf } from './pages.js'
 import { accountModule } from './recipe-trial.js'
@@ -59,6 +60,7 @@ function run(command: string, brokers: readonly string[], port = 0) {
     POD_NAME: String(port),
   }
   const child = spawn('sh', ['-c', `exec env ${command}`], { cwd: project, env })
+  failOnMistakes([child.stdout, child.stderr])
   const program = {
     child,
     memberId: env.POD_NAME,

@@ -10,6 +10,7 @@ import { transformSync } from 'esbuild'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { bareEnvironment, mandate } from '../../cli/mandate.js'
+import { failOnMistakes } from '../../support/mistakes.js'
 import { projectPath } from '../../support/project-root.js'
 import { textOf } from './pages.js'
 
@@ -45,6 +46,7 @@ test('it retries an event, and nothing that it prints has a word of the lower le
   let printed = ''
   const service = spawn(process.execPath, ['service.mjs'], { cwd: folder, env: bareEnvironment() })
   onTestFinished(() => void service.kill('SIGKILL'))
+  failOnMistakes([service.stdout, service.stderr])
   service.stderr.on('data', (bytes) => {
     printed += bytes
   })

@@ -13,6 +13,7 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../support/free-ports.js'
+import { failOnMistakes } from '../../support/mistakes.js'
 import { packed } from '../install/packed.js'
 
 /** Follows the page within a test. */
@@ -148,6 +149,8 @@ class Command {
     this.#process.stdout.setEncoding('utf8').on('data', (chunk: string) => {
       this.#output += chunk
     })
+    // The tutorial blocks a leader on purpose, to show fencing.
+    failOnMistakes([this.#process.stdout], () => true)
     this.#lines = createInterface({ input: this.#process.stdout })[Symbol.asyncIterator]()
     this.ended = once(this.#process, 'close').finally(() => {
       this.#isOver = true
