@@ -1,6 +1,6 @@
 /** A feed of an imported fleet goes on where its backup ends, or refuses to start. */
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { savedOffset } from '../../src/fleet/feeds/start-rules.js'
 import type { FeedOptions } from '../../src/fleet/index.js'
 import { entriesOf, exported, imported } from '../fleet/backup/backups.js'
@@ -11,10 +11,19 @@ import { defineAccount, processOf, served, stateTopic, useAccounts } from './acc
 useAccounts()
 beforeEach(() => createTopics(2))
 
+let copyWarnings: string[]
+beforeEach(() => {
+  copyWarnings = []
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => {
+    if (String(text).includes('applied twice')) copyWarnings.push(String(text))
+  })
+  onTestFinished(() => spy.mockRestore())
+})
+
 /** Runs members until they are idle. Resolves with the number of applied records, or the feed's error. */
 async function run(name: string, options: FeedOptions = {}, isLoop = false, topic = 'in'): Promise<unknown> {
   const Definition = defineAccount({ name, partitions: undefined })
-  const processes = [processOf('a'), processOf('b')]
+  const processes = ['a', 'b'].map((member) => processOf(member, { logger: undefined }))
   const members = await clock.settle(Promise.all(processes.map(({ client }) => Definition.serve({ client }))))
   const toMessage = () => Definition.message('bob').deposit(1)
   let refusal: unknown
@@ -240,12 +249,14 @@ describe('a restore on a mirror that renames the topic', { timeout: 60_000 }, ()
     /copy of 'in', run `.* --to-datetime 1970-01-01T00:00:00.100Z .*truly new, run `.* --to-earliest /
 
   /** The backup has applied four of the seven records of `in`, which `topic` has too. */
-  async function restoreBeside(topic: string): Promise<void> {
+  async function restoreBeside(topic: string): Promise<string> {
     await applyFour()
     writeAt([[100, 101], [102]])
-    await imported((await exported({}, 'accounts')).text)
+    const { text } = await exported({}, 'accounts')
+    await imported(text)
     cluster.createTopic(topic, { partitions: 2 })
     writeAt(times, topic)
+    return text
   }
 
   test.each([
@@ -264,14 +275,45 @@ describe('a restore on a mirror that renames the topic', { timeout: 60_000 }, ()
       const refusal = await run('copy', { from: 'earliest' }, false, topic)
       expect(Object(refusal).message).toMatch(bothCommands)
       await obey('copy', refusal, times, topic)
-      expect(await run('copy', {}, false, topic)).toBe(7)
+      expect([await run('copy', {}, false, topic), copyWarnings]).toEqual([7, []])
     },
   )
 
   test('a topic that is truly new is fed whole after a reset to its oldest record', async () => {
     await restoreBeside('eu.in')
     await reset('copy', 0n, '', [0, 1], 'eu.in')
-    expect(await run('copy', {}, false, 'eu.in')).toBe(11)
+    expect([await run('copy', {}, false, 'eu.in'), copyWarnings]).toEqual([11, []])
+  })
+
+  test.each(['primary_in', 'replica'])(
+    '%s beside the original causes a warning, whose command mends it',
+    async (topic) => {
+      const backup = await restoreBeside(topic)
+      mirror([])
+      expect(await run('copy', { from: 'earliest' }, false, topic)).toBe(11)
+      const [message, ...ofOtherMember] = copyWarnings.splice(0)
+      expect(message).toMatch(new RegExp(`'copy' begins to feed '${topic}'.* copy of 'in'`))
+      expect(ofOtherMember.length).toBeLessThan(2)
+      writeAt([[103]], topic)
+      expect(await run('copy', {}, false, topic)).toBe(12)
+      cluster.deleteTopic('__coordination_fleet-copy')
+      await imported(backup)
+      await obey('copy', { code: 'CONFIG', message }, times, topic)
+      expect([await run('copy', {}, false, topic), copyWarnings]).toEqual([8, []])
+    },
+  )
+
+  test.each([true, false])('a topic that fills after a restart warns only of old records: %s', async (isOld) => {
+    await restoreBeside('other')
+    cluster.createTopic('late', { partitions: 1 })
+    await run('copy', {}, false, 'late')
+    writeAt([[isOld ? 100 : Math.ceil(clock.wallNow())]], 'late')
+    expect([await run('copy', {}, false, 'late'), copyWarnings.length]).toEqual([5, Number(isOld)])
+  })
+
+  test('the listed topic, and a feed from the end, cause no warning', async () => {
+    await restoreBeside('new')
+    expect([await run('copy', { from: 'latest' }, false, 'new'), await run('copy'), copyWarnings]).toEqual([4, 7, []])
   })
 
   test.each(['login', 'in.eu'])('%s is new while the cluster has the fed topic', async (topic) => {

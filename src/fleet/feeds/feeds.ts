@@ -19,7 +19,7 @@ import type { Backpressure } from './backpressure.js'
 import { DeadLetters } from './dead-letters.js'
 import type { FeedPlan } from './options.js'
 import { type FeedContext, PartitionFeed } from './partition-feed.js'
-import { preparePosition } from './position.js'
+import { preparePosition, type StartStep } from './position.js'
 import { ProbeRecords } from './probe-records.js'
 
 const recountEveryMs = 10_000
@@ -162,12 +162,11 @@ export class Feeds {
     return { ...plan, services, fleet, letters, probes, backpressure: this.#backpressure, budget: this.#budget }
   }
 
-  async #work(context: FeedContext, shard: Shard, adopt: (shard: Shard) => Promise<void>): Promise<void> {
+  async #work(context: FeedContext, shard: Shard, adopt: StartStep): Promise<void> {
     const feed = new PartitionFeed(context, shard)
     this.#running.add(feed)
     try {
-      await adopt(shard)
-      await feed.run()
+      await feed.run(await adopt(shard))
     } catch (error) {
       if (isPermanent(error) && !shard.signal.aborted) {
         const text = `The feed has stopped in ${context.topic}-${shard.number}: ${thrownText(error)}`

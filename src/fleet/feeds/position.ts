@@ -18,8 +18,9 @@ import { encodeFeedRecord, type FeedRow, startCovers } from '../../format/fleet/
 import type { FleetName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
 import { persist, type Source, topicIdOf } from '../../kafka/requests/source.js'
-import type { Shard } from '../shards/shard.js'
+import type { Batch, Shard } from '../shards/shard.js'
 import {
+  copyWarning,
   decideStart,
   feedRecordIn,
   isAdded,
@@ -46,16 +47,16 @@ interface Imported extends PositionContext {
   readonly lastImport: NonNullable<TopicHead['lastImport']>
 }
 
+/** May resolve with a check for the shard's first batch. */
+export type StartStep = (shard: Shard) => Promise<((first: Batch) => void) | undefined>
+
 /**
  * Returns the step that a shard takes before it reads. No partition begins unless all can, so that an operator may reset the
  * whole topic.
  *
  * @throws `CONFIG` if an offset is unknown; `TRANSPORT`
  */
-export async function preparePosition(
-  context: PositionContext,
-  signal: AbortSignal,
-): Promise<(shard: Shard) => Promise<void>> {
+export async function preparePosition(context: PositionContext, signal: AbortSignal): Promise<StartStep> {
   const { services, topic, groupId, count } = context
   const { cluster } = services
   const { lastImport } = await readTopicHead(
@@ -69,14 +70,29 @@ export async function preparePosition(
   await store(context, [{ kind: 'source', topic, groupId }], signal)
   return async (shard) => {
     const { number: partition } = shard
-    if (imported === undefined || !unadopted?.has(partition)) return
+    if (imported === undefined || !unadopted?.has(partition)) return imported && (await copyCheck(imported, shard))
     // Another member may have owned the shard meanwhile.
     const offset = (await offsetsToAdopt(imported, [partition], shard.signal)).get(partition)
-    if (offset === undefined) return
+    if (offset === undefined) return undefined
     await shard.send([], {
       offsets: { consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition, offset }] }] },
     })
     await storeStarts(context, [partition], shard.signal)
+    return undefined
+  }
+}
+
+async function copyCheck(context: Imported, { number, signal }: Shard): ReturnType<StartStep> {
+  const { services, topic, groupId, lastImport } = context
+  const warning = copyWarning({ ...context, origin: lastImport.origin })
+  if (warning === undefined) return undefined
+  const noteStall = context.stalls.track(undefined, topic)
+  const lookup = groupLookup(services, { topic, groupId, signal, noteStall })
+  const stored = await lookup.start(number).finally(() => noteStall(undefined))
+  // The feed has begun before, or an operator has chosen its start.
+  if (stored !== undefined && (stored.offset > 0n || !stored.isOurs)) return undefined
+  return ({ messages }) => {
+    if (messages.some(({ timestamp }) => Number(timestamp) < (lastImport.origin?.startedAt ?? 0))) context.warn(warning)
   }
 }
 

@@ -98,9 +98,8 @@ export function isAdded(stored: readonly (StoredStart | undefined)[], partition:
 }
 
 export function unknownStartError(facts: StartFacts, partition: number, why: string): Error {
-  const { fleet, topic, groupId, originals } = facts
-  const run = ([flags, effect]: Reset): string =>
-    `\`kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${topic} --reset-offsets ${flags} --execute\` to begin at ${effect}`
+  const { fleet, topic, originals } = facts
+  const run = (reset: Reset): string => commandOf(facts, reset)
   const advice =
     originals.length === 0
       ? `Run ${run(isNewTopic(facts) ? resetOfNew : resetByTime(facts, [topic]))}`
@@ -109,10 +108,21 @@ export function unknownStartError(facts: StartFacts, partition: number, why: str
   return coordinationError('CONFIG', message, { option: 'groupId' })
 }
 
+/** The warning for a feed that begins at records older than its backup. Undefined if the topic cannot be a copy of a fed one. */
+export function copyWarning(feed: Pick<StartFacts, 'fleet' | 'topic' | 'groupId' | 'origin'>): string | undefined {
+  const fed = Object.keys(feed.origin?.fedTopics ?? {})
+  if (fed.length === 0 || fed.includes(feed.topic)) return undefined
+  return `The imported fleet '${feed.fleet}' begins to feed '${feed.topic}', which its backup does not list, at records older than the backup. If the topic is truly new, ignore this. If it is a mirror's copy of '${fed.join("' or '")}', records are being applied twice: stop the members, restore the backup again, and before you start them run ${commandOf(feed, resetByTime(feed, fed))}; see docs/operations/backup.md#feed-a-new-topic-after-a-restore`
+}
+
+function commandOf({ topic, groupId }: Pick<StartFacts, 'topic' | 'groupId'>, [flags, effect]: Reset): string {
+  return `\`kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${topic} --reset-offsets ${flags} --execute\` to begin at ${effect}`
+}
+
 type Reset = readonly [flags: string, effect: string]
 const resetOfNew: Reset = ['--to-earliest', 'the oldest record, because the backup has applied none']
 
-function resetByTime({ origin }: StartFacts, topics: readonly string[]): Reset {
+function resetByTime({ origin }: Pick<StartFacts, 'origin'>, topics: readonly string[]): Reset {
   const noted = topics.map((topic) => origin?.fedTopics?.[topic])
   const resetTo = (at?: number): string => `--to-datetime ${at === undefined ? 'TIME' : dateOf(at).toISOString()}`
   if (noted.every((at) => typeof at === 'number'))
