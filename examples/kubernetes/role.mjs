@@ -18,7 +18,7 @@ let hasReachedKafka = false
 const checks = new Map([
   ['/live', () => true],
   ['/ready', () => hasReachedKafka], // A standby is ready too, or a rollout would never end.
-  ['/healthy', () => client.health().isHealthy], // For alerts.
+  ['/healthy', () => hasReachedKafka && client.health().isHealthy], // For alerts. Before `lead`, a client is healthy.
 ])
 const server = createServer((request, response) => {
   const check = checks.get(request.url)
