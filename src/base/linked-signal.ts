@@ -4,6 +4,7 @@
  *
  * However many calls share a signal, they put one listener on it, so that Node sees no leak where there is none.
  */
+import { isError } from './thrown.js'
 
 const callbacksOf = new WeakMap<AbortSignal, { readonly callbacks: Set<() => void>; readonly listener: () => void }>()
 
@@ -72,5 +73,5 @@ export function withSignal<T>(promise: Promise<T>, signal: AbortSignal | undefin
 
 /** Whether the error only reports the abort: it is the signal's reason, or Node's `AbortError` that wraps it. */
 export function isAbortOf(error: unknown, { reason }: AbortSignal): boolean {
-  return error === reason || (error instanceof Error && error.cause === reason)
+  return error === reason || (isError(error) && error.cause === reason)
 }

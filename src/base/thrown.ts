@@ -81,6 +81,11 @@ export function thrownStack(thrown: unknown): string {
   return [safeText(stack), failure.reason].filter(Boolean).join('\n  reason: ')
 }
 
+/** `instanceof` alone misses Node's own errors in a sandbox such as Jest's, which has another `Error`. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || /^\[object (Error|DOMException)]$/.test(Object.prototype.toString.call(value))
+}
+
 /** Undefined if a getter or a proxy throws. */
 export function fieldOf(value: unknown, name: PropertyKey): unknown {
   return orUndefined(() => Object(value)[name])

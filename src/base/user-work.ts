@@ -1,4 +1,5 @@
 /** Knows which functions of the user a client is running, so that a shutdown can name those that it cuts off. */
+import { isPromise } from './is-promise.js'
 import { isCalledWithin, trackCallback } from './reentrancy.js'
 
 export type WorkKind =
@@ -30,7 +31,7 @@ export class UserWork {
 
   /** Counts a call as running until its result settles. */
   track<T>(kind: WorkKind, name: string, result: T): T {
-    if (!(result instanceof Promise)) return result
+    if (!isPromise(result)) return result
     const settled = (): void => void this.#running.delete(result)
     this.#running.set(result, { kind, name })
     result.then(settled, settled)

@@ -19,7 +19,7 @@ import {
 } from '@opentelemetry/api'
 import { optionChecker } from '../base/option-checks.js'
 import { aBoolean, withMethods } from '../base/option-rules.js'
-import { describeThrown, fieldOf, thrownStack, thrownText } from '../base/thrown.js'
+import { describeThrown, fieldOf, isError, thrownStack, thrownText } from '../base/thrown.js'
 import type { CallResponse } from '../format/fleet/call.js'
 import { type Action, traceOutcome } from '../telemetry/trace-outcome.js'
 import {
@@ -179,7 +179,7 @@ function recordResponse(span: Span, { ended }: CallResponse): void {
 }
 
 function recordError(span: Span, error: unknown): void {
-  if (error instanceof Error) {
+  if (isError(error)) {
     const [message, code] = [describeThrown(error).error, fieldOf(error, 'code') as string]
     span.recordException({ name: error.name, code, message, stack: thrownStack(error) })
     span.setAttribute('error.type', typeof code === 'string' ? code : error.name)

@@ -69,6 +69,5 @@ export function hidesContent(value: unknown): boolean {
 
 // biome-ignore lint/style/noRestrictedGlobals: only the type is used
 export function isDate(value: unknown): value is Date {
-  // biome-ignore lint/style/noRestrictedGlobals: it reads no clock
-  return value instanceof Date
+  return typeof value === 'object' && Object.prototype.toString.call(value) === '[object Date]'
 }

@@ -3,7 +3,9 @@
  *
  * Names and fields of the messages are under semver. A logger that throws is ignored.
  */
+
 import diagnosticsChannel from 'node:diagnostics_channel'
+import { isPromise } from '../base/is-promise.js'
 import { describeThrown, thrownStack } from '../base/thrown.js'
 import type { TraceObserver } from './tracing.js'
 
@@ -300,7 +302,7 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
     // A logger that throws or rejects must not end a term.
     try {
       const result: unknown = logger?.[level](fields, message)
-      if (result instanceof Promise) result.catch(() => undefined)
+      if (isPromise(result)) result.catch(() => undefined)
     } catch {}
   }
   const warn = (fields: object, message: string): void => {

@@ -1,7 +1,7 @@
 /** Adapts a logger that takes one line of text, such as that of NestJS, to the library's `Logger`. */
 import { inspect } from 'node:util'
 import { isCoordinationError } from '../base/errors.js'
-import { thrownStack } from '../base/thrown.js'
+import { isError, thrownStack } from '../base/thrown.js'
 import type { Logger } from './diagnostics.js'
 
 /** A logger in the shape of NestJS: it has `log` and no `info`. It gets the message and its fields as one text. */
@@ -37,7 +37,7 @@ function textOf(fields: object, message: string): string {
   let line = message
   const errors = new Set<unknown>()
   for (const [name, value] of Object.entries(fields)) {
-    if ((name === 'err' && value !== undefined) || value instanceof Error) errors.add(value)
+    if ((name === 'err' && value !== undefined) || isError(value)) errors.add(value)
     else if (value !== undefined) line += ` ${name}=${shown(value)}`
   }
   return [line, ...[...errors].map(errorLines)].join('\n')

@@ -27,6 +27,7 @@ const nodeOfCli =
 const layers = {
   'base/': 'node:{async_hooks,fs,net,os,perf_hooks}',
   'base/{similar-name,thrown}.ts': '',
+  'base/is-promise.ts': 'node:util',
   'base/errors.ts': 'base/thrown.ts',
   'base/config-errors.ts': 'base/{errors,similar-name}.ts',
   'base/runtime.ts': 'base/ node:{crypto,os,perf_hooks,timers}',

@@ -1,5 +1,7 @@
 /** Every 5 s, measures and publishes this member's load, and hands off the entities that `planner.ts` selects. */
+
 import { badValueError } from '../../base/config-errors.js'
+import { isPromise } from '../../base/is-promise.js'
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
@@ -247,7 +249,7 @@ export class Balancer<State> {
     try {
       return serving.map(({ name, started }) => {
         const value: unknown = started === undefined ? 0 : cost(started.state, name)
-        if (value instanceof Promise) value.catch(() => undefined)
+        if (isPromise(value)) value.catch(() => undefined)
         if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value
         throw badValueError(`cost() of '${name}'`, value, 'a number from 0')
       })

@@ -1,5 +1,7 @@
 /** Measures this process's load (0 to 1) since the last measurement. */
+
 import { badValueError } from '../../base/config-errors.js'
+import { isPromise } from '../../base/is-promise.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Axes } from '../../format/fleet/load.js'
 import type { Member } from '../member/member.js'
@@ -122,7 +124,7 @@ export class Meter {
     const { load } = capacity
     try {
       const value: unknown = load()
-      if (value instanceof Promise) value.catch(() => undefined)
+      if (isPromise(value)) value.catch(() => undefined)
       if (typeof value !== 'number' || Number.isNaN(value)) throw badValueError('load()', value, 'a number from 0 to 1')
       this.#hasFailed = false
       return clamped(value)

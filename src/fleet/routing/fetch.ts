@@ -1,8 +1,10 @@
 /** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
+
 import { badValueError } from '../../base/config-errors.js'
 import { type CoordinationError, coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { noteUnknownEffect } from '../../base/http-errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
+import { isError } from '../../base/thrown.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { type Refusal, refusalText } from './destination.js'
 import { WatchingDispatcher } from './dispatcher.js'
@@ -51,7 +53,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     noteUnknownEffect(init.signal)
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
-    if (!(cause instanceof Error)) throw error
+    if (!isError(cause)) throw error
     // The dispatcher may be unused, or be told of a connection too early, as by undici's `RetryAgent`. Then only a
     // failure to connect proves that the owner never saw the request, unless the owner may have redirected it.
     const isUnsent = dispatcher.isConnecting || (isConnectFailure(cause) && redirect !== 'follow')
@@ -71,13 +73,13 @@ const badArguments = new Set(['InvalidArgumentError', 'NotSupportedError', 'Requ
 
 /** Returns the network error behind a rejection of `fetch`, or undefined if `fetch` rejected for a bad argument. */
 function networkFailureIn(error: unknown): Error | undefined {
-  const cause = error instanceof Error ? error.cause : undefined
-  if (!(cause instanceof Error)) return undefined
+  const cause = isError(error) ? error.cause : undefined
+  if (!isError(cause)) return undefined
   return badArguments.has(cause.name) ? undefined : cause
 }
 
 function isConnectFailure(error: NodeJS.ErrnoException): boolean {
-  if (error instanceof AggregateError) return error.errors.every(isConnectFailure)
+  if (error.name === 'AggregateError') return (error as AggregateError).errors.every(isConnectFailure)
   // `fetch` refuses the ports of some other protocols, such as 6000, without connecting.
   if (error.message === 'bad port') return true
   return error.syscall === 'connect' || error.syscall === 'getaddrinfo' || error.code === 'UND_ERR_CONNECT_TIMEOUT'

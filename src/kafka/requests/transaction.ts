@@ -6,7 +6,7 @@
  */
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Instant, instantOf } from '../../base/runtime.js'
-import { thrownText } from '../../base/thrown.js'
+import { isError, thrownText } from '../../base/thrown.js'
 import type { ApiRequest } from './api-table.js'
 import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
 import type { Cluster } from './cluster.js'
@@ -806,10 +806,10 @@ function worstOf(failures: readonly unknown[]): unknown {
 
 export function asFailure(error: unknown): Error {
   if (error instanceof TransactionFailure) return error
-  if (error instanceof Error && isOperatingFailure(error)) {
+  if (isError(error) && isOperatingFailure(error)) {
     return new TransactionFailure({ kind: 'failed' }, error.message, transportError(error))
   }
-  return error instanceof Error ? error : new Error(thrownText(error))
+  return isError(error) ? error : new Error(thrownText(error))
 }
 
 /** After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry nothing else (I9). */

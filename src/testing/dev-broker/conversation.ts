@@ -8,7 +8,7 @@
  * A malformed request ends its own connection and no other; the log says why.
  */
 import type { Socket } from 'node:net'
-import { thrownText } from '../../base/thrown.js'
+import { isError, thrownText } from '../../base/thrown.js'
 import type { Node } from '../../kafka/requests/api-table.js'
 import { MalformedError } from '../../kafka/wire/bytes/reader.js'
 import { code } from '../memory/codes.js'
@@ -112,7 +112,7 @@ function drained(socket: Socket): Promise<void> {
 function reasonOf(error: unknown): string | undefined {
   if (error instanceof NoAnswer) return error.reason
   if (error instanceof MalformedError) return `malformed: ${error.message}`
-  const errno: unknown = error instanceof Error && 'code' in error ? error.code : undefined
+  const errno: unknown = isError(error) && 'code' in error ? error.code : undefined
   if (errno === 'ECONNRESET' || errno === 'EPIPE' || errno === 'ERR_STREAM_PREMATURE_CLOSE') return undefined
   return thrownText(error)
 }

@@ -4,9 +4,11 @@
  * It stores nothing on disk. It asks for no password, and therefore listens on the loopback address only. `served-apis.ts` lists the APIs;
  * `src/testing/memory` is the cluster.
  */
+
 import type { Socket } from 'node:net'
 import { coordinationError } from '../../base/errors.js'
 import { type Runtime, systemRuntime, type Timer } from '../../base/runtime.js'
+import { isError } from '../../base/thrown.js'
 import type { Node } from '../../kafka/requests/api-table.js'
 import { MemoryCluster } from '../memory/cluster.js'
 import type { ServingCluster } from '../memory/served.js'
@@ -99,7 +101,7 @@ export async function startDevBroker(
 }
 
 function listenError(error: unknown): unknown {
-  if (!(error instanceof Error) || !('code' in error) || !('port' in error)) return error
+  if (!isError(error) || !('code' in error) || !('port' in error)) return error
   const refusal = (why: string): Error =>
     coordinationError('CONFIG', `Cannot listen on ${loopback}:${String(error.port)}: ${why}`, { option: 'port' })
   if (error.code === 'EADDRINUSE') return refusal('the port is in use; choose another one, or 0 for a free one')

@@ -1,4 +1,5 @@
 /** The dev broker's log. A logger that throws or rejects changes nothing: its error is ignored. */
+import { isPromise } from '../../base/is-promise.js'
 
 /** The two methods of a pino logger that the dev broker calls. */
 export interface DevBrokerLogger {
@@ -13,7 +14,7 @@ export function safeLogger(logger: DevBrokerLogger | undefined): DevBrokerLogger
   const log = (level: keyof DevBrokerLogger, fields: object, message: string): void => {
     try {
       const result: unknown = logger?.[level]({ component: 'mandate-dev-broker', ...fields }, message)
-      if (result instanceof Promise) result.catch(() => undefined)
+      if (isPromise(result)) result.catch(() => undefined)
     } catch {}
   }
   return {

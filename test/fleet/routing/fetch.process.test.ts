@@ -1,4 +1,5 @@
 /** `Fleet.fetch` of a process that never joins. */
+
 import { getEventListeners } from 'node:events'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -71,6 +72,16 @@ test("outlasts the global fetch's time limits, and keeps those of a given dispat
   await expect(driven(fetch(`${owner.address}/acme`))).rejects.toMatchObject({ cause: { name: 'HeadersTimeoutError' } })
   response.end('te')
   expect(await body).toBe('late')
+})
+
+test.each(['refusal', 'new AggregateError([refusal])'])('knows %s from outside a sandbox as unsent', async (cause) => {
+  const { fleet } = await stage()
+  const error: unknown = runInNewContext(`
+    const refusal = Object.assign(new Error('refused'), { syscall: 'connect' })
+    new TypeError('fetch failed', { cause: ${cause} })`)
+  const spy = vi.spyOn(globalThis, 'fetch').mockRejectedValue(error)
+  onTestFinished(() => spy.mockRestore())
+  await expect(driven(fleet.fetch('acme', '/acme'))).rejects.toMatchObject(notSent)
 })
 
 test("works in a sandbox that hides the global dispatcher, as Jest's does", async () => {

@@ -1,6 +1,8 @@
 /** Encodes and decodes the state and the answers of an entity. Each error names the entity. */
+
 import { badValueError } from '../../../base/config-errors.js'
 import { coordinationError, isCoordinationError } from '../../../base/errors.js'
+import { isPromise } from '../../../base/is-promise.js'
 import { encodedValue } from '../../../client/internals.js'
 import { utf8Text } from '../../../format/bytes.js'
 import { encodeTimers, type StoredTimer } from '../../../format/fleet/timers.js'
@@ -79,7 +81,7 @@ export function encodeMigrated({ codec }: Pick<DurableSettings, 'codec'>, state:
 /** @throws what `initial` throws; as `encodeState` */
 export function encodeInitial(settings: DurableSettings, names: EntityNames): ShapedState {
   const state = settings.initial(names.entity)
-  if (state instanceof Promise) state.catch(() => undefined)
+  if (isPromise(state)) state.catch(() => undefined)
   else if (isObject(state)) return inOwnShape(settings, encodeState(settings, names, state))
   const { message } = badValueError('initial()', state, `an object or a list, and no promise, for ${named(names)}`)
   throw coordinationError('CONFIG', message, { option: 'durable.initial()' })
