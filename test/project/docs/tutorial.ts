@@ -149,8 +149,7 @@ class Command {
     this.#process.stdout.setEncoding('utf8').on('data', (chunk: string) => {
       this.#output += chunk
     })
-    // The tutorial blocks a leader on purpose, to show fencing.
-    failOnMistakes([this.#process.stdout], () => true)
+    failOnMistakes([this.#process.stdout])
     this.#lines = createInterface({ input: this.#process.stdout })[Symbol.asyncIterator]()
     this.ended = once(this.#process, 'close').finally(() => {
       this.#isOver = true
