@@ -82,7 +82,11 @@ export async function scheduledWork(
       outcome = signal.aborted ? 'interrupted' : 'failed'
       const fields = { role, err: error }
       const subject = nameOf(row)
-      const next = 'It is not retried; the schedule continues. Fix the cause, and run the job by hand if it cannot wait'
+      // After a block the lease can be over, although no timer has aborted the signal yet.
+      const mayRepeat = termOf(leadership).leaseRestMs <= 0 && interrupted === 'run' && row.attempt < maxAttempts
+      const next = mayRepeat
+        ? 'Its lease had expired, so another leader may run it again'
+        : 'It is not retried; the schedule continues. Fix the cause, and run the job by hand if it cannot wait'
       if (outcome === 'failed') diagnostics.alert(fields, `${subject} failed: ${thrownText(error)}. ${next}`)
       else if (!onlyReportsStop(error, leadership))
         diagnostics.warn(fields, `${subject} threw after its signal had aborted; the error is only logged`)

@@ -88,7 +88,7 @@ test.each([
   process.compute(blockMs)
   await clock.advance(2 * leaseMs)
   expect(leadership.signal.aborted).toBe(count > 0)
-  expect(said(blocked)).toEqual(Array(count).fill(expect.stringMatching(/'role-.'.*leaseMs/)))
+  expect(said(blocked)).toEqual(Array(count).fill(expect.stringMatching(/'role-.'.*paused.*leaseMs/)))
 })
 
 test('many short blocks that cost the term are reported', async () => {
@@ -121,3 +121,21 @@ test('neither an outage after an earlier block, nor a paused process, is taken f
   await until(() => second.signal.aborted)
   expect(warnings.join()).not.toContain(blocked)
 })
+
+test.each([
+  [1_000, 'run', 'It is not retried'],
+  [35_000, 'skip', 'It is not retried'],
+  [35_000, 'run', 'another leader may run it again'],
+] as const)(
+  'a job that blocks for %i ms and throws, with interrupted: %s, is told: %s',
+  async (ms, interrupted, words) => {
+    const { client, process, said } = replica()
+    const job = async () => {
+      process.compute(ms)
+      throw new Error('the command failed')
+    }
+    void client.schedule('report', everyTenMinutes, job, { interrupted })
+    await until(() => said('the command failed').length > 0, 700_000)
+    expect(said('the command failed')).toEqual([expect.stringContaining(words)])
+  },
+)

@@ -290,7 +290,7 @@ export class Term {
     const { role, leaseMs } = this
     const { blockedMs } = this.#clock
     if (blockedMs < leaseMs / 3 || !this.#services.blockWarnings.allows()) return
-    const message = `This process lost '${role}', because it blocked the event loop for at least ${Math.round(blockedMs)} ms of a lease of ${leaseMs} ms. Its work may be repeated. Use asynchronous calls or a worker thread, or raise leaseMs; see docs/guides/fail-over.md#work-that-blocks-the-event-loop`
+    const message = `This process lost '${role}', because it blocked the event loop, or was paused while busy, for at least ${Math.round(blockedMs)} ms of a lease of ${leaseMs} ms. Its work may be repeated. Use asynchronous calls or a worker thread, or raise leaseMs; see docs/guides/fail-over.md#work-that-blocks-the-event-loop`
     this.#services.diagnostics.alert({ role }, message)
   }
 
