@@ -4,8 +4,10 @@
  * Encoding is synchronous and happens in the call of `send`. So calls keep their order, the caller may change its objects afterwards, and no
  * transaction waits for a codec.
  */
+
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { isPromise } from '../base/is-promise.js'
 import type { EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
 import type { GuardedMessage, GuardedRecord, PreparedSend } from './records.js'
 
@@ -101,6 +103,6 @@ export function encodedValue(value: unknown, codec: Codec<unknown>): Uint8Array 
   if (typeof result === 'string') return result
   // A codec may write its next value into the same buffer.
   if (result instanceof Uint8Array) return Buffer.from(result)
-  if (result instanceof Promise) result.catch(() => undefined)
+  if (isPromise(result)) result.catch(() => undefined)
   throw badValueError('codec.encode()', result, 'bytes or text, and no promise')
 }

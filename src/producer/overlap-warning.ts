@@ -15,7 +15,7 @@ export function overlapWarning(services: Services, subject: AlertSubject, name: 
     const shared = stored.find((what) => unsettled.has(what))
     if (shared !== undefined) {
       hasWarned = true
-      const text = `Concurrent sends of '${name}' store ${shared}, which can pass a failed send and so skip its records. Await each such send before the next: see docs/guides/relay.md`
+      const text = `Concurrent sends of '${name}' store ${shared}, which can pass a failed send and so skip its records. Await each such send before the next: see docs/guides/relay.md#await-each-checkpoint`
       alertOnce(services, subject, 'overlap', text)
     }
     for (const what of stored) unsettled.add(what)
