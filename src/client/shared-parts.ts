@@ -4,6 +4,7 @@ import { coordinationError } from '../base/errors.js'
 import type { TestTime } from '../base/test-time.js'
 import type { Role } from '../format/names.js'
 import type { AskOptions, Question } from '../options/call-options.js'
+import type { LeaseAges } from '../roles/observe/lease-ages.js'
 import type { Leadership } from '../roles/term/leadership.js'
 import type { Services } from '../services/services.js'
 
@@ -53,6 +54,8 @@ export interface ClientInternals {
   /** Only `testEntities` sets it, before the client joins a fleet. */
   testTime?: TestTime
   readonly services: Services
+  /** Only for statuses that are shown. No decision may rest on the brokers' clocks. */
+  readonly leaseAges: LeaseAges
   /** Aborts with `CLOSED` once the closers have settled. */
   readonly closing: AbortSignal
   /** Campaigns for the role until it is won. Throws as `CoordinationClient.acquire`. */

@@ -650,6 +650,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   }
 
   #members(options: AskOptions, call: string): Promise<readonly MemberStatus[]> {
-    return this.#client.ask(options, call, (deadline) => describeMembers(this.#client, this.#source, deadline))
+    const client = this.#client
+    return client.ask(options, call, (deadline) => describeMembers(client, this.#source, deadline, client.leaseAges))
   }
 }

@@ -1,9 +1,10 @@
 /** Implements `Fleet.describe` and `Fleet.members`. Each call reads the newest rows and leases, and writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
-import { type ClientInternals, describeRole, readLateMarkers, statusOf } from '../../client/internals.js'
+import { instantOf } from '../../base/runtime.js'
+import { type ClientInternals, describeRole, readLateMarkers, statusOf, undatedOf } from '../../client/internals.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { type EntityName, type FleetName, memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
-import { type MemberId, parseRole } from '../../format/names.js'
+import type { MemberId } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
 import type { FleetLog } from '../log/fleet-log.js'
@@ -38,19 +39,21 @@ export async function describeEntity(
     const row = rowNameOf(log.view, entity)
     const member = log.ownerOf(row)?.member
     if (member === undefined) return entityStatus(log.view, row, 'unknown', entity)
-    const state = ownerLeaseState(await describeRole(client.services, memberRole(source.fleet, member), deadline))
-    if (log.ownerOf(row)?.member === member) return entityStatus(log.view, row, state, entity)
+    const role = await describeRole(client.services, memberRole(source.fleet, member), deadline, client.leaseAges)
+    if (log.ownerOf(row)?.member === member) return entityStatus(log.view, row, ownerLeaseState(role), entity)
   }
 }
 
+/** `ages` dates the leases, as in `describeRole`. A caller that decides by the state must pass none. */
 export async function describeMembers(
   client: ClientInternals,
   source: LogSource,
   deadline: Deadline,
+  ages?: ClientInternals['leaseAges'],
 ): Promise<readonly MemberStatus[]> {
   const log = await source.find(deadline.signal)
   if (log === undefined) return []
-  const roles = await memberRoles(client, log, deadline)
+  const roles = await memberRoles(client, log, deadline, ages)
   const isExpired = (member: MemberId): boolean => roles.get(member)?.state === 'expired'
   return [...roles]
     .filter(([member]) => log.view.members.newest.has(member) || isBarred(log.view, member))
@@ -62,6 +65,7 @@ export async function memberRoles(
   { services }: ClientInternals,
   log: FleetLog,
   deadline: Deadline,
+  ages?: ClientInternals['leaseAges'],
 ): Promise<ReadonlyMap<MemberId, LeadershipStatus>> {
   await log.readCommits(services.runtime, deadline)
   const { fleet, members, requests } = log.view
@@ -71,14 +75,17 @@ export async function memberRoles(
   const leases = await services.log(deadline)
   await leases.readAllToEnd(roles, deadline)
   await readLateMarkers(services, leases, roles, deadline)
-  for (const [role, lookup] of await describeTransactions(services.cluster, roles, deadline, { retries: true })) {
+  const lookups = await describeTransactions(services.cluster, roles, deadline, { retries: true })
+  const at = instantOf(services.runtime)
+  const known = ids.map((member) => {
+    const role = memberRole(fleet, member)
+    const lookup = lookups.get(role)
     if (isCoordinationError(lookup)) throw lookup
-    leases.applyLookup(parseRole(role), lookup)
-  }
+    if (lookup !== undefined) leases.applyLookup(role, lookup)
+    return { member, role, state: leases.stateOf(role), authority: 'unknown', lookup, at } as const
+  })
+  const endOf = await ages?.date(undatedOf(services, leases, known), deadline)
   return new Map(
-    ids.map((member) => {
-      const role = memberRole(fleet, member)
-      return [member, statusOf(services, leases, role, { state: leases.stateOf(role), authority: 'unknown' })]
-    }),
+    known.map((one) => [one.member, statusOf(services, leases, one.role, { ...one, leaseEnd: endOf?.(one.state) })]),
   )
 }

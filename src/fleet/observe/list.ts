@@ -42,7 +42,7 @@ export async function listEntities(
 ): Promise<EntityPage> {
   const log = await source.find(deadline.signal)
   if (log === undefined) return { total: 0, entities: [] }
-  const roles = await memberRoles(client, log, deadline)
+  const roles = await memberRoles(client, log, deadline, client.leaseAges)
   const { total, first } = firstMatches(log.view, filter, pageSize + 1)
   const entities = first.slice(0, pageSize).map((name) => {
     const member = log.ownerOf(name)?.member

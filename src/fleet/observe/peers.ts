@@ -24,10 +24,16 @@ interface Peer {
 }
 
 const peersByLog = new WeakMap<FleetLog, Peers>()
+const datedPeersByLog = new WeakMap<FleetLog, Peers>()
 
-/** Returns the log's one `Peers`, created at the first call. It runs until the client closes. */
+/** Returns the `Peers` that decisions use, created at the first call. It runs until the client closes. */
 export function peersOf(client: ClientInternals, log: FleetLog): Peers {
   return entryOf(peersByLog, log, () => new Peers(client, log))
+}
+
+/** As `peersOf`, but the brokers' clocks date the leases. It is a second instance, so that they cannot affect routing. */
+export function datedPeersOf(client: ClientInternals, log: FleetLog): Peers {
+  return entryOf(datedPeersByLog, log, () => new Peers(client, log, client.leaseAges))
 }
 
 /**
@@ -46,12 +52,14 @@ export function isSeenExpired(log: FleetLog, member: MemberId): boolean {
 export class Peers {
   readonly #client: ClientInternals
   readonly #log: FleetLog
+  readonly #ages: ClientInternals['leaseAges'] | undefined
   readonly #peers = new Map<MemberId, Peer>()
   readonly #listeners = new Set<(member: MemberId) => void>()
 
-  constructor(client: ClientInternals, log: FleetLog) {
+  constructor(client: ClientInternals, log: FleetLog, ages?: ClientInternals['leaseAges']) {
     this.#client = client
     this.#log = log
+    this.#ages = ages
     const updateAll = (): void => {
       for (const member of [...this.#peers.keys(), ...log.view.members.newest.keys()]) this.#update(member)
     }
@@ -117,7 +125,7 @@ export class Peers {
     const { fleet } = this.#log.view
     try {
       const roles = new Set([memberRole(fleet, member)])
-      const statuses = new Watch(services, roles, [peer.over.signal, closing], { mayLag: true })
+      const statuses = new Watch(services, roles, [peer.over.signal, closing], { mayLag: true, ages: this.#ages })
       for await (const { state } of statuses) this.#note(member, peer, state)
     } catch (error) {
       if (peer.over.signal.aborted || closing.aborted) return

@@ -178,7 +178,7 @@ export function memberStatus(
   }
 }
 
-/** The state of an owner's lease. As for a member, the wall clock decides until this process has seen a renewal. */
+/** The state of an owner's lease. As for a member, the wall clock decides while the lease's age is unknown. */
 export function ownerLeaseState({ state, lease, observedAt }: LeadershipStatus): LeadershipState {
   return state === 'unproven' && lease !== undefined && lease.deadline > observedAt ? 'held' : state
 }
@@ -188,7 +188,7 @@ function memberState(row: MemberRow | undefined, role: LeadershipStatus): Member
   return row?.isDraining === true ? 'draining' : 'live'
 }
 
-// The state is `held` only once this process has seen the member renew, which a process that has just started has not.
+// Unless a probe has dated the lease, it is `held` only once this process has seen a renewal. A new process has not.
 // So a lease also counts as running if its deadline is still ahead by this process's wall clock.
 export function isLeaseRunning({ state, lease, observedAt }: LeadershipStatus): boolean {
   return state === 'held' || (state !== 'expired' && lease !== undefined && lease.deadline > observedAt)

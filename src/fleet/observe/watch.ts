@@ -13,7 +13,7 @@ import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type LogSource, pollIntervalMs } from '../log/log-source.js'
 import { rowNameOf } from '../log/partitions.js'
-import { peersOf } from './peers.js'
+import { datedPeersOf, peersOf } from './peers.js'
 import { type EntityStatus, entityStatus, vacantStatus } from './status.js'
 
 /** Watches the entities in `named`, or all owned ones if that is undefined. Reading begins at the first `next`. */
@@ -74,7 +74,9 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
 
   async *#follow(log: FleetLog, signal: AbortSignal): AsyncGenerator<EntityStatus, never> {
     signal.throwIfAborted()
-    const peers = peersOf(this.#client, log)
+    // A watching process reports orphans in `health`, which reads the undated leases.
+    peersOf(this.#client, log)
+    const peers = datedPeersOf(this.#client, log)
     const all = (): EntityName[] => [...(this.#named ?? log.view.entities.newest.keys()), ...this.#reported.keys()]
     const members = new Set<MemberId | undefined>()
     const unlistenLog = log.listen({

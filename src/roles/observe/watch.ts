@@ -40,7 +40,7 @@ interface WatchManner {
   /** Whether changes may be reported some milliseconds later, so that several share a Fetch. */
   readonly mayLag?: boolean
   /** Dates the leases of the first pass. Without it they are `unproven` until they are renewed. */
-  readonly ages?: LeaseAges
+  readonly ages?: LeaseAges | undefined
 }
 
 /** How often a watch with notes asks whether their topic has been made. */

@@ -72,7 +72,7 @@ test('the last good news does not stay when all members have died', async () => 
   const [dead] = await clock.settle(fleet.members())
   expect(dead?.state).toBe('expired')
   expect(dead?.heardAt).toBeLessThanOrEqual(diedAt)
-  expect(await clock.settle(observer().fleet.members())).toMatchObject([{ state: 'unproven' }])
+  expect(await clock.settle(observer().fleet.members())).toMatchObject([{ state: 'expired' }])
   await clock.advance(30_000)
   expect(fleet.health()).toMatchObject({ isHealthy: false, problem: expect.stringContaining('own 1 of') })
   await join('two')
