@@ -38,6 +38,7 @@ export interface WaitFlags extends ResultFlags {
 export interface Session {
   readonly client: CoordinationClient
   readonly logger: Logger
+  readonly brokers: readonly string[]
 }
 
 export interface SessionOptions {
@@ -96,7 +97,7 @@ export async function withSession<T>(
     printMessage,
   })
   try {
-    return await use({ client, logger })
+    return await use({ client, logger, brokers: settings.brokers })
   } finally {
     const timeoutMs = options.closeTimeoutMs?.(client)
     await client.close(timeoutMs === undefined ? {} : { timeoutMs })

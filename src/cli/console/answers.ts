@@ -15,6 +15,7 @@ import { type HistoryOf, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
 import type { ConsoleClient, ConsoleObserver } from './observer.js'
 import type { PageFile } from './page-files.js'
+import type { RecentTerms } from './recent-terms.js'
 import type { RoleRegistry } from './role-registry.js'
 
 export interface AnswerServices {
@@ -27,6 +28,8 @@ export interface AnswerServices {
   readonly observer: ConsoleObserver
   readonly streams: EventStreams
   readonly historyOf: HistoryOf
+  readonly recent: RecentTerms
+  readonly countTerms: () => Promise<unknown>
   readonly runsOf: (role: string) => Promise<ReadableRuns>
   readonly files: ReadonlyMap<string, PageFile>
   /** Ms since 1970. */
@@ -143,20 +146,24 @@ export function answerTo(
 
   async function answerRoles(response: ServerResponse): Promise<void> {
     await observer.refreshed()
+    if (observer.cluster.state === 'reachable') await services.countTerms()
     const roles = [...registry.roles()].sort().map(roleJson)
     send(response, 200, json, textOf(fleets.withUnserved({ startedAt, cluster: observer.cluster, roles })))
   }
 
   async function answerRole(response: ServerResponse, role: string): Promise<void> {
     if (registry.view(role) === undefined) await observer.refreshed()
+    // Neither a list nor a new watch has a role that all its members have left.
+    const isUnlisted = registry.view(role) === undefined && observer.cluster.state === 'reachable'
+    if (isUnlisted && (await historyOf(role, undefined)).terms.length > 0) {
+      const status = await client.describe(role)
+      if (registry.view(role) === undefined) registry.putWatched(status)
+    }
     if (registry.view(role) === undefined)
       return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}; see /api/roles for the names`)
-    const [{ terms, problem }] = await Promise.all([
-      historyOf(role, registry.view(role)?.changedAt),
-      observer.refreshed(),
-    ])
-    const timeline = timelineOf(terms, registry.terms(role))
-    const history = { startedAt, ...(problem === undefined ? {} : { problem }), terms: timeline }
+    const [read] = await Promise.all([historyOf(role, registry.view(role)?.changedAt), observer.refreshed()])
+    services.recent.take(role, read)
+    const history = { startedAt, ...read, terms: timelineOf(read.terms, registry.terms(role)) }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))
   }
 

@@ -119,16 +119,19 @@ export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[])
     const { ending, endedAt } = wasSeenToEnd ? known : fields
     const { endedAt: __, ...begun } = fields
     const { leaseMs } = seen.find(({ token }) => token.equals(one.token)) ?? seen.at(-1) ?? {}
-    const silence = ending === 'expired' || fellSilent(one, leaseMs) ? { silentSince: confirmedAt } : {}
+    const hasExited = known?.ending === 'expired' && known.silentSince === known.endedAt
+    const silentSince = (hasExited && known.endedAt) || confirmedAt
+    const silence = ending === 'expired' || fellSilent(one, leaseMs) ? { silentSince } : {}
     terms.set(fields.token, { ...begun, ending, ...(endedAt === undefined ? {} : { endedAt }), ...silence })
   }
   return [...terms.values()].sort((a, b) => (BigInt(a.term) < BigInt(b.term) ? 1 : -1))
 }
 
 /**
- * A successor that follows without a resignation has waited for the lease. A healthy holder resigns up to one renewal interval after its last
- * renewal, so any other end must come late. Compaction removes the oldest leases first, so a term that the log has includes its last renewal.
+ * A healthy holder resigns, or sends its exit notice, up to one renewal interval after its last renewal, so an end after a silence must come
+ * late. Compaction removes the oldest leases first, so a term that the log has includes its last renewal.
  */
-function fellSilent({ ending, confirmedAt, endedAt }: PastTerm, leaseMs = Number.POSITIVE_INFINITY): boolean {
-  return endedAt !== undefined && (ending === 'succeeded' || isLate(Number(endedAt - confirmedAt), leaseMs))
+function fellSilent({ ending, confirmedAt, endedAt }: PastTerm, leaseMs: number | undefined): boolean {
+  if (endedAt === undefined) return false
+  return leaseMs === undefined ? ending === 'succeeded' : isLate(Number(endedAt - confirmedAt), leaseMs)
 }

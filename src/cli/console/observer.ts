@@ -13,7 +13,7 @@ import type { CoordinationClient } from '../../index.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleRegistry } from './role-registry.js'
 
-export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'history' | 'health'>
+export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'describe' | 'history' | 'health'>
 
 /** Whether the cluster answers; `starting` until the first answer, and again after a time without viewers. */
 export interface ClusterView {
@@ -63,9 +63,9 @@ export class ConsoleObserver {
     return this.#cluster
   }
 
-  /** Observes until the signal aborts or the client is closed. */
-  async run(): Promise<void> {
-    await Promise.race([this.#watchForEver(), this.#listForEver()])
+  /** Observes until the signal aborts or the client is closed. Calls `polled` after each list for an open page. */
+  async run(polled: () => void): Promise<void> {
+    await Promise.race([this.#watchForEver(), this.#listForEver(polled)])
   }
 
   /** A page is open until the returned function is called. */
@@ -108,11 +108,12 @@ export class ConsoleObserver {
     }
   }
 
-  async #listForEver(): Promise<void> {
+  async #listForEver(polled: () => void): Promise<void> {
     while (!this.#signal.aborted) {
       if (this.#openPages === 0) await withSignal(this.#pageOpened.wait(), this.#signal).catch(() => undefined)
       else {
         await this.refreshed()
+        polled()
         await this.#pause(listIntervalMs)
       }
     }

@@ -27,6 +27,7 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
     ...(lease === undefined ? {} : { lease: { ...times, ...left } }),
     ...(isExpired ? { state: 'expired', lease: { ...times, expiresInMs: 0 } } : {}),
     ...(changedAt === undefined ? {} : { changedAt }),
+    ...(view.recent && { recentTerms: view.recent.starts.size }),
     ...place,
     ...(place?.member && { member: isOutdated ? { ...member, state: 'unproven', isLate: false } : member }),
     // Nobody waits for the role of a member: the other members take its entities.

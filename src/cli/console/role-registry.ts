@@ -9,7 +9,7 @@ import type { LeadershipStatus } from '../../election/status.js'
 import type { MemberId } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import { findingsOf, type RoleFinding } from './findings.js'
-import { isLongExpired } from './silence.js'
+import { isLate, isLongExpired } from './silence.js'
 
 export interface RoleView {
   readonly status: LeadershipStatus
@@ -20,6 +20,8 @@ export interface RoleView {
   readonly findings: readonly RoleFinding[]
   /** The cluster has not answered since the lease in `status` expired, so nobody can say who holds the role. */
   readonly isOutdated: boolean
+  /** The starts of the recent terms by token, and the newest token that was read. Undefined until they are counted. */
+  readonly recent?: { readonly starts: ReadonlyMap<string, bigint>; readonly readUpTo?: FencingToken | undefined }
 }
 
 /** A term that the console saw. Instants are ms since 1970, by the holder's clock if they come from its lease. */
@@ -87,6 +89,14 @@ export class RoleRegistry {
     }
   }
 
+  putRecent(role: string, recent: NonNullable<RoleView['recent']>): void {
+    const entry = this.#entries.get(role)
+    if (entry === undefined) return
+    const before = entry.view.recent?.starts.size
+    entry.view = { ...entry.view, recent }
+    if (before !== recent.starts.size) this.#changed(role)
+  }
+
   /** The cluster does not answer: marks the roles that may have changed hands since their last status. */
   noteSilence(): void {
     const now = this.#runtime.monotonicNow()
@@ -122,6 +132,7 @@ export class RoleRegistry {
     const hasChanged = known !== undefined && !isSameTerm(known.view.status, status)
     const unchangedSince = known === undefined || hasChanged ? now : known.unchangedSince
     const view: RoleView = {
+      ...known?.view,
       status,
       putAt: now,
       changedAt: hasChanged ? observedAt : known?.view.changedAt,
@@ -164,14 +175,17 @@ function termsAfter(terms: readonly SeenTerm[] | undefined, status: LeadershipSt
   const earlier = terms?.slice(0, -1) ?? []
   const last = terms?.at(-1)
   const begins = holder !== undefined && token !== undefined && term !== undefined && lease !== undefined
+  const renewedAt = Number(lease?.grantedAt)
+  // Only an exit notice ends a lease before its renewal is late, and then the holder has led until now.
+  const hasExited = last?.ending === 'open' && !isLate(observedAt - renewedAt, Number(lease?.deadline) - renewedAt)
   const end =
     state === 'expired'
-      ? ({ ending: 'expired', endedAt: observedAt, silentSince: Number(lease?.grantedAt) } as const)
+      ? ({ ending: 'expired', endedAt: observedAt, silentSince: hasExited ? observedAt : renewedAt } as const)
       : ({ ending: 'open', endedAt: undefined, silentSince: undefined } as const)
   if (begins && last?.token.equals(token) && last.ending !== 'vacated')
     return [...earlier, { ...last, term, termExact, ...end }]
   const closing = begins ? 'succeeded' : state === 'unreadable' ? 'unreadable' : 'vacated'
-  // The watch reports no renewals, and may report the successor before the expiry. A successor has waited for at least one lease.
+  // The watch reports no renewals, and may report the successor before the expiry. Without an exit notice, a successor has waited for a lease.
   const silentSince = begins && last !== undefined ? Math.max(last.beganAt, observedAt - last.leaseMs) : undefined
   const closed =
     last === undefined

@@ -9,7 +9,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { addressOf } from '../../base/broker-list.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
-import { type Runtime, systemRuntime } from '../../base/runtime.js'
+import { type Runtime, systemRuntime, waitAtMost } from '../../base/runtime.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
@@ -18,11 +18,14 @@ import { cachedHistories } from './histories.js'
 import { hostName } from './host-check.js'
 import { type ConsoleClient, ConsoleObserver } from './observer.js'
 import { pageFiles } from './page-files.js'
+import { recentTerms } from './recent-terms.js'
 import { roleJson } from './role-json.js'
 import { RoleRegistry } from './role-registry.js'
 
 export interface ConsoleOptions {
   readonly client: ConsoleClient
+  /** Shown on each page, so it must hold no credential. */
+  readonly clusterName?: string
   /** Default: there are no fleets. */
   readonly fleetOf?: FleetOf
   /** Default: a fleet is found only by its members. */
@@ -73,10 +76,13 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     {
       roles: () => registry.roles(),
       role: jsonOf,
-      cluster: () => fleets.withUnserved(observer.cluster),
+      cluster: () => fleets.withUnserved({ ...observer.cluster, name: options.clusterName }),
     },
     runtime,
   )
+  // With its own cache, counting never takes the turn of a role's page.
+  const recent = recentTerms(registry, cachedHistories(client, runtime, signal), runtime)
+  const countTerms = () => recent.refresh(registry.statuses().filter((status) => !fleets.placeOf(status)))
   const answer = answerTo({
     client,
     allowedHosts: [host, ...allowedHosts].flatMap((name) => hostName(name) ?? []),
@@ -86,6 +92,8 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     observer,
     streams,
     historyOf: cachedHistories(client, runtime, signal),
+    recent,
+    countTerms: () => waitAtMost(runtime, longestCountMs, countTerms()),
     runsOf: options.runsOf ?? (async () => ({ runs: [] })),
     files: pageFiles(),
     startedAt: runtime.wallNow(),
@@ -113,10 +121,11 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     if (signal.aborted) resolve()
     else whenAborted(signal, resolve)
   })
-  const closed = Promise.race([observer.run(), ended]).then(end)
+  const closed = Promise.race([observer.run(() => void countTerms()), ended]).then(end)
   return { url: `http://${addressOf({ host, port: listening })}/`, closed }
 }
 
+const longestCountMs = 1_000
 const closeGraceMs = 500
 /** Four for each of the 50 pages that may be open. Node closes further connections at once. */
 const maxConnections = 200

@@ -23,12 +23,14 @@ const longestRunsMs = 10_000
 export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFlags): Promise<ExitStatus> {
   const allowedHosts = namesIn(allowHost ?? '')
   const { endRequested } = Signals.take()
+  const options = { client: { createTopic: false }, signal: endRequested }
   try {
-    return await withSession(flags, { client: { createTopic: false }, signal: endRequested }, async ({ client }) => {
+    return await withSession(flags, options, async ({ client, brokers }) => {
       const fleetOf = (name: string): Fleet => new Fleet({ client, name })
       const runsOf = (role: string) => readableRuns(client, role, longestRunsMs)
       const { url, closed } = await startConsole({
         client,
+        clusterName: `${brokers.join(', ')}${flags.topic === undefined ? '' : ` · ${flags.topic}`}`,
         fleetOf,
         durableFleets: (options) => durableFleets(internalsOf(client), options),
         runsOf,

@@ -120,6 +120,10 @@ export class FakeClient implements ConsoleClient {
     return [...this.#statuses.values()]
   }
 
+  async describe(role: string): Promise<LeadershipStatus> {
+    return this.#statuses.get(role) ?? statusOf(role, { state: 'vacant', roster: [] })
+  }
+
   async history(role: string): Promise<readonly PastTerm[]> {
     this.read += 1
     if (this.outage !== undefined) throw this.outage

@@ -25,6 +25,13 @@ const rows = "document.querySelectorAll('#rows tr').length"
 const rowOf = (role: string): string =>
   `[...document.querySelectorAll('#rows tr')].find((row) => row.dataset.role === ${JSON.stringify(role)})`
 
+const quickTerms = (length: number) =>
+  Array.from({ length }, (_, index) => {
+    const at = BigInt(Date.now() - 60_000 + index * 1_000)
+    const term = { holder: `pod-${index % 8}`, token: FencingToken.parse(`8:${index}`), term: BigInt(index) }
+    return pastTerm({ ...term, beganAt: at, confirmedAt: at, ending: 'vacated', endedAt: at + 5n })
+  })
+
 describeWithChromium('the page', () => {
   let chromium: Chromium
   const undo: (() => Promise<unknown>)[] = []
@@ -36,10 +43,17 @@ describeWithChromium('the page', () => {
   })
   afterAll(() => chromium.close())
 
-  async function start(client: FakeClient, members: ObservedFleet['members'] = async () => []) {
+  async function start(client: FakeClient, members: ObservedFleet['members'] = async () => [], named = {}) {
     const fleetOf = () => ({ members }) as ObservedFleet
     const stop = new AbortController()
-    const { url, closed } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const { url, closed } = await startConsole({
+      client,
+      fleetOf,
+      ...named,
+      host: '127.0.0.1',
+      port: 0,
+      signal: stop.signal,
+    })
     const end = async (): Promise<void> => {
       stop.abort()
       await closed
@@ -85,6 +99,7 @@ describeWithChromium('the page', () => {
     client.set('prod.unproven', { state: 'unproven' })
     client.set('prod.superseded', { authority: 'superseded' })
     client.set('r'.repeat(249), { holder: 'm'.repeat(249), roster: ['n'.repeat(249)] })
+    client.histories.set('prod.billing', quickTerms(11))
     client.histories.set('prod.orders', [
       pastTerm({
         holder: 'orders-3',
@@ -213,6 +228,39 @@ describeWithChromium('the page', () => {
     const page = await open(`${(await start(variety())).url}?role=prod.superseded`)
     await page.until(`${text('#role-facts .state')} === 'fenced'`)
     expect(await page.evaluate(`${rowOf('prod.superseded')}.cells[1].textContent`)).toBe('fenced')
+  })
+
+  test('names the cluster, and highlights more than ten recent terms', async () => {
+    const client = variety()
+    client.histories.set('prod.lonely', quickTerms(10))
+    const { url } = await start(client, undefined, { clusterName: 'staging:9092' })
+    const page = await open(`${url}?role=prod.billing`)
+    await page.until(`${text('#role-findings')}.includes('normal for a lock')`)
+    await page.until(`${rowOf('prod.lonely')}.cells[8].textContent === '10'`)
+    expect(await page.evaluate(text('#findings'))).toContain('Leader changes often: prod.billing. This is normal')
+    expect(await page.evaluate(text('#cluster'))).toBe('staging:9092')
+    expect(await page.evaluate('document.title')).toBe('prod.billing · staging:9092')
+  })
+
+  test('shows a role that was scaled to zero, with a colour for each holder and a time axis', async () => {
+    const client = new FakeClient()
+    client.histories.set('orders', quickTerms(8))
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    await page.until("document.querySelectorAll('#role-terms tr').length === 8")
+    expect(await page.evaluate(text('#role-facts .state'))).toBe('vacant')
+    const colours = "new Set([...document.querySelectorAll('rect')].map((bar) => getComputedStyle(bar).fill)).size"
+    expect(await page.evaluate(colours)).toBe(8)
+    expect(await page.evaluate(text('#role-axis span'))).toMatch(/\d\d [A-Z]{3}/)
+  })
+
+  test('has the current term in the history before the log is read again', async () => {
+    const client = variety()
+    const page = await open(`${(await start(client)).url}?role=prod.orders`)
+    await page.until("document.querySelectorAll('#role-terms tr').length === 2")
+    client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310 })
+    const shown = String(await page.until(`${text('#role-facts')}.includes('1310') && ${text('#role-terms')}`))
+    expect(shown).toMatch(/^orders-21310/)
+    expect(shown.match(/nothing yet/g)).toHaveLength(1)
   })
 
   test('says so of a role that nobody knows', async () => {

@@ -289,6 +289,7 @@ describe('the console answers', () => {
       await sleep(runtime, 10_000)
       throw away
     }
+    client.read = 0
     client.history = async () => {
       client.read += 1
       await sleep(runtime, 30_000)
@@ -308,6 +309,7 @@ describe('the console answers', () => {
     const runtime = new ManualClock()
     const { url, client } = await start({ runtime })
     client.setUntold('orders')
+    client.read = 0
     client.history = async () => {
       client.read += 1
       await sleep(runtime, 29_000)
@@ -345,6 +347,7 @@ describe('the console answers', () => {
     const held = new Promise<void>((resolve) => {
       answer = resolve
     })
+    client.read = 0
     client.history = async () => {
       client.read += 1
       await held

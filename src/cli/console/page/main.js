@@ -52,10 +52,18 @@ function showConnection() {
               `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}).`,
             ]
           : ['live', 'Live', '']
+  if (cluster?.name !== undefined) setText(byId('cluster'), cluster.name)
+  showTitle()
   setText(connection, words ?? '')
   connection.dataset.state = state
   setText(outage, trouble ?? '')
   document.body.classList.toggle('stale', state === 'lost' || state === 'away')
+}
+
+function showTitle() {
+  const query = new URLSearchParams(location.search)
+  const subject = shownName(query.get('role') ?? query.get('fleet') ?? 'Roles')
+  document.title = `${subject} · ${byId('cluster').textContent || 'mandate'}`
 }
 
 /** The errors that were last announced, by role. @type {Map<string, string>} */
@@ -97,7 +105,7 @@ function route() {
   byId('overview').hidden = (role ?? fleet) !== undefined
   byId('fleet').hidden = fleet === undefined
   byId('role').hidden = role === undefined
-  document.title = `${shownName(role ?? fleet ?? 'Roles')} · mandate`
+  showTitle()
   rolePage.show(role)
   fleetPage.show(fleet === undefined ? undefined : { ...Object.fromEntries(query), fleet })
   overview.tick()

@@ -25,12 +25,12 @@
  *   readonly lease?: { readonly grantedAt: string, readonly deadline: string, readonly expiresInMs?: number },
  *   readonly roster: readonly { readonly memberId: string, readonly rank: number }[],
  *   readonly observedAt: number, readonly changedAt?: number, readonly findings: readonly Finding[],
- *   readonly fleet?: string, readonly member?: Member,
+ *   readonly fleet?: string, readonly member?: Member, readonly recentTerms?: number,
  * }} RoleStatus
  * @typedef {{ readonly status: RoleStatus, readonly receivedAt: number }} Known `receivedAt` is in ms of `performance.now()`.
  * @typedef {{
  *   readonly state: 'starting' | 'reachable' | 'away', readonly heardAt: number, readonly problem?: string,
- *   readonly unservedFleets?: readonly string[],
+ *   readonly unservedFleets?: readonly string[], readonly name?: string,
  * }} Cluster
  * @typedef {{ readonly role: string, readonly isGone: true }} Gone
  */
@@ -40,6 +40,8 @@ const longestSilenceMs = 30_000
 const openAgainMs = 5_000
 /** Renewals are listed every 2 s, so the countdown of a shorter lease would run low while its holder is well. */
 const shortestCountedLeaseMs = 12_000
+/** A rolling deploy begins at most one term for each replica. */
+const maxCalmTerms = 10
 
 export class Model {
   /** @type {Map<string, Known>} */
@@ -166,6 +168,11 @@ export function leaseLeft({ status, receivedAt }) {
 /** The state for people: a live lease whose token the broker refuses has no leader. @param {RoleStatus} status */
 export function shownState({ state, authority }) {
   return authority === 'superseded' && (state === 'held' || state === 'unproven') ? 'fenced' : state
+}
+
+/** The role's findings, and the page's own warning of many terms. @param {RoleStatus} status @returns {readonly Finding[]} */
+export function shownFindings({ findings, recentTerms = 0 }) {
+  return recentTerms > maxCalmTerms ? [{ code: 'many-terms', severity: 'warning' }, ...findings] : findings
 }
 
 /** The whole length of the lease, in ms. @param {RoleStatus} status */

@@ -4,8 +4,8 @@
  * A row is made once and updated when its role changes. The remaining lease is updated each second for the visible rows alone, so that a thousand
  * roles cost no more than one screen of them. Names are set as text and never as HTML.
  */
-import { leaseLeft, leaseLength, shownState } from './model.js'
-import { ago, clock, duration, findingTitles, linkTo, shownName } from './text.js'
+import { leaseLeft, leaseLength, shownFindings, shownState } from './model.js'
+import { ago, clock, duration, findingTitles, linkTo, manyTermsAdvice, shownName } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Known} Known */
@@ -14,7 +14,7 @@ import { ago, clock, duration, findingTitles, linkTo, shownName } from './text.j
  * @typedef {{
  *   readonly element: HTMLTableRowElement, readonly link: HTMLAnchorElement, readonly state: HTMLElement,
  *   readonly holder: HTMLElement, readonly term: HTMLElement, readonly token: HTMLElement, readonly meter: HTMLMeterElement,
- *   readonly left: HTMLElement, readonly queue: HTMLElement, readonly changed: HTMLElement, words: string,
+ *   readonly left: HTMLElement, readonly queue: HTMLElement, readonly changed: HTMLElement, readonly recent: HTMLElement, words: string,
  * }} Row
  */
 
@@ -145,13 +145,16 @@ export class Overview {
 
   /** @param {Row} row @param {Known} known */
   #show(row, known) {
-    const { role, holder, term, token, termExact, roster, findings } = known.status
+    const { role, holder, term, token, termExact, roster, recentTerms } = known.status
+    const findings = shownFindings(known.status)
     const state = shownState(known.status)
     const members = roster.map(({ memberId }) => memberId)
     setText(row.state, state)
     row.state.dataset.state = state
     setText(row.holder, holder === undefined ? '–' : shownName(holder))
     setText(row.term, term === undefined ? '–' : termExact ? term : `≤ ${term}`)
+    row.element.classList.toggle('restless', findings !== known.status.findings)
+    setText(row.recent, String(recentTerms ?? '–'))
     setText(row.token, token ?? '–')
     setText(row.queue, queueText(members))
     row.queue.title = roster.length > maxNamesInQueue ? `${roster.length} members wait` : ''
@@ -203,6 +206,7 @@ export class Overview {
     const banners = found.map(([code, roles]) =>
       banner(findingTitles[code] ?? code, severityOf.get(code) ?? 'info', [...roles].sort(), linkTo),
     )
+    banners[found.findIndex(([code]) => code === 'many-terms')]?.append(`. ${manyTermsAdvice}`)
     byId('findings').replaceChildren(...banners)
   }
 
@@ -263,8 +267,8 @@ export function showLease(meter, text, known) {
 /** @param {readonly string[]} members */
 function queueText(members) {
   if (members.length === 0) return 'none'
-  const names = members.slice(0, maxNamesInQueue).map(shownName).join(', ')
-  return members.length > maxNamesInQueue ? `${names} and ${members.length - maxNamesInQueue} more` : names
+  const names = members.slice(0, maxNamesInQueue).map(shownName).join(',\n')
+  return members.length > maxNamesInQueue ? `${names}\nand ${members.length - maxNamesInQueue} more` : names
 }
 
 /** @param {string} role @returns {Row} */
@@ -286,8 +290,8 @@ function makeRow(role) {
   meter.setAttribute('aria-hidden', 'true')
   const left = make('span')
   lease.append(meter, left)
-  const [holder, term, token] = [cell('Holder'), cell('Term', 'number'), cell('Token', 'number')]
-  const [queue, changed] = [cell('Standbys'), cell('Last change')]
-  element.append(name, stateCell, holder, term, token, lease, queue, changed)
-  return { element, link, state, holder, term, token, meter, left, queue, changed, words: '' }
+  const [holder, term, token] = [cell('Holder', 'holder'), cell('Term', 'number'), cell('Token', 'number')]
+  const [queue, changed, recent] = [cell('Standbys', 'queue'), cell('Last change'), cell('Terms, 5 min', 'recent')]
+  element.append(name, stateCell, holder, term, token, lease, queue, changed, recent)
+  return { element, link, state, holder, term, token, meter, left, queue, changed, recent, words: '' }
 }

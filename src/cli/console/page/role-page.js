@@ -1,7 +1,7 @@
 /**
  * The page of one role: its state, who waits, and who led when. It requests the past terms when it is opened, and after each change of the role.
  */
-import { shownState } from './model.js'
+import { shownFindings, shownState } from './model.js'
 import { byId, cell, make, setText, showLease } from './overview.js'
 import { showRuns } from './runs.js'
 import { clock, duration, endingWords, findingWords, shownName, stateMeanings } from './text.js'
@@ -32,6 +32,7 @@ export class RolePage {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #asking = undefined
   #factsFor = ''
+  #isAnswered = false
   #meter = make('meter')
   #left = make('span')
 
@@ -49,7 +50,8 @@ export class RolePage {
     showRuns(role)
     this.#history = undefined
     this.#factsFor = ''
-    clearTimeout(this.#asking)
+    this.#isAnswered = false
+    hues.clear()
     if (role === undefined) return
     setText(byId('role-title'), shownName(role))
     this.#showHistory()
@@ -66,12 +68,12 @@ export class RolePage {
 
   #render() {
     const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
-    byId('role-missing').hidden = known !== undefined || !this.#model.isSettled
+    byId('role-missing').hidden = known !== undefined || !this.#model.isSettled || !this.#isAnswered
     byId('role-body').hidden = known === undefined
     if (known === undefined) return
-    const { holder, term, token, termExact, beganAt, authority, changedAt, roster, findings, lease } = known.status
+    const { holder, term, token, termExact, beganAt, authority, changedAt, roster, recentTerms, lease } = known.status
     const state = shownState(known.status)
-    const notes = findings.map(({ code, severity }) => {
+    const notes = shownFindings(known.status).map(({ code, severity }) => {
       const note = make('li', findingWords[code] ?? code, 'banner')
       note.dataset.severity = severity
       return note
@@ -95,6 +97,7 @@ export class RolePage {
       ...fact('Holder', holder === undefined ? '–' : shownName(holder)),
       ...fact('Term', term === undefined ? '–' : termExact ? term : `${term} or smaller`),
       ...(beganAt === undefined ? [] : fact('Term began', clock(Number(beganAt)))),
+      ...fact('Recent terms', recentTerms === undefined ? '–' : `${recentTerms} in the last 5 min`),
       ...fact('Token', token === undefined ? '–' : `${token}, ${authorityWords[authority] ?? authority}`),
       ...(coordinatorToken === undefined || coordinatorToken === token
         ? []
@@ -102,50 +105,63 @@ export class RolePage {
       ...fact('Lease left', left),
       ...(lease === undefined ? [] : fact('Lease', `${duration(length)} from each renewal`)),
     )
-    const factsFor = JSON.stringify([state, holder, term])
-    if (this.#factsFor !== '' && this.#factsFor !== factsFor) {
-      clearTimeout(this.#asking)
-      this.#asking = setTimeout(() => void this.#ask(), settleMs)
-    }
+    const factsFor = JSON.stringify([state, holder, term, recentTerms])
+    if (this.#factsFor === factsFor) return
     this.#factsFor = factsFor
+    this.#askIn(settleMs)
+    this.#showHistory()
+  }
+
+  /** A waiting request is not put off, or a role that changes all the time would never get one. @param {number} ms */
+  #askIn(ms) {
+    this.#asking ??= setTimeout(() => void this.#ask(), ms)
+  }
+
+  /** The terms that were read, newest first, brought up to the role's status, which comes sooner. @returns {readonly Term[]} */
+  #terms() {
+    const status = this.#model.roles.get(this.#role ?? '')?.status
+    if (status === undefined || this.#history === undefined) return []
+    const { state, holder = '', token, term = '', termExact, beganAt = String(status.observedAt) } = status
+    const terms = this.#history.terms.slice(0, maxTermsShown)
+    if (token !== undefined && !terms.some((one) => one.token === token))
+      terms.unshift({ holder, token, term, termExact, beganAt, beganExact: true, ending: 'open' })
+    const firstEnded = state === 'vacant' ? 0 : 1
+    return terms.map((one, index) =>
+      one.ending === 'open' && index >= firstEnded ? { ...one, ending: 'unread' } : one,
+    )
   }
 
   #tick() {
     const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
     if (known === undefined || document.hidden) return
     showLease(this.#meter, this.#left, known)
-    const terms = this.#history?.terms.slice(0, maxTermsShown) ?? []
+    const terms = this.#terms()
     const length = byId('role-terms').querySelector('[data-label="Duration"]')
     if (terms[0] !== undefined && length !== null) setText(length, lengthOf(terms[0], 0))
-    byId('role-strip').replaceChildren(...stripOf(terms))
+    drawStrip(terms)
   }
 
   async #ask() {
+    clearTimeout(this.#asking)
+    this.#asking = undefined
     const role = this.#role
     if (role === undefined) return
     const history = await historyOf(role)
     if (role !== this.#role) return
-    if (history !== undefined) {
-      this.#history = history
-      this.#showHistory()
-    }
-    if (history !== undefined && history.problem === undefined) return
-    clearTimeout(this.#asking)
-    this.#asking = setTimeout(() => void this.#ask(), askAgainMs)
+    this.#isAnswered = true
+    this.#history = history ?? this.#history
+    this.#render()
+    this.#showHistory()
+    if (history === undefined || history.problem !== undefined) this.#askIn(askAgainMs)
   }
 
   #showHistory() {
     const note = byId('role-history-note')
-    const rows = byId('role-terms')
-    const strip = byId('role-strip')
-    const history = this.#history
-    if (history === undefined) {
-      setText(note, 'Reading the log …')
-      rows.replaceChildren()
-      strip.replaceChildren()
-      return
-    }
-    const { startedAt, problem, terms } = history
+    const terms = this.#terms()
+    byId('role-terms').replaceChildren(...terms.map(termRow))
+    drawStrip(terms)
+    if (this.#history === undefined) return setText(note, 'Reading the log …')
+    const { startedAt, problem } = this.#history
     const seen = `the terms that the console has seen since ${clock(startedAt)}`
     setText(
       note,
@@ -153,8 +169,6 @@ export class RolePage {
         ? `Shows ${seen}, and earlier ones that compaction has not removed yet.`
         : `Shows only ${seen}, because the coordination topic could not be read: ${problem}.`,
     )
-    rows.replaceChildren(...terms.slice(0, maxTermsShown).map(termRow))
-    strip.replaceChildren(...stripOf(terms.slice(0, maxTermsShown)))
   }
 }
 
@@ -190,7 +204,7 @@ function termRow(term, index) {
   holder.setAttribute('role', 'rowheader')
   holder.scope = 'row'
   const swatch = make('span', '', 'swatch')
-  swatch.dataset.hue = String(hueOf(term.holder))
+  swatch.style.background = hueOf(term.holder)
   holder.append(swatch, shownName(term.holder))
   const cells = [
     ['Term', term.termExact ? term.term : `≤ ${term.term}`],
@@ -222,11 +236,12 @@ function lengthOf(term, index) {
   const { from, silentFrom, to } = timesOf(term, index)
   if (Number.isNaN(to)) return '–'
   const silence = silentFrom < to ? `, then silent for ${duration(to - silentFrom)}` : ''
-  return `${term.beganExact ? '' : 'over '}${duration(silentFrom - from)}${silence}`
+  const ledMs = Math.max(0, silentFrom - from)
+  return `${term.beganExact ? '' : 'over '}${ledMs < 1_000 ? `${ledMs} ms` : duration(ledMs)}${silence}`
 }
 
-/** One bar for each term and one for its silence, from left to right, to scale. @param {readonly Term[]} terms newest first */
-function stripOf(terms) {
+/** One bar for each term and one for its silence, from left to right, to scale, above a time axis. @param {readonly Term[]} terms newest first */
+function drawStrip(terms) {
   const spans = terms
     .flatMap((term, index) => {
       const { from, silentFrom, to } = timesOf(term, index)
@@ -235,22 +250,30 @@ function stripOf(terms) {
     })
     .filter(({ from, to }) => Number.isFinite(from) && Number.isFinite(to))
   const first = Math.min(...spans.map(({ from }) => from))
-  const last = Math.max(...spans.map(({ to }) => to))
-  return spans.map(({ holder, from, to }) => {
+  const last = Math.max(Date.now(), ...spans.map(({ to }) => to))
+  const ticks = spans.length === 0 ? [] : [first, (first + last) / 2, last]
+  byId('role-axis').replaceChildren(...ticks.map((at) => make('span', clock(at))))
+  const bars = spans.map(({ holder, from, to }) => {
     const rect = document.createElementNS('http://www.w3.org/2000/svg', 'rect')
     const scale = 1_000 / Math.max(1, last - first)
     rect.setAttribute('x', String((from - first) * scale))
-    rect.setAttribute('width', String(Math.max(1, (to - from) * scale)))
+    rect.setAttribute('width', String(Math.max(3, (to - from) * scale)))
     rect.setAttribute('height', '24')
     if (holder === undefined) rect.classList.add('silent')
-    else rect.dataset.hue = String(hueOf(holder))
+    else rect.style.fill = hueOf(holder)
     return rect
   })
+  byId('role-strip').replaceChildren(...bars)
 }
 
-/** One of eight colours. A name always has the same one. @param {string} name */
+/** Okabe and Ito's colours, which colour-blind readers can tell apart, with grey for black. */
+const palette = ['#0072b2', '#e69f00', '#009e73', '#cc79a7', '#56b4e9', '#d55e00', '#f0e442', '#888888']
+/** @type {Map<string, number>} */
+const hues = new Map()
+
+/** Holders get the colours in turn, so that no two of eight share one. @param {string} name */
 function hueOf(name) {
-  let sum = 0
-  for (const character of name) sum = (sum * 31 + (character.codePointAt(0) ?? 0)) % 65_521
-  return sum % 8
+  const index = hues.get(name) ?? hues.size
+  hues.set(name, index)
+  return palette[index % palette.length] ?? ''
 }

@@ -13,12 +13,15 @@ export const stateMeanings = {
   unknown: 'the cluster has not said who holds it',
 }
 
+export const manyTermsAdvice = "This is normal for a lock. Otherwise the service's log has the cause."
+
 /** What each finding says of one role. @type {Readonly<Record<string, string>>} */
 export const findingWords = {
   expired: 'the lease expired and nobody took over',
   'nobody-leads': 'standbys are waiting, but there is no leader',
   superseded: 'the holder is fenced: the broker has issued a newer token',
   unreadable: 'the lease cannot be read',
+  'many-terms': `the leader changes often. ${manyTermsAdvice}`,
   'no-standby': 'there is no standby to take over',
   'authority-unknown': "the broker has not confirmed that the holder's token is the newest",
   'holder-waits': "a standby has the holder's member id: the holder was restarted, or two processes share the id",
@@ -31,6 +34,7 @@ export const findingTitles = {
   'nobody-leads': 'Standbys waiting, but no leader',
   superseded: 'Holder is fenced',
   unreadable: 'Lease cannot be read',
+  'many-terms': 'Leader changes often',
   'no-standby': 'No standby',
   'authority-unknown': 'Token not confirmed by the broker',
   'holder-waits': 'Holder and standby share a member id',
@@ -40,6 +44,7 @@ export const findingTitles = {
 /** @type {Readonly<Record<string, string>>} */
 export const endingWords = {
   open: 'nothing yet',
+  unread: 'reading …',
   vacated: 'resignation or deposal',
   succeeded: 'a successor',
   expired: 'its lease expired',
@@ -64,12 +69,12 @@ export function ago(ms) {
   return `${Math.floor(seconds / 86_400)} d ago`
 }
 
-/** Milliseconds since 1970 as local time, with the day where it is not today. @param {number} ms */
+/** Milliseconds since 1970 as local time with its zone, and with the day where it is not today. @param {number} ms */
 export function clock(ms) {
   const date = new Date(ms)
   if (Number.isNaN(date.getTime())) return 'an invalid time'
   const isToday = date.toDateString() === new Date().toDateString()
-  return isToday ? date.toLocaleTimeString() : date.toLocaleString()
+  return date[isToday ? 'toLocaleTimeString' : 'toLocaleString']([], { hourCycle: 'h23', timeZoneName: 'short' })
 }
 
 /** Control characters, line separators, and format characters, which are invisible or change the direction of text. */
