@@ -296,12 +296,20 @@ interface AlertFields {
   readonly broker?: number
 }
 
+/** People read logs, so their durations have one decimal. Channels and metrics keep the clock's precision. */
+function withRoundedMs(fields: object): object {
+  const rounded: Record<string, unknown> = { ...fields }
+  for (const [name, value] of Object.entries(fields))
+    if (typeof value === 'number' && value % 1 !== 0 && name.endsWith('Ms')) rounded[name] = Math.round(value * 10) / 10
+  return rounded
+}
+
 /** Diagnostics that publish to the channels, and to `logger` where there is one. */
 export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
   const log = (level: keyof Logger, fields: object, message: string): void => {
     // A logger that throws or rejects must not end a term.
     try {
-      const result: unknown = logger?.[level](fields, message)
+      const result: unknown = logger?.[level](withRoundedMs(fields), message)
       if (isPromise(result)) result.catch(() => undefined)
     } catch {}
   }

@@ -36,6 +36,19 @@ afterEach(() => {
 })
 
 describe('diagnostics', () => {
+  test('round durations in the log, but not on the channel', () => {
+    const seen: unknown[] = []
+    subscribe((message) => seen.push(message))
+    const log = logger()
+    diagnosticsTo(log).emit('resigned', { ...resigned, durationMs: 58.85017700000026 })
+    diagnosticsTo(log).warn({ silentMs: 1.234, weight: 0.25 }, 'silent')
+    expect(seen).toMatchObject([{ durationMs: 58.85017700000026 }])
+    expect(log.lines).toMatchObject([
+      ['info', { durationMs: 58.9 }, 'mandate resigned'],
+      ['warn', { silentMs: 1.2, weight: 0.25 }, 'silent'],
+    ])
+  })
+
   test('publish each message on the channel of its name, and log it with its fields', () => {
     const seen: unknown[] = []
     subscribe((message, name) => seen.push([name, message]))
