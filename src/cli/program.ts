@@ -17,6 +17,7 @@ import { clusterFlags, deleteRetentionMs, output, replicationFactor, resultFlags
 import { adderOf } from './subcommand.js'
 import type { ConsoleFlags } from './subcommands/console.js'
 import type { DeposeFlags } from './subcommands/depose.js'
+import type { DescribeFlags } from './subcommands/describe.js'
 import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { InitFlags } from './subcommands/init.js'
@@ -87,11 +88,11 @@ export function programOf(
     .usage('[options] ROLE -- COMMAND [ARGUMENT...]')
     .showHelpAfterError('(the command goes after --, as in: mandate run nightly-report -- node report.js --all)')
 
-  add<WaitFlags>(program, 'describe', {
+  add<DescribeFlags>(program, 'describe', {
     summary: 'show who holds roles, and who waits',
     description: 'Shows who holds the named roles, or all of them. Exits with 3 if a named role is not held.',
     operands: { '[role...]': 'roles (default: all)' },
-    flags: describeFlags,
+    flags: { notes: given("show each role's note (checkpoint) too, and the term that wrote it"), ...describeFlags },
     example: 'mandate describe orders -o json',
     act: async (roles, flags) => (await import('./subcommands/describe.js')).describe(roles, flags),
   })
@@ -102,6 +103,15 @@ export function programOf(
     flags: describeFlags,
     example: 'mandate roles -o ndjson',
     act: async (_, flags) => (await import('./subcommands/describe.js')).describe([], flags),
+  })
+
+  add<ResultFlags>(program, 'history', {
+    summary: 'list the past terms of a role',
+    description: 'Lists up to 1000 of the latest terms of a role, oldest first. Compaction removes old terms.',
+    operands: { '<role>': 'the role' },
+    flags: resultFlags,
+    example: 'mandate history orders',
+    act: async ([role = ''], flags) => (await import('./subcommands/history.js')).history(role, flags),
   })
 
   add<OutputFlags>(program, 'watch', {

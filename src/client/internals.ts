@@ -50,6 +50,7 @@ export { vacate } from '../roles/vacate.js'
 export type { SendBacklog } from '../services/send-backlog.js'
 export type { Services } from '../services/services.js'
 export type { CoordinationLog } from '../topics/coordination-log.js'
+export { withNote } from '../topics/notes-view.js'
 export { longPollMs } from '../topics/read/long-poll.js'
 export {
   checkNewestLayout,

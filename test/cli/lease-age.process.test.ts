@@ -1,9 +1,10 @@
 /** Which subcommands learn the age of a lease from the coordinator's clock, on a dev broker. */
+import { spawn } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { silentLogger } from '../support/logger.js'
-import { endRunningAfterEach, mandate, startMandate } from './mandate.js'
+import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from './mandate.js'
 
 const cluster = new MemoryCluster()
 const link = cluster.link()
@@ -52,6 +53,14 @@ test.each([
 ])('%s calls a quiet leader %s', async (typed, state) => {
   const roles = expect.arrayContaining([expect.objectContaining({ role: 'quiet', state })])
   expect(await run(typed)).toMatchObject({ code: 0, roles })
+})
+
+test('the prompt of depose calls a quiet leader held', async () => {
+  const command = [process.execPath, program, ...words('depose quiet')].map((word) => `'${word}'`).join(' ')
+  // `script` of util-linux gives the command a terminal.
+  const terminal = spawn('script', ['-qefc', command, '/dev/null'], { env: bareEnvironment() })
+  terminal.stdin.write('n\r')
+  expect((await terminal.stdout.toArray()).join('')).toMatch(/state +held.*End this term/s)
 })
 
 test('the first line of watch tells an expired lease', async () => {

@@ -71,7 +71,9 @@ describe('a lease of which nobody can tell the age', () => {
 
   test('comes with the flag that waits for a renewal, and no other lease does', () => {
     const held = { ...status(observedAt), state: 'held' } as const
-    expect(unprovenNote([held, status(observedAt)], 0)).toMatch(/Kafka 3\.8 or later.*\n.*--wait-ms/)
+    expect(unprovenNote([held, status(observedAt)], 0)).toMatch(
+      /may have just died.*\nIf this lasts.*Kafka 3\.8 or later.*\n.*--wait-ms/,
+    )
     expect(unprovenNote([status(observedAt)], 500)).toMatch(/did not wait long enough.*\n.*--wait-ms/)
     expect(unprovenNote([held], 0)).toBe('')
   })

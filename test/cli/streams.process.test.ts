@@ -49,6 +49,7 @@ afterAll(async () => {
 const printing: readonly (readonly [words: readonly string[], code: number])[] = [
   [['roles', '-b'], 0],
   [['describe', 'vacant', '-b'], 3],
+  [['history', 'orders', '-b'], 0],
   [['check-token', 'orders', '9:0', '-b'], 3],
   [['depose', 'vacant', '--yes', '-b'], 3],
   [['init', '-b'], 0],

@@ -9,6 +9,7 @@ describe('without a broker', () => {
   test.each([
     [['roles']],
     [['describe', 'a']],
+    [['history', 'a']],
     [['watch']],
     [['check-token', 'a', '1:1']],
     [['depose', 'a', '--yes']],
@@ -58,6 +59,7 @@ describe('what was typed', () => {
     [['describe', '-b', 'a:b'], 2],
     [['console', '-b', 'a:1', '--allow-host', '*.example.com'], 2],
     [['check-token', 'a'], 2],
+    [['history', '-b', 'a:1'], 2],
     [['run', 'a', '-b', 'a:1'], 2],
     [['run', 'a', '-b', 'a:1', '--lease-ms', '4000', '--grace-ms', '3000', '--', 'true'], 2],
     [['vectors', 'verify', '/no/such/file'], 2],
@@ -83,7 +85,7 @@ describe('what was typed', () => {
 
   test('has no flag for a password', async () => {
     const asking = ['run', 'describe', 'roles', 'watch', 'check-token', 'depose', 'init', 'doctor', 'console']
-    for (const subcommand of [...asking, 'forget', 'dev-broker', 'vectors']) {
+    for (const subcommand of [...asking, 'history', 'forget', 'dev-broker', 'vectors']) {
       const { code, stdout } = await mandate([subcommand, '--help'])
       expect([subcommand, code]).toEqual([subcommand, 0])
       expect(stdout).toContain(`\nExample:\n  mandate ${subcommand}`)

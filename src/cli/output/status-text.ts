@@ -4,10 +4,12 @@
 import { isoTime } from '../../base/iso-time.js'
 import { dateOf } from '../../base/runtime.js'
 import type { LeadershipStatus } from '../../election/status.js'
+import type { PastTerm, StatusWithNote } from '../../index.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 
 export const nothing = '-'
+const checkTheName = 'To check the name, list the roles in use with: mandate roles'
 
 /** Milliseconds since 1970 as the local time with its offset from UTC, such as `2027-03-28T03:00:00+02:00`. */
 export function localTime(ms: number): string {
@@ -32,6 +34,20 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
   })
 }
 
+export function termsTable(terms: readonly PastTerm[]): string {
+  if (terms.length === 0) return `The coordination topic has no term of this role. ${checkTheName}`
+  return tableText({
+    columns: ['TERM', 'HOLDER', 'BEGAN', 'LASTED', 'ENDING'],
+    rows: terms.map((term) => [
+      termText(term),
+      term.holder,
+      beganText(term) + (term.beganExact ? '' : ' or earlier'),
+      term.endedAt === undefined ? nothing : `${(Number(term.endedAt - term.beganAt) / 1_000).toFixed(1)} s`,
+      term.ending === 'succeeded' ? 'taken over' : term.ending,
+    ]),
+  })
+}
+
 /** One role, with one field a line. */
 export function statusBlock(status: LeadershipStatus): string {
   const fields: readonly (readonly [string, string])[] = [
@@ -49,13 +65,25 @@ export function statusBlock(status: LeadershipStatus): string {
   return [printable(status.role), ...fields.map(([name, value]) => `  ${name.padEnd(10)}  ${value}`)].join('\n')
 }
 
+/** Lines to append to the block of the role. The text has a line of its own, so that it cannot pose as the writer. */
+export function checkpointLines({ note }: StatusWithNote): string {
+  if (note === undefined) return `\n  checkpoint  ${nothing}`
+  return `\n  checkpoint  ${printable(note.text)}\n  written in  term ${note.term}, by ${printable(note.memberId)}`
+}
+
+/** A paragraph to print below the statuses, if one of them may be that of a misspelt role. */
+export function vacantNote(statuses: readonly LeadershipStatus[]): string {
+  const isUnused = statuses.some(({ state, roster }) => state === 'vacant' && roster.length === 0)
+  return isUnused ? `\n\nA misspelt role is "vacant" too. ${checkTheName}` : ''
+}
+
 /** A paragraph to print below the statuses, if one of them is `unproven`. */
 export function unprovenNote(statuses: readonly LeadershipStatus[], waitMs: number): string {
   if (!statuses.some(({ state }) => state === 'unproven')) return ''
   const reason =
     waitMs > 0
       ? 'did not wait long enough to see it renewed'
-      : 'Kafka did not tell its age. That needs Kafka 3.8 or later, LogAppendTime on the coordination topic, and a response within a second'
+      : 'could not tell its age. A busy leader may have just died, so ask again.\nIf this lasts, check for Kafka 3.8 or later, LogAppendTime on the coordination topic, and slow brokers'
   return `\n\n"unproven" means that this command found a lease, but ${reason}.
 To wait for "held" or "expired", set --wait-ms higher than the lease, such as --wait-ms 35000.`
 }
@@ -82,12 +110,12 @@ function coordinatorText({ token, coordinatorToken }: LeadershipStatus): string 
   return `, the coordinator has ${coordinatorToken}`
 }
 
-function termText({ term, termExact }: LeadershipStatus): string {
+function termText({ term, termExact }: LeadershipStatus | PastTerm): string {
   if (term === undefined) return nothing
   return termExact ? term.toString() : `about ${term}`
 }
 
-function beganText({ beganAt }: LeadershipStatus): string {
+function beganText({ beganAt }: LeadershipStatus | PastTerm): string {
   return beganAt === undefined ? nothing : localTime(Number(beganAt))
 }
 

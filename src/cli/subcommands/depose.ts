@@ -6,7 +6,6 @@ import { openOutput } from '../output/results.js'
 import { errorIsTerminal } from '../output/standard-error.js'
 import { statusBlock } from '../output/status-text.js'
 import { type ResultFlags, withSession } from '../session.js'
-import { unprobedStatus } from '../unprobed-status.js'
 
 export interface DeposeFlags extends ResultFlags {
   readonly yes?: boolean
@@ -21,7 +20,7 @@ export async function depose(role: string, flags: DeposeFlags): Promise<number> 
   }
   return await withSession(flags, { client: { createTopic: false }, roles: [role] }, async ({ client }) => {
     const ask = { timeoutMs: flags.timeoutMs }
-    const shown = flags.yes === true ? undefined : await unprobedStatus(client, role, ask)
+    const shown = flags.yes === true ? undefined : await client.describe(role, ask)
     const isVacant = shown?.state === 'vacant'
     if (shown !== undefined && !isVacant) await confirm(`${statusBlock(shown)}\nEnd this term? [y/N] `)
     // Another member may have taken over while the question was open. Its term was not shown, so it must not be ended.

@@ -24,7 +24,10 @@ const routes = [
 const questions = [
   'describe orders backup -o json',
   'describe orders -o ndjson',
+  'describe orders --notes -o json',
   'roles -o json',
+  'history orders -o json',
+  'history orders -o ndjson',
   'check-token orders TOKEN -o json',
   'doctor -o json',
   'doctor -o ndjson',

@@ -56,7 +56,7 @@ export class Showcase {
     await past.resign()
     const leadership = await first.acquire('orders')
     this.#cluster.createTopic('commands')
-    await leadership.send({ topic: 'commands', messages: [{ key: 'pump', value: 'open' }] })
+    await leadership.send({ topic: 'commands', messages: [{ key: 'pump', value: 'open' }] }, { note: '1' })
     // It waits until the client is closed.
     second.acquire('orders').catch(() => undefined)
     await first.acquire('billing')

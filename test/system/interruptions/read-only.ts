@@ -18,7 +18,7 @@ export const readOnly: readonly string[] = [
   'ServedEntities.handler',
   ...of('FencingToken.', 'supersedes', 'equals', 'toString'),
   ...of('StaleTermGuard.', 'admit', 'admitTerm'),
-  ...of('mandate ', 'describe', 'roles', 'watch', 'read', 'check-token', 'console', 'dev-broker'),
+  ...of('mandate ', 'describe', 'roles', 'history', 'watch', 'read', 'check-token', 'console', 'dev-broker'),
   ...of('mandate ', 'fleet', 'vectors', 'vectors check', 'vectors verify'),
   ...of('mandate fleet ', 'show', 'list', 'messages', 'export', 'watch', 'plan', 'leftovers'),
 ]

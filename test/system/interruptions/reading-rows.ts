@@ -7,6 +7,7 @@ import { exportBackup } from '../../../src/cli/subcommands/fleet-backup.js'
 import { showLeftovers } from '../../../src/cli/subcommands/fleet-leftovers.js'
 import { listFleets } from '../../../src/cli/subcommands/fleet-list.js'
 import { listMessages } from '../../../src/cli/subcommands/fleet-messages.js'
+import { history } from '../../../src/cli/subcommands/history.js'
 import { read } from '../../../src/cli/subcommands/read.js'
 import type { Leadership } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
@@ -220,6 +221,9 @@ export const commandReadings: readonly Row[] = [
   ...rowsOf(withLeader, [
     ofClient('mandate describe', { roles: [held] }, (actor) => succeed(actor, () => describe(['role'], flags))),
     ofClient('mandate roles', { roles: [held] }, (actor) => succeed(actor, () => describe([], flags))),
+    ofClient('mandate history', { terms: [{ ending: 'open' }] }, (actor) =>
+      succeed(actor, () => history('role', flags)),
+    ),
     ofClient('mandate check-token', { authority: 'current' }, (actor, { token }) =>
       succeed(actor, () => checkToken('role', String(token), flags)),
     ),

@@ -63,6 +63,8 @@ export function outletCases(broker: () => SecuredBroker): void {
     await audit.owner()
     await browse(audit)
     expect(await exitCodeOf(audit, ['describe', planted])).toBe(0)
+    expect(await exitCodeOf(audit, ['describe', planted, '--notes'])).toBe(0)
+    expect(await exitCodeOf(audit, ['history', planted])).toBe(0)
     audit.emitted.health.push(leader.health())
     const silent = Object.entries(audit.emitted).filter(([, emitted]) => placesOf([planted], emitted).length === 0)
     expect(silent.map(([outlet]) => outlet)).toEqual([])
