@@ -17,6 +17,8 @@ export interface RecentTerms {
 
 export function recentTerms(registry: RoleRegistry, historyOf: HistoryOf, runtime: Runtime): RecentTerms {
   const isOld = (at: bigint | undefined): boolean => at !== undefined && runtime.wallNow() - Number(at) > recentMs
+  // A vacant role has no token to compare. Once its members have left, it keeps its status until it is used again.
+  const counted = new WeakSet<LeadershipStatus>()
   let waiting: LeadershipStatus[] = []
   let reading: Promise<void> | undefined
 
@@ -36,9 +38,12 @@ export function recentTerms(registry: RoleRegistry, historyOf: HistoryOf, runtim
       if (known !== undefined || isOld(beganAt)) take(role, { terms: [] })
       return token === undefined || !(isOld(beganAt) || known?.readUpTo?.equals(token))
     })
-    if (waiting.length === 0) waiting = due
-    for (const { role } of waiting.splice(0, maxReadings))
-      take(role, await historyOf(role, registry.view(role)?.changedAt))
+    if (waiting.length === 0) waiting = due.filter((status) => !counted.has(status))
+    for (const status of waiting.splice(0, maxReadings)) {
+      const history = await historyOf(status.role, registry.view(status.role)?.changedAt)
+      take(status.role, history)
+      if (history.problem === undefined) counted.add(status)
+    }
   }
 
   function refresh(statuses: readonly LeadershipStatus[]): Promise<void> {

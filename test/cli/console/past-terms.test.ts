@@ -91,3 +91,17 @@ test('an exit notice shows as expired at once, and the term has no silence befor
   expect(first.ending).toBe('succeeded')
   expect(first).not.toHaveProperty('silentSince')
 })
+
+test('reads each of many released locks once, and again when the watch reports it', async () => {
+  const clock = new ManualClock()
+  const client = new FakeClient()
+  const registry = new RoleRegistry(clock, () => undefined)
+  const recent = recentTerms(registry, cachedHistories(client, clock, new AbortController().signal), clock)
+  const release = (role: string) => registry.putWatched(statusOf(role, { state: 'vacant' }))
+  for (let index = 0; index < 200; index++) release(`lock-${index}`)
+  for (let poll = 0; poll < 60; poll++) await recent.refresh(registry.statuses())
+  expect(client.read).toBe(200)
+  release('lock-50')
+  await recent.refresh(registry.statuses())
+  expect(client.read).toBe(201)
+})
