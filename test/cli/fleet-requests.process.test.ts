@@ -154,3 +154,14 @@ test('in a fleet that is owned by partition, show, watch and move name the parti
   expect(entity).toMatchObject({ code: 0, stdout: expect.stringMatching(`PARTITION.*\\n${name} +3 +\\w+ +one `) })
   expect(members.stdout).toMatch(/^one +live +\d partitions /m)
 })
+
+test('drain decides without the probe that show uses', async () => {
+  const { join, fleet, kafka } = await stage()
+  await join('one')
+  const asked = new Set<string>()
+  kafka.rule({ when: ({ request }) => !asked.add(request.api) }, { do: 'drop' })
+  const { code } = await fleet('drain', 'one', '--cancel', '--wait-ms', '60000')
+  expect([code, asked.has('ListTransactions')]).toEqual([0, false])
+  await fleet('show')
+  expect(asked).toContain('ListTransactions')
+})

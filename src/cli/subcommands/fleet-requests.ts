@@ -1,14 +1,16 @@
 /** `mandate fleet drain`, `move` and `weight`: write a request, and with `--wait-ms` wait until the member has carried it out. */
 import { sleep, systemRuntime } from '../../base/runtime.js'
-import type { EntityStatus, Fleet, MemberStatus } from '../../fleet/index.js'
-import { partitionShard } from '../../format/fleet/names.js'
+import { internalsOf } from '../../client/internals.js'
+import { type EntityStatus, Fleet, type MemberStatus } from '../../fleet/index.js'
+import { logSourceOf } from '../../fleet/log/log-source.js'
+import { describeMembers } from '../../fleet/observe/describe.js'
+import { parseFleetName, partitionShard } from '../../format/fleet/names.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { ownedText } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
-import type { WaitFlags } from '../session.js'
-import { withFleet } from './fleet.js'
+import { fleetSession, type WaitFlags, withSession } from '../session.js'
 
 export interface DrainFlags extends WaitFlags {
   readonly cancel?: boolean
@@ -48,8 +50,8 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
     throw usageError('--cancel and --for-good cannot be combined; --cancel alone undoes both kinds of drain')
   if (cancel && keepServing) throw usageError('--cancel and --keep-serving cannot be combined; give one of them')
   const request = cancel ? 'cancel' : forGood ? 'decommission' : 'drain'
-  return await submit(name, flags, async (fleet) => {
-    const before = await fleet.members({ timeoutMs })
+  return await submit(name, flags, async (fleet, readMembers) => {
+    const before = await readMembers()
     if (!cancel) warnOfDrain(name, member, before, flags)
     let unserved: string | undefined
     if (cancel) await fleet.cancelDrain(member, { timeoutMs })
@@ -59,7 +61,7 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
       return { fields, text: `${member} is no longer decommissioned, and may join again.` }
     }
     const pending = async (): Promise<PendingRequest | undefined> => {
-      const members = await fleet.members({ timeoutMs })
+      const members = await readMembers()
       const status = members.find(({ memberId }) => memberId === member)
       // A member that is gone no longer says what it served. The last finding then stands until another member joins.
       if (status?.state === 'draining' && !cancel) unserved = status.unserved
@@ -98,13 +100,13 @@ export async function setWeight(name: string, member: string, typed: string, fla
   if (!/^\d*\.?\d+$/.test(typed))
     throw usageError(`the weight is ${JSON.stringify(typed)}, but must be a number such as 2 or 0.5`)
   const weight = Number(typed)
-  return await submit(name, flags, async (fleet) => {
+  return await submit(name, flags, async (fleet, readMembers) => {
     const { timeoutMs } = flags
     await fleet.setWeight(member, weight, { timeoutMs })
     return {
       pending: async () =>
         pendingWeight(
-          (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member),
+          (await readMembers()).find(({ memberId }) => memberId === member),
           weight,
         ),
       fields: { request: 'weight', member, weight },
@@ -165,11 +167,17 @@ function pendingWeight(status: MemberStatus | undefined, weight: number): Pendin
 async function submit(
   name: string,
   flags: WaitFlags,
-  write: (fleet: Fleet) => Promise<WrittenRequest>,
+  write: (fleet: Fleet, readMembers: () => Promise<readonly MemberStatus[]>) => Promise<WrittenRequest>,
 ): Promise<number> {
   const output = openOutput(flags.output, 'json')
-  return await withFleet(name, flags, async (fleet) => {
-    const written = await write(fleet)
+  return await withSession(flags, fleetSession, async ({ client }) => {
+    const internals = internalsOf(client)
+    // The members' states decide the exit code, so they are read without the probe of `Fleet.members`.
+    const written = await write(new Fleet({ client, name }), () =>
+      internals.ask({ timeoutMs: flags.timeoutMs }, 'members()', (deadline) =>
+        describeMembers(internals, logSourceOf(internals.services, parseFleetName(name)), deadline),
+      ),
+    )
     const pending = flags.waitMs === undefined ? undefined : (await pendingAfter(flags.waitMs, written))?.reason
     const unserved = written.unserved?.()
     const document = { fleet: name, ...written.fields, unserved }
