@@ -90,3 +90,9 @@ test.each([
 test.each(['describe quiet --wait-ms 1', 'roles --wait-ms 1'])('%s refuses a timeout of 0', async (typed) => {
   expect(await mandate(words(`${typed} --timeout-ms 0`))).toMatchObject({ code: 2, stdout: '' })
 })
+
+test('describe does not doubt the name of a vacant role that the coordinator knows', async () => {
+  await (await living.acquire('left')).resign()
+  const { code, stdout } = await mandate(words('describe left -o table'))
+  expect([code, stdout]).toEqual([3, expect.not.stringContaining('misspelt')])
+})

@@ -73,7 +73,7 @@ export function checkpointLines({ note }: StatusWithNote): string {
 
 /** A paragraph to print below the statuses, if one of them may be that of a misspelt role. */
 export function vacantNote(statuses: readonly LeadershipStatus[]): string {
-  const isUnused = statuses.some(({ state, roster }) => state === 'vacant' && roster.length === 0)
+  const isUnused = statuses.some((one) => one.state === 'vacant' && one.roster.length === 0 && !one.coordinatorToken)
   return isUnused ? `\n\nA misspelt role is "vacant" too. ${checkTheName}` : ''
 }
 
