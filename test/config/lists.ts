@@ -1,19 +1,28 @@
 /** Which slow test files run when. `README.md` in this folder says how to choose the lists for a new file. */
 
-/** `npm test` runs these: fencing, takeover, handover, unknown outcomes, fleets, shards, and the last release's surface. */
+export { longer } from './longer.js'
+
+/** `npm test` runs these short files: fencing, `describe` and a handover. */
 export const promises: readonly string[] = [
+  'test/roles/main-uses.live.test.ts',
+  'test/roles/term/handover.live.test.ts',
+]
+
+/** Takeover, fencing under faults, unknown outcomes, the age of a lease, fleets and shards. */
+const core = [
   'test/roles/term/crash.live.test.ts',
   'test/roles/term/deposed.live.test.ts',
-  'test/roles/term/handover.live.test.ts',
+  'test/roles/observe/lease-ages.live.test.ts',
   'test/system/terms/deposed-java.live.test.ts',
   'test/system/terms/unknown-outcomes.live.test.ts',
   'test/fleet/takeover.live.test.ts',
   'test/fleet/shards/exactly-once.live.test.ts',
-  'test/project/surface/surface.process.test.ts',
 ]
 
 /** `.ci/run` runs these after `npm test`. */
 export const gate: readonly string[] = [
+  ...core,
+  'test/project/surface/surface.process.test.ts',
   'test/system/sim/sim.process.test.ts',
   'test/system/model/election-model.process.test.ts',
   // Each call of a client is interrupted at each request, and the table lacks no operation.
@@ -59,9 +68,9 @@ export const onNewestKafka: readonly string[] = [
 
 /** These run a second time, on the oldest Kafka. */
 export const onOldestKafka: readonly string[] = [
-  ...promises.filter((path) => path.endsWith('.live.test.ts')),
+  ...promises,
+  ...core,
   'test/system/terms/late-writes.live.test.ts',
-  'test/roles/observe/lease-ages.live.test.ts',
   'test/system/terms/exit-notice.live.test.ts',
 ]
 

@@ -6,7 +6,7 @@ import { newestKafkaVersion, oldestKafkaVersion } from '../../tools/brokers/vers
 import { entries } from '../support/entries.js'
 import { setLocaleForJava } from '../support/java-locale.js'
 import { timeoutFactor } from '../support/timeouts.js'
-import { alone, computing, gate, onNewestKafka, onOldestKafka, promises } from './lists.js'
+import { alone, computing, gate, longer, onNewestKafka, onOldestKafka, promises } from './lists.js'
 import { LongestFirst } from './longest-first.js'
 
 setLocaleForJava()
@@ -15,6 +15,14 @@ const slowFiles = 'test/**/*.{process,live}.test.ts'
 const measures = 'test/**/*.long.test.ts'
 const setupFiles = ['test/config/property-seed.ts', 'test/config/cpu-time.ts']
 
+const inProcess = {
+  setupFiles: [...setupFiles, 'test/config/fresh-credentials.ts'],
+  // Loading the sources anew for each file would take half of the time.
+  isolate: false,
+  maxWorkers: availableParallelism(),
+  testTimeout: timeoutFactor * 20_000,
+  hookTimeout: 20_000,
+}
 const slow = {
   setupFiles,
   globalSetup: ['test/config/bundle-programs.ts', 'test/config/scratch-folder.ts', 'test/config/shared-brokers.ts'],
@@ -30,16 +38,12 @@ const oneAtATime = { ...slow, maxWorkers: 1 }
 const projects: readonly TestProjectInlineConfiguration['test'][] = [
   {
     name: 'quick',
+    ...inProcess,
     include: ['test/**/*.test.ts', 'examples/**/*.test.mjs'],
-    exclude: [slowFiles, measures, '**/node_modules/**'],
-    setupFiles: [...setupFiles, 'test/config/fresh-credentials.ts'],
-    // Loading the sources anew for each file would take half of the time.
-    isolate: false,
-    maxWorkers: availableParallelism(),
-    testTimeout: timeoutFactor * 20_000,
-    hookTimeout: 20_000,
+    exclude: [slowFiles, measures, ...longer, '**/node_modules/**'],
   },
   { name: 'promises', ...waiting, include: [...promises] },
+  { name: 'gate-longer', ...inProcess, include: [...longer] },
   { name: 'gate-waiting', ...waiting, include: [...gate], exclude: [...computing] },
   { name: 'gate-computing', ...onePerCore, include: gate.filter((path) => computing.includes(path)) },
   { name: 'waiting', ...waiting, include: [slowFiles], exclude: [...promises, ...gate, ...computing, ...alone] },
