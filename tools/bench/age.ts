@@ -15,10 +15,10 @@ import {
   topicsOf,
   trafficOf,
 } from '../../test/system/age/starts.js'
-import { runTransactions, type WarmCluster } from './cluster.js'
+import { runTransactions } from './cluster.js'
 import { defaultPartitions } from './durable/accounts.js'
 import { cpuUs } from './durable/callers.js'
-import { type Bench, loadFleet, loadLibrary, type Measure, type Subject } from './measure.js'
+import { type Bench, loadFleet, loadLibrary, type Measure, type Subject, type WarmCluster } from './measure.js'
 
 const calls = { ...starts, joinAndUpdate }
 type Start = keyof typeof calls

@@ -4,19 +4,13 @@ import { kafkaAt } from '../../test/support/kafkajs.js'
 import { makeTopics } from '../../test/support/topics.js'
 import { startCluster } from '../brokers/cluster.js'
 import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
-import type { Bench, Measure } from './measure.js'
-import type { Options } from './options.js'
-
-export interface WarmCluster extends AsyncDisposable {
-  readonly brokers: readonly string[]
-  readonly brokerPids?: readonly number[]
-}
+import type { Bench, Measure, WarmCluster } from './measure.js'
 
 const warmUpClients = 8
 
 /** Brokers that have run a thousand transactions or more: their first ones take several times as long. */
 export async function warmCluster(
-  { nodes, delayMs }: Pick<Options, 'nodes' | 'delayMs'>,
+  { nodes, delayMs }: { readonly nodes?: 1 | 3 | undefined; readonly delayMs?: number | undefined },
   signal: AbortSignal,
 ): Promise<WarmCluster> {
   const named = nodes === undefined ? namedBrokers() : undefined

@@ -3,7 +3,6 @@
  */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { WarmCluster } from './cluster.js'
 
 /** One question with a number for an answer, put to several subjects in turn. */
 export interface Measure {
@@ -51,6 +50,11 @@ export interface OpenSubject {
   round(): Promise<readonly number[]>
   /** Ends everything that `open` started. */
   close(): Promise<void>
+}
+
+export interface WarmCluster extends AsyncDisposable {
+  readonly brokers: readonly string[]
+  readonly brokerPids?: readonly number[]
 }
 
 /** What a subject works with. */
