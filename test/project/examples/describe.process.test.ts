@@ -1,8 +1,8 @@
 /** The program that asks who leads, run beside the one that leads. */
 import { expect, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
-import { eventually } from '../../support/eventually.js'
 import { Program } from '../../support/program.js'
+import { inThreeTries } from './three-tries.js'
 
 test('tells who leads, and that it has ended', async () => {
   await using broker = await startDevBroker()
@@ -11,8 +11,7 @@ test('tells who leads, and that it has ended', async () => {
   try {
     const [, memberId = ''] = await leader.line(/^(\S+) waits for its turn$/)
     const [, term = ''] = await leader.line(/^leading: term (\d+),/)
-    // A busy machine can make the probes of a new client late.
-    const program = await eventually(async () => {
+    const program = await inThreeTries(async () => {
       const asker = new Program('examples/describe.mjs', broker.bootstrap, ['greeter'])
       programs.push(asker)
       expect((await asker.line(/^greeter .+/))[0]).not.toContain('unproven')

@@ -2,15 +2,16 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import ts from 'typescript'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
-import { eventually } from '../../support/eventually.js'
 import { Program } from '../../support/program.js'
 import { projectRoot } from '../../support/project-root.js'
 import { sectionOf, textOf } from '../docs/pages.js'
 import { packed } from '../install/packed.js'
 import { filesIn, install, runIn } from '../install/user-project.js'
+import { inThreeTries } from './three-tries.js'
 
 const user = mkdtempSync(join(tmpdir(), 'mandate-readme-'))
 const installed = join(user, 'node_modules/mandate')
@@ -116,6 +117,7 @@ test.each([
   ['fenced', 'unproven', 'superseded'],
 ])('describes a %s leader', async (fate, state, authority) => {
   const isLive = fate === 'live'
+  const leaseMs = fate === 'dead' ? 2_000 : 300_000
   await using broker = await startDevBroker()
   const brokers = broker.bootstrap.join()
   const withClient = (name: string, code: string): Program =>
@@ -128,10 +130,12 @@ test.each([
     )
   const leader = withClient(
     'pod-1',
-    `console.log(String((await client.acquire('greeter', { leaseMs: ${fate === 'dead' ? 2_000 : 300_000} })).term))`,
+    `console.log(String((await client.acquire('greeter', { leaseMs: ${leaseMs} })).term))`,
   )
   const [term] = await leader.line(/^\d+$/)
   if (!isLive) await leader.end()
+  // A new client dates a lease to within a second. A slow machine only makes the lease older.
+  if (fate === 'dead') await delay(leaseMs + 1_000)
   if (fate === 'fenced') await broker.cluster.mint('greeter')
 
   const readme = sectionOf('README.md', '## Ask who leads')
@@ -142,8 +146,7 @@ test.each([
     blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
   ]
   const nobody = `no (known|live) leader: ${state}, (token )?${authority}$`
-  // Each try is a new process. It is repeated while a dead leader's lease runs, or if a busy machine makes its probes late.
-  await eventually(async () => {
+  await inThreeTries(async () => {
     const { code, stdout, stderr } = await runIn(user, 'sh', [
       '-c',
       blockOf(readme, 'sh').replace('localhost:9092', brokers),
@@ -153,12 +156,12 @@ test.each([
   })
   const told = expect.stringMatching(isLive ? `^pod-1 leads in term ${term}$` : `^${nobody}`)
   for (const sample of samples) {
-    await eventually(async () => {
+    await inThreeTries(async () => {
       const asker = withClient('asker', `${sample}await client.close()`)
       expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
     })
   }
-  await eventually(async () => {
+  await inThreeTries(async () => {
     const [line] = await startFile(join(installed, 'examples/describe.mjs'), broker.bootstrap).line(/^greeter .+/)
     expect(line).toMatch(new RegExp(isLive ? '^greeter is led by pod-1 since \\d{4}-.+Z$' : `^greeter has ${nobody}`))
   })
