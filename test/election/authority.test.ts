@@ -69,6 +69,11 @@ const table: readonly [string, string, readonly ReadRecord[], string, string, nu
     2,
     'unknown',
   ],
+  ['our leader, the same epoch of another id', '100:5', ours, '200:5', 'Empty', 2, 'superseded'],
+  ['another id with an empty log', '100:5', [], '200:0', 'Empty', 2, 'superseded'],
+  ["a port's leader while it commits", '100:5', port, '100:9', 'PrepareCommit', 2, 'current'],
+  ['a token of a new id whose commits the log does not show', '200:0', ours, '200:1', 'CompleteCommit', 2, 'unknown'],
+  ['a token whose epoch the log has not passed', '100:6', resigned, '100:7', 'CompleteCommit', 2, 'unknown'],
 ]
 
 describe('authorityOf', () => {
@@ -85,6 +90,6 @@ describe('authorityOf', () => {
   })
 
   it('calls every token of a role superseded that the coordinator has forgotten', () => {
-    expect(authorityOf(token('100:5'), fold(ours), { ...lookup('0:0', 'Dead'), found: false }, 2)).toBe('superseded')
+    expect(authorityOf(token('100:5'), fold(ours), { ...lookup('100:5', 'Dead'), found: false }, 2)).toBe('superseded')
   })
 })

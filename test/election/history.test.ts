@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { TermHistory } from '../../src/election/history.js'
 import type { ReadRecord } from '../../src/election/record.js'
+import { parseRole } from '../../src/format/names.js'
 import { incarnation, lease, leaseTombstone, registration, role, unreadableLease } from './support.js'
 
 const ours = incarnation('node-1', 0)
@@ -85,4 +86,24 @@ describe('the history of a role', () => {
     const records = [0, 1, 2, 3].map((epoch) => lease(10 + epoch, { token: `100:${epoch}`, of: ours }))
     expect(told(records, { maxTerms: 2 })).toMatchObject([{ token: '100:2' }, { token: '100:3' }])
   })
+})
+
+test.each([
+  [
+    'a second tombstone ends nothing',
+    [lease(1), leaseTombstone(2, { appendTime: 20 }), leaseTombstone(3, { appendTime: 30 })],
+    { ending: 'vacated', endedAt: '20' },
+  ],
+  [
+    "another port's renewal leaves the start an estimate",
+    [lease(1, { appendTime: 10 }), lease(2, { appendTime: 20 })],
+    { beganAt: '10', beganExact: false, confirmedAt: '20' },
+  ],
+  [
+    "another role's tombstone ends nothing",
+    [lease(1), { ...leaseTombstone(2), role: parseRole('other') }],
+    { ending: 'open' },
+  ],
+])('%s', (_, records, term) => {
+  expect(told(records)).toMatchObject([term])
 })

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { isLiveByWallClocks, stackedOn } from '../../src/election/lease-entry.js'
 import type { ReadRecord } from '../../src/election/record.js'
 import { nameProducer } from '../../src/election/role-state.js'
 import { entryOf, fold, incarnation, lease, leaseTombstone, unreadableLease } from './support.js'
@@ -87,6 +88,13 @@ const terms: readonly [name: string, records: readonly ReadRecord[], term: bigin
     20n,
     true,
   ],
+  [
+    'a later header that fits makes the term exact',
+    [lease(10, { token: '100:5' }), lease(20, { ...ours, term: 8 })],
+    8n,
+    true,
+  ],
+  ['a renewal without a header leaves an estimate', [lease(10, { token: '100:5' }), lease(20, ours)], 10n, false],
 ]
 
 describe('the term', () => {
@@ -121,4 +129,34 @@ describe('the term', () => {
     const state = nameProducer(fold(records, [100n]), 300n)
     expect(entryOf(state, 'lease')).toMatchObject({ offset: 30n, term: 30n, termExact: false })
   })
+})
+
+describe('a record of a producer id that is named late', () => {
+  const estimated = [leaseTombstone(5), lease(10)]
+  it.each([
+    ['a term above the earlier leader', estimated, 6, { term: 6n, termExact: true, beganAt: 77n }],
+    ["a term at the token's first record", estimated, 10, { term: 10n, termExact: true, beganAt: 77n }],
+    ["a term at the earlier leader's record", estimated, 5, { term: 10n, termExact: false, beganAt: undefined }],
+    ["a term above the token's first record", estimated, 11, { term: 10n, termExact: false, beganAt: undefined }],
+    ['another term than the exact one', [lease(10, { of })], 6, { term: 10n, termExact: true }],
+    ['a term at a tombstone', [leaseTombstone(10)], 10, { term: 20n, termExact: false, beganAt: undefined }],
+  ])('states %s', (_, earlier, term, expected) => {
+    const later = fold([lease(20, { header: '200:0', term, began: '77' }), lease(30, { header: '200:1', term })])
+    expect(stackedOn(fold(earlier).lease, entryOf(later, 'lease'))).toMatchObject(expected)
+  })
+
+  it('vacates the role if it is a tombstone', () => {
+    const state = fold([lease(10), leaseTombstone(20, { header: '300:0' })])
+    expect(nameProducer(state, 300n).lease).toMatchObject({ kind: 'tombstone', offset: 20n })
+  })
+})
+
+const granted = 1_700_000_000_000
+it.each([
+  ["the holder's clock is ahead", { appendTime: granted - 5_000 }, 25_000],
+  ["the broker's clock is ahead", { appendTime: granted + 5_000 }, 30_000],
+  ['the topic has no append times', {}, 30_000],
+])('a lease of 30 s ends by the earlier wall clock if %s', (_, options, endMs) => {
+  const entry = entryOf(fold([lease(10, options)]), 'lease')
+  expect([endMs - 1, endMs].map((ms) => isLiveByWallClocks(entry, 1_000, BigInt(granted + ms)))).toEqual([true, false])
 })

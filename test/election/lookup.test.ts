@@ -56,6 +56,9 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
   ['nothing known, minted and not used', nothing, '100:5', 'Empty', 2, 'stranger'],
   ['nothing known, a first lease in flight', nothing, '100:5', 'Ongoing', 2, 'stranger'],
   ['nothing known, a first lease being committed', nothing, '100:5', 'PrepareCommit', 2, 'repeat-lookup'],
+  ['our lease, the same epoch of another id', ours, '200:5', 'Empty', 2, 'stranger'],
+  ['our lease, its id being removed', ours, '100:5', 'Dead', 2, 'repeat-lookup'],
+  ["a port's lease on version 0, a header above the claim", port, '100:8', 'CompleteCommit', 0, 'stranger'],
 ]
 
 const unknown: Lookup = { ...lookup('0:0', ''), found: false }
@@ -153,4 +156,8 @@ describe('looksFresh (I10)', () => {
       expect(isFresh({ lookupMs, endMs }, fastest, { leaseMs, staggerMs })).toBe(expected)
     },
   )
+})
+
+it('mints twice if the next epoch is of another producer id', () => {
+  expect(needsSecondMint(fold(ours).lease, lookup('200:5', 'Empty'), token('200:6'))).toBe(true)
 })

@@ -29,6 +29,7 @@ const quiet: readonly [string, readonly ReadRecord[]][] = [
     'a forged record that my renewal has already covered',
     [mine, lease(15, { token: '100:5', transactional: false }), lease(20, { member: 'a', token: '100:5', of: a })],
   ],
+  ['a log that shows no lease yet', []],
 ]
 
 describe('lossSeen', () => {
@@ -92,4 +93,8 @@ describe('lossSeen', () => {
     const older = incarnation('a0', 0)
     expect(lossSeen(fold([mine, lease(20, { member: 'a', token: '100:7', of: older })]), held)?.kind).toBe('fenced')
   })
+})
+
+it('sees no loss in the own lease that was read before its producer id was named', () => {
+  expect(lossSeen(nameProducer(fold([mine], []), 100n), held)).toBeUndefined()
 })

@@ -69,3 +69,11 @@ test.each([
 ])('failures for %d ms since progress, and %d ms in all, are waited out: %s', (sinceProgress, inAll, expected) => {
   expect(mayWaitOut(sinceProgress, inAll, 30_000, 5_000)).toBe(expected)
 })
+
+test('a caller that has not registered does not call a role taken whose lease expired by the wall clocks', () => {
+  expect(isTaken(fold([lease(5, dated)]), after(30_000, { ownRegistration: undefined }))).toBe(false)
+})
+
+test("a fresh unreadable lease is another member's, even for a former leader", () => {
+  expect(isHeldByAnother(fold([unreadableLease(5, dated)]), after(0, { endedTokens: [token('100:0')] }))).toBe(true)
+})

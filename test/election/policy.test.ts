@@ -72,3 +72,7 @@ describe('renewsWithMargin', () => {
     expect(renewsWithMargin(leasePolicy({ leaseMs, renewIntervalMs }))).toBe(expected)
   })
 })
+
+it.each(['renewIntervalMs', 'staggerMs'])('names %s when it is 0', (option) => {
+  expect(refusal({ [option]: 0 }).option).toBe(option)
+})

@@ -36,3 +36,12 @@ describe('seenAt', () => {
     expect(seenAt(unknown, receipt(100, 50_000, { appendTime: 1_000_000, leaderEpoch: -1 }))).toBe(49_990)
   })
 })
+
+it("proves an age under a partition's first leader, whose epoch is 0", () => {
+  expect(
+    seenAt(
+      receipt(1, 9_000, { leaderEpoch: 0, appendTime: 1_000 }),
+      receipt(2, 9_000, { leaderEpoch: 0, appendTime: 5_000 }),
+    ),
+  ).toBe(5_000)
+})

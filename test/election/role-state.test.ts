@@ -5,6 +5,7 @@ import {
   applyRecord,
   emptyRoleState,
   forgetBelow,
+  isErased,
   nameProducer,
   needsLookup,
   registrationOf,
@@ -310,5 +311,106 @@ describe('withKnownReceipts', () => {
   it('does not date a newer record of the same key back', () => {
     const state = withKnownReceipts(fold([lease(5, { at: 9000 })]), fold([lease(2, { at: 200 })]))
     expect(entryOf(state, 'lease').receivedAt).toBe(9000)
+  })
+})
+
+const unnamed = { token: '300:0', header: '300:0' }
+
+it.each([
+  ['nothing', true, [], 0n],
+  ['a standby', false, [registration(1, 'a')], 9n],
+  ['a lease', false, [lease(1)], 9n],
+  ['a settled tombstone', true, [lease(1), leaseTombstone(2)], 3n],
+  ['a tombstone that a record may still precede', false, [leaseTombstone(2)], 2n],
+  ['a settled removal', true, [registrationTombstone(2, 'a')], 3n],
+  ['a removal that a record may still precede', false, [registrationTombstone(2, 'a')], 2n],
+  ["an unnamed producer's tombstone", true, [leaseTombstone(2, unnamed)], 9n],
+  ["an unnamed producer's tombstone above a lease", false, [lease(1), leaseTombstone(2, unnamed)], 9n],
+  ["an unnamed producer's lease above a tombstone", false, [leaseTombstone(1), lease(2, unnamed)], 9n],
+])('a role with %s is erased: %s', (_, expected, records, settledBelow) => {
+  expect(isErased(fold(records), settledBelow)).toBe(expected)
+})
+
+describe('producer ids', () => {
+  it.each([
+    ['0 is legal', { found: true, producerId: 0n }, [0n], 'lease'],
+    ['-1 is none', { found: true, producerId: -1n }, [], undefined],
+    ['a forgotten role has none', { found: false, producerId: 0n }, [], undefined],
+  ])('in a lookup: %s', (_, lookup, named, kind) => {
+    const { state } = applyLookup(fold([lease(1, { token: '0:0' })], []), { ...lookup, sentAt: 0 })
+    expect([[...state.named], state.lease?.kind]).toEqual([named, kind])
+  })
+
+  it('are forgotten once 64 others have followed', () => {
+    const ids = Array.from({ length: 65 }, (_, index) => BigInt(index))
+    expect([...ids.reduce(nameProducer, emptyRoleState(role)).named]).toEqual(ids.slice(1))
+  })
+})
+
+describe('findings', () => {
+  const lookup = { found: true, producerId: 100n, sentAt: 0 }
+  const refuted = applyLookup(fold([lease(1, { token: '100:5' }), lease(2, unnamed)]), lookup)
+
+  it.each([
+    ['a lease record outside a transaction', lease(9, { transactional: false })],
+    [
+      'a lease record of producer id -1',
+      { ...lease(9), writer: { transactional: true, producerId: -1n, producerEpoch: -1 } },
+    ],
+    ["producer id 300 is not this role's", lease(9, unnamed)],
+    ['a lease that claims 100:6, written by producer id 200', lease(9, { token: '100:6', header: '200:0' })],
+    ['a lease that claims 100:6, written by epoch 5', lease(9, { token: '100:6', header: '100:5' })],
+    ['a lease-tombstone of epoch 4 after the lease of 100:5', leaseTombstone(9, { header: '100:4' })],
+  ])('say "%s"', (reason, record) => {
+    expect(applyRecord(refuted.state, record).finding).toEqual({ kind: 'foreign-record', role, offset: 9n, reason })
+  })
+
+  it('name both producer ids after a lookup', () => {
+    expect(refuted.findings).toMatchObject([{ reason: 'producer id 300, where a lookup shows 100' }])
+  })
+
+  it("include a lease after a tombstone that claims another id than its writer's", () => {
+    expect(applyRecord(fold([leaseTombstone(1)]), lease(2, { header: '200:0' })).finding?.kind).toBe('foreign-record')
+  })
+
+  it('leave out a member that leaves', () => {
+    expect(applyRecord(fold([]), registrationTombstone(1, 'a')).finding).toBeUndefined()
+  })
+
+  it.each([
+    ['an unreadable lease that was reported before', [unreadableLease(1)]],
+    [
+      'an id that another port may have rotated through',
+      [lease(1), lease(2, { header: '300:0' }), lease(3, { header: '200:0' })],
+    ],
+  ])('leave out %s', (_, records) => {
+    expect(applyLookup(fold(records), { ...lookup, producerId: 200n }).findings).toEqual([])
+  })
+})
+
+describe('records that come again or late', () => {
+  const logAt = (at: number) => [registrationTombstone(5, 'node-1', { at, exited: '1' }), lease(6, { ...unnamed, at })]
+
+  it('change nothing the second time', () => {
+    const state = fold([lease(1), lease(2), ...logAt(0)])
+    for (const record of [lease(1), lease(2, { at: 50 }), ...logAt(50)]) expect(foldOn(state, [record])).toEqual(state)
+  })
+
+  it.each([
+    [10, 50],
+    [50, 10],
+  ])('keep the earlier receipt of %i and %i ms', (fresh, known) => {
+    const { exit, candidates } = withKnownReceipts(fold(logAt(fresh)), fold(logAt(known)))
+    expect([exit?.receivedAt, candidates[0]?.entry.receivedAt]).toEqual([10, 10])
+  })
+
+  it('do not bring back a removed member', () => {
+    const removals = [registrationTombstone(9, 'a'), registrationTombstone(3, 'b')]
+    expect(members(fold([...removals, registration(5, 'a'), registration(2, 'b')]))).toEqual([])
+  })
+
+  it('do not displace a newer lease that awaits a lookup', () => {
+    const older = Array.from({ length: 8 }, (_, offset) => lease(offset, { token: `${400 + offset}:0` }))
+    expect(nameProducer(fold([lease(20, unnamed), ...older]), 300n).lease?.offset).toBe(20n)
   })
 })

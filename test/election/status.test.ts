@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { ReadRecord } from '../../src/election/record.js'
 import type { RoleState } from '../../src/election/role-state.js'
-import { leadershipStatus, type StatusContext } from '../../src/election/status.js'
+import { holdsAnything, isAgeInDoubt, leadershipStatus, type StatusContext } from '../../src/election/status.js'
 import {
   fold,
   incarnation,
@@ -127,4 +127,49 @@ describe('leadershipStatus', () => {
       current: false,
     })
   })
+})
+
+// It is 20 s. A lease that was received at 1 s was found, and one at 10 s was seen live.
+it.each([
+  ['both times call it live', 1_000, 20_001, 25_000, 'held', 5_000],
+  ['one time has just passed', 1_000, 20_000, 25_000, 'unproven', undefined],
+  ['both times have passed', 1_000, 15_000, 20_000, 'expired', 0],
+  ['its receipt leaves less time', 1_000, 50_000, 50_000, 'held', 11_000],
+  ['a frozen reader saw it live', 10_000, 15_000, 15_000, 'expired', 0],
+])('the brokers date a lease, and %s', (_, at, heldUntil, expiresAt, state, expiresInMs) => {
+  const leaseEnd = { heldUntil, expiresAt, expiredFrom: expiresAt }
+  const status = leadershipStatus(folded([leaseOfA(at)]), { ...context, leaseEnd })
+  expect([status.state, status.lease?.expiresInMs]).toEqual([state, expiresInMs])
+})
+
+const deadline = 1_700_000_030_000
+it.each([
+  ['unproven', true, { liveSince: 15_000 }],
+  ['held before its deadline', false, { observedAt: deadline - 1 }],
+  ['held at its deadline', true, { observedAt: deadline }],
+  ['expired', false, { observedAt: deadline, now: 40_000 }],
+])('the age of a lease that is %s is in doubt: %s', (_, isInDoubt, more) => {
+  expect(isAgeInDoubt(leadershipStatus(folded([leaseOfA(10_000)]), { ...context, ...more }))).toBe(isInDoubt)
+})
+
+it.each([
+  ['nothing', false, []],
+  ['a tombstone', false, [leaseTombstone(1)]],
+  ['a standby', true, members],
+  ['a lease', true, [lease(1)]],
+  ['an unreadable lease', true, [unreadableLease(1)]],
+  ['a lease that needs a lookup', true, [lease(1, { token: '300:0' })]],
+])('a role with %s is listed: %s', (_, isListed, records) => {
+  expect(holdsAnything(folded(records))).toBe(isListed)
+})
+
+it.each([
+  ['with', [lease(1)]],
+  ['without', []],
+])("a role %s a lease shows the coordinator's token, and omits what is not known", (_, records) => {
+  const coordinatorToken = token('100:9')
+  expect(leadershipStatus(folded(records), { ...context, coordinatorToken }).coordinatorToken).toBe(coordinatorToken)
+  const fields = Object.keys(leadershipStatus(folded(records), context))
+  expect(fields).not.toContain('coordinatorToken')
+  expect(fields).not.toContain('beganAt')
 })

@@ -112,3 +112,10 @@ describe('judgeStranger', () => {
     ])
   })
 })
+
+it('waits anew for a stranger with the same epoch of another producer id', () => {
+  run([
+    { at: 10_000, expected: ['wait', 11_002] },
+    { at: 11_002, pair: '200:7', expected: ['wait', 12_004] },
+  ])
+})

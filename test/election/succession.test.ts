@@ -1,7 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { leasePolicy } from '../../src/election/policy.js'
 import type { Receipt } from '../../src/election/receipt.js'
-import { evaluate, holderOf, roster, slots, staggeredMs } from '../../src/election/succession.js'
+import {
+  evaluate,
+  hasStandbyAhead,
+  holderOf,
+  roster,
+  slots,
+  staggeredMs,
+  supersededBy,
+} from '../../src/election/succession.js'
 import {
   fold,
   id,
@@ -371,4 +379,59 @@ describe('schedules', () => {
     const lost = self(id('d'), incarnation('d', 4), receipt(4, 3500))
     expect(evaluate(fold([regA, regB, regC]), lost, 3500, policy)).toEqual(waitUntil(16_000, true))
   })
+})
+
+// The lease expires at 40 s. Without an outage the slots are: b 40 s, c 45 s, a 50 s.
+it.each([
+  [
+    'the former leader challenges at once',
+    leaseOfA,
+    { ...selfA, endedTokens: [token('100:1'), token('100:5')] },
+    60_000,
+    challenge('head-start', 1000),
+  ],
+  ['the first standby waits 2 s', leaseOfA, selfB, 60_000, waitUntil(62_000)],
+  ['the second standby waits one stagger more', leaseOfA, selfC, 60_000, waitUntil(67_000)],
+  [
+    'the leader of an older term waits too',
+    leaseOfA,
+    { ...selfB, endedTokens: [token('100:1')] },
+    60_000,
+    waitUntil(62_000),
+  ],
+  ["the lease's member does not wait for itself", leaseOfA, selfA, 60_000, challenge('slot', 50_000)],
+  ['no slot comes earlier', leaseOfA, selfB, 20_000, challenge('slot', 40_000)],
+  [
+    'nobody waits for a leader that resigned',
+    leaseTombstone(10, { at: 10_000 }),
+    selfA,
+    60_000,
+    challenge('slot', 10_000),
+  ],
+  [
+    'nobody waits for an unreadable lease',
+    unreadableLease(10, { at: 10_000 }),
+    selfA,
+    60_000,
+    challenge('slot', 40_000),
+  ],
+])('after an outage, %s', (_, record, member, outageAt, expected) => {
+  expect(evaluate(fold([regA, regB, regC, record]), { ...member, outageAt }, 60_000, policy)).toEqual(expected)
+})
+
+const dated = { appendTime: 500 }
+it.each([
+  ['a member behind cannot be dated', true, [lease(5, dated), registration(11, 'c')]],
+  ['a member in front cannot be dated', false, [lease(5, dated), registration(6, 'c')]],
+  ['the lease is unreadable', false, [unreadableLease(5, dated)]],
+])('a standby of the last term counts as ahead if %s: %s', (_, isAhead, records) => {
+  expect(hasStandbyAhead(fold([registration(2, 'b', dated), ...records]), receipt(10, 0, dated))).toBe(isAhead)
+})
+
+it.each([
+  [1, undefined],
+  [3, 3n],
+])("another port's registration of the own id is born at its offset, %i", (offset, birth) => {
+  const by = supersededBy(fold([registration(offset, 'b')]), selfB)
+  expect(by?.incarnation.birth).toBe(birth)
 })
