@@ -54,6 +54,11 @@ test.each<[string, InnerCall, InnerCall[], string]>([
   ['a repeat of the failed call', { ...outage, digest: 'x2', target: 'x' }, [call('x2')], ''],
   ['an awaited log after an outage', { ...outage, failure: { error: late, begun: 2, hasAged: true } }, [], ''],
   ['a moment without a running method', { ...outage, outage: { since: 0, longestMs: 1_999 } }, [], ''],
+  ['no owner at all', { ...outage, outage: { since: 0, longestMs: 0, hasNoOwner: true } }, [], 'repeatsCall'],
+  ['a first probe on its way', failed(late, { phase: 'timedOut', isProbing: true }), [], ''],
+  ['a slow owner at the only probe', timedOut('slow'), [], 'usesAttempt'],
+  ['a slow owner at the last probe', timedOut('other', 'slow'), [], 'usesAttempt'],
+  ['a stop as the cause', failed(Object.assign(retriableError('cut'), { cause: closed })), [], 'repeatsCall'],
   ['an owner of 0.7.0', timedOut('other', 'other'), [], ''],
   ['overload', failed(overload), [], ''],
   ['overload after an outage', failed(overload, { findings: ['outage'] }), [], ''],
@@ -65,6 +70,29 @@ test.each<[string, InnerCall, InnerCall[], string]>([
       .flatMap(([key, isSet]) => (isSet ? [key] : []))
       .join(' '),
   ).toBe(wanted)
+})
+
+test.each([
+  [30_000, 2_000],
+  [8_000, 2_000],
+  [1_000, 250],
+])('with a timeoutMs of %d, a silent owner counts as an outage after %d ms', (timeoutMs, afterMs) => {
+  const repeats = (longestMs: number) =>
+    sequelOf([call('x-'), { ...outage, outage: { since: 0, longestMs } }], late, timeoutMs)?.repeatsCall
+  expect([afterMs - 1, afterMs].map(repeats)).toEqual([false, true])
+})
+
+test.each<[string, Partial<InnerCall>, boolean]>([
+  ['has not been probed', {}, true],
+  ['waits for an outage', { findings: ['outage'] }, true],
+  ['has a slow owner', { findings: ['slow'] }, false],
+  ['is a read at a slow owner', { findings: ['slow'], effect: 'none' }, true],
+  ['has committed at a slow owner', { findings: ['slow'], effect: 'committed', phase: 'ended' }, true],
+  ['has failed with an unknown effect', { phase: 'ended', failure: { error: overload, begun: 2 } }, false],
+  ['has failed without an effect', failed(overload), true],
+])('whether an outage repeats a Promise.all whose other call %s', (_, more, wanted) => {
+  const other = call('x-', { effect: 'possible', phase: 'open', ...more })
+  expect(sequelOf([other, outage], late, 30_000)?.repeatsCall).toBe(wanted)
 })
 
 test("a wrapped error and an inner method's own error are not in the table", () => {
@@ -79,9 +107,33 @@ test.each<[string, InnerCall[], Error, boolean]>([
   ['a refund after a timeout', [outage, call('x+')], closed, true],
   ['a refund before an error of its own', [failed(overload), call('x+')], new Error('No'), true],
   ['a further change after a refusal', [failed(new Error('No')), call('x+')], closed, false],
+  ['a refund after a slow call', [timedOut('slow'), call('x+')], closed, true],
+  ['a refund after a stop', [failed(closed), call('x+')], late, true],
+  ['a further change without a failure', [call('x+')], new Error('No'), false],
   ['a further change after a retry', [outage, call('y+'), call('x+')], closed, false],
 ])('whether a run that is cut off has compensated: %s', (_, later, error, wanted) => {
   expect(compensationIn([call('x-'), ...later], error) !== undefined).toBe(wanted)
+})
+
+const failedAs = (digest: string, begun: number): InnerCall =>
+  call(digest, { effect: 'none', failure: { error: late, begun } })
+
+test.each<[string, InnerCall[], string | undefined]>([
+  ['a refund of a later step', [call('w-'), call('x-'), failedAs('y+', 3), call('x+')], 'x+'],
+  [
+    'a refund after a failed retry',
+    [call('x-'), outage, call('y+', { effect: 'possible', phase: 'open' }), call('x+')],
+    'x+',
+  ],
+  ['a toggle that is called again', [call('x!'), outage, call('x!')], 'x!'],
+  ['a retry beside another failure', [call('x-'), failedAs('x2', 2), failedAs('y+', 3), call('x2')], undefined],
+  ['a change of what was only read', [call('x?', { effect: 'none' }), outage, call('x+')], undefined],
+])('the call that compensates in %s', (_, calls, wanted) => {
+  expect(compensationIn(calls, late)?.digest).toBe(wanted)
+})
+
+test("the library's error is not in the table if no inner call has failed with it", () => {
+  expect([sequelOf([outage], overload, 30_000), changedAfter([outage], overload)]).toEqual([undefined, undefined])
 })
 
 test.each<[string, InnerCall[], string | undefined]>([
