@@ -28,7 +28,7 @@ function call(digest: string, more: Partial<InnerCall> = {}): InnerCall {
   }
 }
 const failed = (error: Error, more: Partial<InnerCall> = {}): InnerCall =>
-  call('y+', { effect: 'none', failure: { error, begun: 2 }, ...more })
+  call('y+', { effect: 'none', failure: { error, callsBegun: 2 }, ...more })
 const timedOut = (...findings: Obstacle[]): InnerCall =>
   failed(late, { phase: 'timedOut', findings, outage: { since: undefined, longestMs: 2_000 } })
 const outage = timedOut('outage', 'outage')
@@ -41,7 +41,7 @@ test.each<[string, InnerCall, InnerCall[], string]>([
   [
     'a refund that is retried',
     outage,
-    [{ ...timedOut('other'), digest: 'x+', target: 'x', failure: { error: overload, begun: 3 } }, call('x+')],
+    [{ ...timedOut('other'), digest: 'x+', target: 'x', failure: { error: overload, callsBegun: 3 } }, call('x+')],
     'hasNewIds',
   ],
   ['a slow call', timedOut('slow', 'slow'), [], 'usesAttempt'],
@@ -52,7 +52,12 @@ test.each<[string, InnerCall, InnerCall[], string]>([
   ['a read after an outage', outage, [call('x?', { effect: 'none' })], ''],
   ['a call to a further entity', outage, [call('z+'), call('z-')], ''],
   ['a repeat of the failed call', { ...outage, digest: 'x2', target: 'x' }, [call('x2')], ''],
-  ['an awaited log after an outage', { ...outage, failure: { error: late, begun: 2, hasAged: true } }, [], ''],
+  [
+    'an awaited log after an outage',
+    { ...outage, failure: { error: late, callsBegun: 2, hasTickPassed: true } },
+    [],
+    '',
+  ],
   ['a moment without a running method', { ...outage, outage: { since: 0, longestMs: 1_999 } }, [], ''],
   ['no owner at all', { ...outage, outage: { since: 0, longestMs: 0, hasNoOwner: true } }, [], 'repeatsCall'],
   ['a first probe on its way', failed(late, { phase: 'timedOut', isProbing: true }), [], ''],
@@ -62,6 +67,7 @@ test.each<[string, InnerCall, InnerCall[], string]>([
   ['an owner of 0.7.0', timedOut('other', 'other'), [], ''],
   ['overload', failed(overload), [], ''],
   ['overload after an outage', failed(overload, { findings: ['outage'] }), [], ''],
+  ['a refusal at the deadline, before any probe', failed(refused, { phase: 'timedOut' }), [], 'usesAttempt hasNewIds'],
   ['a refusal', failed(refused), [], 'usesAttempt hasNewIds'],
 ])('%s', (_, failing, later, wanted) => {
   const sequel = sequelOf([call('x-'), failing, ...later], failing.failure?.error, 30_000)
@@ -88,7 +94,7 @@ test.each<[string, Partial<InnerCall>, boolean]>([
   ['has a slow owner', { findings: ['slow'] }, false],
   ['is a read at a slow owner', { findings: ['slow'], effect: 'none' }, true],
   ['has committed at a slow owner', { findings: ['slow'], effect: 'committed', phase: 'ended' }, true],
-  ['has failed with an unknown effect', { phase: 'ended', failure: { error: overload, begun: 2 } }, false],
+  ['has failed with an unknown effect', { phase: 'ended', failure: { error: overload, callsBegun: 2 } }, false],
   ['has failed without an effect', failed(overload), true],
 ])('whether an outage repeats a Promise.all whose other call %s', (_, more, wanted) => {
   const other = call('x-', { effect: 'possible', phase: 'open', ...more })
@@ -115,8 +121,8 @@ test.each<[string, InnerCall[], Error, boolean]>([
   expect(compensationIn([call('x-'), ...later], error) !== undefined).toBe(wanted)
 })
 
-const failedAs = (digest: string, begun: number): InnerCall =>
-  call(digest, { effect: 'none', failure: { error: late, begun } })
+const failedAs = (digest: string, callsBegun: number): InnerCall =>
+  call(digest, { effect: 'none', failure: { error: late, callsBegun } })
 
 test.each<[string, InnerCall[], string | undefined]>([
   ['a refund of a later step', [call('w-'), call('x-'), failedAs('y+', 3), call('x+')], 'x+'],
@@ -144,7 +150,7 @@ test.each<[string, InnerCall[], string | undefined]>([
   ['a voucher', [call('z+')], 'z'],
   ['a voucher and a refund', [call('z+'), call('x+')], 'x'],
   ['a refund that is not awaited', [call('x+', { effect: 'possible', phase: 'open' })], 'x'],
-  ['a refund in doubt', [call('x+', { effect: 'possible', failure: { error: overload, begun: 3 } })], 'x'],
+  ['a refund in doubt', [call('x+', { effect: 'possible', failure: { error: overload, callsBegun: 3 } })], 'x'],
 ])('the entity that is changed after a failure by %s', (_, later, wanted) => {
   expect(changedAfter([call('x-'), outage, ...later], late)).toBe(wanted)
 })
@@ -152,14 +158,14 @@ test.each<[string, InnerCall[], string | undefined]>([
 test('the work for a run with many failures grows linearly', () => {
   let looks = 0
   const calls = Array.from({ length: 2_000 }, (_, at) => ({
-    ...failed(overload, { digest: `z${at}`, failure: { error: overload, begun: at + 1 } }),
+    ...failed(overload, { digest: `z${at}`, failure: { error: overload, callsBegun: at + 1 } }),
     get effect() {
       looks += 1
       return 'none' as const
     },
   }))
-  expect(sequelOf([...calls, { ...outage, failure: { error: late, begun: 2_001 } }], late, 30_000)?.hasNewIds).toBe(
-    false,
-  )
+  expect(
+    sequelOf([...calls, { ...outage, failure: { error: late, callsBegun: 2_001 } }], late, 30_000)?.hasNewIds,
+  ).toBe(false)
   expect(looks).toBeLessThan(20 * calls.length)
 })

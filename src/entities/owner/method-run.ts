@@ -132,9 +132,9 @@ export class MethodRun implements MethodHooks {
   /** Notes the failure of an inner call before the method hears of it. */
   follow(call: InnerCall, answer: Promise<unknown>): Promise<unknown> {
     return answer.catch((error: unknown) => {
-      call.failure = { error, begun: this.calls?.length ?? 0 }
+      call.failure = { error, callsBegun: this.calls?.length ?? 0 }
       // A tick that a promise job queues runs after all further promise jobs, and before any timer or I/O.
-      process.nextTick(Object.assign, call.failure, { hasAged: true })
+      process.nextTick(Object.assign, call.failure, { hasTickPassed: true })
       throw error
     })
   }
