@@ -2,9 +2,8 @@
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
 import { type EntityStatus, Fleet, type MemberStatus } from '../../fleet/index.js'
-import { logSourceOf } from '../../fleet/log/log-source.js'
-import { describeMembers } from '../../fleet/observe/describe.js'
-import { parseFleetName, partitionShard } from '../../format/fleet/names.js'
+import { undatedMembers } from '../../fleet/operate/undated-members.js'
+import { partitionShard } from '../../format/fleet/names.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { ownedText } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
@@ -171,13 +170,8 @@ async function submit(
 ): Promise<number> {
   const output = openOutput(flags.output, 'json')
   return await withSession(flags, fleetSession, async ({ client }) => {
-    const internals = internalsOf(client)
-    // The members' states decide the exit code, so they are read without the probe of `Fleet.members`.
-    const written = await write(new Fleet({ client, name }), () =>
-      internals.ask({ timeoutMs: flags.timeoutMs }, 'members()', (deadline) =>
-        describeMembers(internals, logSourceOf(internals.services, parseFleetName(name)), deadline),
-      ),
-    )
+    const readMembers = () => undatedMembers(internalsOf(client), name, flags.timeoutMs)
+    const written = await write(new Fleet({ client, name }), readMembers)
     const pending = flags.waitMs === undefined ? undefined : (await pendingAfter(flags.waitMs, written))?.reason
     const unserved = written.unserved?.()
     const document = { fleet: name, ...written.fields, unserved }
