@@ -96,6 +96,12 @@ test.each<[string, Partial<InnerCall>, boolean]>([
   ['has committed at a slow owner', { findings: ['slow'], effect: 'committed', phase: 'ended' }, true],
   ['has failed with an unknown effect', { phase: 'ended', failure: { error: overload, callsBegun: 2 } }, false],
   ['has failed without an effect', failed(overload), true],
+  [
+    'has failed a tick ago',
+    failed(overload, { failure: { error: overload, callsBegun: 2, hasTickPassed: true } }),
+    false,
+  ],
+  ['had failed before this call', failed(overload, { failure: { error: overload, callsBegun: 1 } }), false],
 ])('whether an outage repeats a Promise.all whose other call %s', (_, more, wanted) => {
   const other = call('x-', { effect: 'possible', phase: 'open', ...more })
   expect(sequelOf([other, outage], late, 30_000)?.repeatsCall).toBe(wanted)

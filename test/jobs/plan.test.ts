@@ -70,6 +70,12 @@ test.each<[string, Stored, schedule: number[], movedTo: number | 'later' | 'no c
   expect(scheduleChange(nextDue, Math.max(...times), rows, dayOf)).toEqual(wanted)
 })
 
+test('a new schedule: 23:30 to 0:00 of the same day, which has 25 hours because the clocks go back', () => {
+  const day = 25 * hour
+  const change = scheduleChange(every(day), 2 * day, rowsOf({ awaited: 49.5 }), (at) => String(Math.floor(at / day)))
+  expect(change).toEqual({ awaited: 49.5 * hour, passed: day })
+})
+
 type Times = [now: number, leadsSince: number, idleSince: number]
 interface Wanted {
   readonly run?: [at: number, MissReason?]
