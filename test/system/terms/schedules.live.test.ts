@@ -1,6 +1,6 @@
 /**
- * Schedules that broke earlier designs, staged on a real broker with a network that misbehaves, a stopped process and requests made by
- * hand. Each test says what must come of it now.
+ * Races of the election, staged on a real broker with a network that misbehaves, a stopped process and requests made by
+ * hand.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -56,7 +56,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       expect(`${producerId}:${producerEpoch}`).toBe(leadership.token.toString())
     }
 
-    test('3: a process that is paused during resign() does not fence its successor when it wakes', async () => {
+    test('a process that is paused during resign() does not fence its successor when it wakes', async () => {
       const { bootstrap } = cluster()
       const role = freshName('seal')
       const guarded = await guardedTopic(bootstrap)
@@ -93,7 +93,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test('9: a standby that was stopped while the role changed hands wakes up and mints nothing', async () => {
+    test('a standby that was stopped while the role changed hands wakes up and mints nothing', async () => {
       const { bootstrap } = cluster()
       const count = rounds(2, 20)
       for (let round = 1; round <= count; round += 1) {
@@ -132,10 +132,10 @@ describe.each(kinds())('$name', ({ kind }) => {
           await proxy.close()
         }
       }
-      tell(`9: ${count} standbys woke up behind a change of hands; none deposed`)
+      tell(`${count} standbys woke up behind a change of hands; none deposed`)
     })
 
-    test.concurrent('5: a member that reads its own registration before the Produce response does not take it for a rival', async () => {
+    test.concurrent('a member that reads its own registration before the Produce response does not take it for a rival', async () => {
       const { bootstrap } = cluster()
       const role = freshName('registration')
       const proxy = await startFrameProxy(bootstrap)
@@ -153,7 +153,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('5: a registration is retried with the same incarnation after a lost response', async () => {
+    test.concurrent('a registration is retried with the same incarnation after a lost response', async () => {
       const { bootstrap } = cluster()
       const role = freshName('registration')
       const proxy = await startFrameProxy(bootstrap)
@@ -174,7 +174,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     test.concurrent.each(['registration', 'tombstone'] as const)(
-      '5: a late %s of an earlier process supersedes nobody: the later one registers again, and leads in its turn',
+      'a late %s of an earlier process supersedes nobody: the later one registers again, and leads in its turn',
       async (late) => {
         const { bootstrap } = cluster()
         const role = freshName('zombie')
@@ -210,7 +210,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       },
     )
 
-    test.concurrent('10: a callback that hangs just before a renewal is due has its transaction aborted, and the lease survives', async () => {
+    test.concurrent('a callback that hangs just before a renewal is due has its transaction aborted, and the lease survives', async () => {
       const { bootstrap } = cluster()
       const role = freshName('hang')
       const guarded = await guardedTopic(bootstrap)
@@ -227,7 +227,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         })
         await expect(hanging).rejects.toMatchObject({ code: 'TRANSACTION_ABORTED' })
         tell(
-          `10: aborted after ${(performance.now() - startedAt).toFixed(0)} ms with ${leadership.remainingMs().toFixed(0)} ms left`,
+          `aborted after ${(performance.now() - startedAt).toFixed(0)} ms with ${leadership.remainingMs().toFixed(0)} ms left`,
         )
         await leadership.renew()
         await leadership.send(oneRecord(guarded, 'after'))
@@ -244,7 +244,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     test.concurrent.each([0, 2])(
-      '14: an uncommitted lease takes effect on a commit marker whose epoch is higher by %i',
+      'an uncommitted lease takes effect on a commit marker whose epoch is higher by %i',
       async (above) => {
         const { bootstrap } = cluster()
         const role = freshName('hanging')
@@ -269,43 +269,40 @@ describe.each(kinds())('$name', ({ kind }) => {
     )
 
     const slowRoles = isLongForm || kind.transactionVersion === 2 ? ['a role'] : []
-    test.concurrent.each(slowRoles)(
-      '18: %s is acquired and handed over although each request takes 300 ms',
-      async () => {
-        const { bootstrap } = cluster()
-        const role = freshName('slow')
-        const guarded = await guardedTopic(bootstrap)
-        const proxy = await startFrameProxy(bootstrap)
-        const slowness = proxy.rule(
-          { times: Number.POSITIVE_INFINITY, when: ({ api }) => api !== 'Fetch' },
-          { do: 'delay', ms: 300 },
+    test.concurrent.each(slowRoles)('%s is acquired and handed over although each request takes 300 ms', async () => {
+      const { bootstrap } = cluster()
+      const role = freshName('slow')
+      const guarded = await guardedTopic(bootstrap)
+      const proxy = await startFrameProxy(bootstrap)
+      const slowness = proxy.rule(
+        { times: Number.POSITIVE_INFINITY, when: ({ api }) => api !== 'Fetch' },
+        { do: 'delay', ms: 300 },
+      )
+      const slow = { leaseMs: 15_000, requestTimeoutMs: 5_000 }
+      const [first, second] = [clientOf('first', slow, proxy.bootstrap), clientOf('second', slow, proxy.bootstrap)]
+      try {
+        const startedAt = performance.now()
+        const leadership = await first.acquire(role)
+        const ledAt = performance.now()
+        await leadership.send(oneRecord(guarded, 'slow'))
+        const acquired = second.acquire(role)
+        await untilWaiting(first, role, ['second'])
+        const resignsAt = performance.now()
+        expect(await leadership.resign()).toBe('resigned')
+        const next = await acquired
+        tell(
+          `led after ${(ledAt - startedAt).toFixed(0)} ms, handed over in ${(performance.now() - resignsAt).toFixed(0)} ms`,
         )
-        const slow = { leaseMs: 15_000, requestTimeoutMs: 5_000 }
-        const [first, second] = [clientOf('first', slow, proxy.bootstrap), clientOf('second', slow, proxy.bootstrap)]
-        try {
-          const startedAt = performance.now()
-          const leadership = await first.acquire(role)
-          const ledAt = performance.now()
-          await leadership.send(oneRecord(guarded, 'slow'))
-          const acquired = second.acquire(role)
-          await untilWaiting(first, role, ['second'])
-          const resignsAt = performance.now()
-          expect(await leadership.resign()).toBe('resigned')
-          const next = await acquired
-          tell(
-            `18: led after ${(ledAt - startedAt).toFixed(0)} ms, handed over in ${(performance.now() - resignsAt).toFixed(0)} ms`,
-          )
-          slowness.remove()
-          expect(next.term).toBeGreaterThan(leadership.term)
-          expect(outcomesOf(await readCommittedLog(bootstrap, guarded), 'slow')).toEqual(['committed'])
-        } finally {
-          await Promise.all([first.close(), second.close()])
-          await proxy.close()
-        }
-      },
-    )
+        slowness.remove()
+        expect(next.term).toBeGreaterThan(leadership.term)
+        expect(outcomesOf(await readCommittedLog(bootstrap, guarded), 'slow')).toEqual(['committed'])
+      } finally {
+        await Promise.all([first.close(), second.close()])
+        await proxy.close()
+      }
+    })
 
-    test.concurrent('18: a late DescribeTransactions response causes no mint based on a stale end offset', async () => {
+    test.concurrent('a late DescribeTransactions response causes no mint based on a stale end offset', async () => {
       const { bootstrap } = cluster()
       const role = freshName('stale-end')
       const proxy = await startFrameProxy(bootstrap)
@@ -335,7 +332,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('19: a mint waits for no other request of its process', async () => {
+    test.concurrent('a mint waits for no other request of its process', async () => {
       const { bootstrap } = cluster()
       const [led, wanted] = [freshName('led'), freshName('wanted')]
       const guarded = await guardedTopic(bootstrap)
