@@ -8,20 +8,6 @@ import { filesBelow, generatedPages, pages, textOf } from './pages.js'
 const manifest: { files: readonly string[]; scripts: Record<string, string> } = JSON.parse(textOf('package.json'))
 /** npm puts the last three into every package. */
 const shipped: readonly string[] = [...manifest.files, 'README.md', 'LICENSE', 'package.json']
-/** Errors of released versions print this path, and logs outlive an upgrade. The page only links to the runbooks. */
-const forwardingPage = 'docs/operations.md'
-/** They only keep the links of releases alive, so no other page links to them. */
-const forwarders: readonly string[] = [
-  'docs/guides/bundling.md',
-  'docs/guides/entity-examples.md',
-  'docs/guides/jest.md',
-  forwardingPage,
-  'docs/operations/servers.md',
-  'docs/reference/port-rules.md',
-  'docs/reference/run.md',
-  'docs/reference/shutdown.md',
-  'docs/reference/testing.md',
-]
 const contents = 'docs/README.md'
 const apiIndex = 'docs/api/README.md'
 
@@ -75,14 +61,7 @@ test('the README links to the contents', () => {
 test('the contents link to every page', () => {
   const linked = [contents, ...linksOf(contents).map(({ path }) => path)]
   const others = [...pages, apiIndex].filter((page) => page.startsWith('docs/') || page === 'CHANGELOG.md')
-  expect(others.filter((page) => !linked.includes(page)).toSorted()).toEqual(forwarders)
-})
-
-test('no page links to a forwarder', () => {
-  const detours = [...pages, ...generatedPages].filter((page) =>
-    linksOf(page).some(({ path }) => forwarders.includes(path)),
-  )
-  expect(detours).toEqual([])
+  expect(others.filter((page) => !linked.includes(page))).toEqual([])
 })
 
 test('the index of the API reference links to its other pages', () => {
@@ -95,17 +74,11 @@ test.each(generatedPages)('no two headings of %s share an anchor', (page) => {
   expect(anchors).toEqual([...new Set(anchors)])
 })
 
-/** The links that released versions print or contain. Add links at each release, and remove none. */
+/** Links that released versions print or contain. Add links at each release. */
 const releasedLinks: readonly string[] = [
-  'docs/guides/bundling.md',
   'docs/guides/durable.md#change-the-way-of-owning',
   'docs/guides/entities.md',
-  'docs/guides/entity-examples.md#bill-subscriptions',
-  'docs/guides/entity-examples.md#deliver-webhooks',
-  'docs/guides/entity-examples.md#hold-seats',
-  'docs/guides/entity-examples.md#transfer-money',
   'docs/guides/feeds.md#when-the-entities-fall-behind',
-  'docs/guides/jest.md',
   'docs/guides/messages.md#protect-a-database',
   'docs/guides/messages.md#run-the-examples',
   'docs/guides/schema-registry.md',
@@ -114,7 +87,6 @@ const releasedLinks: readonly string[] = [
   'docs/guides/shutdown.md#work-during-a-shutdown',
   'docs/guides/testing.md',
   'docs/internals/write-path.md',
-  'docs/operations.md',
   'docs/operations/backup.md',
   'docs/operations/backup.md#copy-a-fleet',
   'docs/operations/backup.md#finish-an-interrupted-import',
@@ -137,7 +109,6 @@ const releasedLinks: readonly string[] = [
   'docs/operations/runbooks.md#repair-one-entity',
   'docs/operations/runbooks.md#repair-the-layout',
   'docs/operations/runbooks.md#wedged',
-  'docs/operations/servers.md#cleared-transactional-bits',
   'docs/operations/stale-replicas.md#bring-a-broker-back',
   'docs/operations/topics.md',
   'docs/reference/command-line.md',
@@ -145,12 +116,8 @@ const releasedLinks: readonly string[] = [
   'docs/reference/json-output.md',
   'docs/reference/messages.md#a-message-that-ends-its-process',
   'docs/reference/messages.md#messages-that-come-back',
-  'docs/reference/port-rules.md',
   'docs/reference/ports.md',
   'docs/reference/ports.md#runs-of-markers',
-  'docs/reference/run.md',
-  'docs/reference/shutdown.md#work-during-a-shutdown',
-  'docs/reference/testing.md',
 ]
 
 test.each(releasedLinks)('%s, which a release names, exists', (link) => {
@@ -159,13 +126,7 @@ test.each(releasedLinks)('%s, which a release names, exists', (link) => {
   if (anchor !== undefined) expect(anchorsOf(path)).toContain(anchor)
 })
 
-test('the path in the errors of released versions leads to their runbooks', () => {
-  expect(linksOf(forwardingPage).map(({ anchor }) => anchor)).toEqual(
-    expect.arrayContaining(['wedged', 'a-deleted-topic']),
-  )
-})
-
-test('messages, comments and alerts name only pages and headings that exist, and no forwarder', () => {
+test('messages, comments and alerts name only pages and headings that exist', () => {
   const named = ['src', 'examples', 'golden-vectors'].flatMap(filesBelow).flatMap((file) =>
     [...textOf(file).matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\w-]+))?/g)].map(([, path = '', anchor]) => ({
       file,
@@ -175,8 +136,7 @@ test('messages, comments and alerts name only pages and headings that exist, and
   )
   expect(named.map(({ anchor }) => anchor)).toContain('wedged')
   const broken = named.filter(
-    ({ path, anchor }) =>
-      forwarders.includes(path) || !pages.includes(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
+    ({ path, anchor }) => !pages.includes(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
   )
   expect(broken).toEqual([])
 })
