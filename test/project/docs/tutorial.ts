@@ -20,6 +20,8 @@ import { packed } from '../install/packed.js'
 export async function followTutorial(page: string): Promise<void> {
   const [port] = await freePorts(1)
   const text = page
+    // An install by name would test the last release in place of this checkout.
+    .replace(/^\$ npm install mandate$/m, '$ npm install ../mandate/mandate-*.tgz')
     .replace('npx mandate dev-broker', '$& --port 9092')
     // A reader takes longer to type than a standby to register, and a busy machine can make the command's probes late.
     .replace('npx mandate describe greeter', '$& --wait-ms 10000')
