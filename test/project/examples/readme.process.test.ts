@@ -1,4 +1,7 @@
-/** The README as printed, in a project that has installed the package. Only the dev broker's address differs. */
+/**
+ * The README and the samples of choosing.md as printed, in a project that has installed the package.
+ * Only the dev broker's address differs.
+ */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
@@ -30,10 +33,10 @@ function firstProgramOf(text: string): string {
 }
 
 /** The snippet of a section, with the client that it takes for granted. It prints `result`. */
-function programOf(heading: string, result: string): string {
+function programOf(page: string, heading: string, result: string): string {
   return `import { CoordinationClient } from 'mandate'
     const client = new CoordinationClient({ kafka: { brokers: ['localhost:9092'] } })
-    ${firstProgramOf(sectionOf('README.md', heading))}
+    ${firstProgramOf(sectionOf(page, heading))}
     console.log(${result})
     await client.close()`
 }
@@ -70,14 +73,14 @@ test('the first copy leads and sends records, and the second takes over after Ct
 test('a script acquires the role, writes once and ends', async () => {
   await using broker = await startDevBroker()
   broker.cluster.createTopic('hellos')
-  const code = programOf('## Lead a role', "(await client.describe('greeter')).state")
+  const code = programOf('README.md', '## Lead a role', "(await client.describe('greeter')).state")
   const program = start('acquire', code, broker.bootstrap)
   expect([await program.ended, program.lines], program.output).toEqual([0, ['vacant']])
   expect(broker.cluster.committed('hellos').map(({ value }) => String(value))).toEqual(['hello'])
 })
 
 test('the deposit to an entity is stored, and a second run adds to it', async () => {
-  const code = programOf('## Keep state in an entity', 'balance')
+  const code = programOf('docs/choosing.md', '### Keep state in an entity', 'balance')
   await using broker = await startDevBroker()
   for (const balance of ['25', '50']) {
     const program = start('deposit', code, broker.bootstrap)
@@ -85,8 +88,8 @@ test('the deposit to an entity is stored, and a second run adds to it', async ()
   }
 })
 
-test('the shards bill an order, on a dev broker with the flags that the README gives', async () => {
-  const section = sectionOf('README.md', '## Process a topic exactly once')
+test('the shards bill an order, on a dev broker with the flags that the page gives', async () => {
+  const section = sectionOf('docs/choosing.md', '### Process a topic exactly once')
   const [flags = ''] = /--topic [^`]+/.exec(section) ?? []
   const broker = startFile(command, undefined, ['dev-broker', '--port', '0', ...flags.split(' ')])
   const bootstrap = (await broker.line(/^KAFKA_BROKERS=(.+)$/)).slice(1)

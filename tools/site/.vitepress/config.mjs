@@ -69,7 +69,10 @@ export default defineConfig({
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown: { html: false, attrs: { disable: true }, anchor: { slugify: slug }, config: asOnGitHub },
   themeConfig: {
-    nav: [{ text: 'Contents', link: '/docs/', activeMatch: '^/docs/$' }],
+    nav: [
+      { text: 'Get started', link: '/docs/tutorial' },
+      { text: 'Contents', link: '/docs/', activeMatch: '^/docs/$' },
+    ],
     sidebar: sidebar(),
     outline: [2, 3],
     search: { provider: 'local', options: { detailedView: true, miniSearch } },

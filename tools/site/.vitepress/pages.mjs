@@ -59,9 +59,9 @@ export function removeCopies() {
 export function sidebar() {
   const contents = 'docs/README.md'
   const [, ...groups] = textOf(contents).split(/^## /m)
-  return groups.map((group, index) => ({
+  return groups.map((group) => ({
     text: group.slice(0, group.indexOf('\n')),
-    collapsed: index > 0,
+    collapsed: !/^(Start|Leaders)\n/.test(group),
     items: [...group.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, title, href]) => ({
       text: title.replace(/`(.+?)`/g, '$1'),
       link: `/${copyPathOf(targetOf(contents, href)).replace(/(index)?\.md$/, '')}${href.replace(/^[^#]*/, '')}`,
