@@ -32,7 +32,7 @@ import { outcomesOf } from './doubt.js'
 const leaseMs = 60_000
 
 describe.each(kinds())('$name', ({ kind }) => {
-  describeWithKafka('schedules that broke earlier designs', kind, (cluster) => {
+  describeWithKafka('races of the election', kind, (cluster) => {
     const topic = freshName('coordination')
     discardMembersAfterEach()
 
