@@ -61,3 +61,16 @@ test('are refused where a single record is too large, which costs the others not
   ])
   expect(cluster.committed('images')).toHaveLength(6)
 })
+
+test('name the size of a record that is too large, and the setting that limits it', async () => {
+  const sent = leadership.send({ topic: 'images', messages: [...messages(3, 10_240), ...messages(1, 70_000)] })
+  await expect(clock.settle(sent)).rejects.toThrow(
+    /MESSAGE_TOO_LARGE \(about 70[01]\d\d bytes\); send smaller records, or raise max.message.bytes of the topic$/,
+  )
+})
+
+test('name the size of a segment where the record exceeds that', async () => {
+  cluster.rule({ api: 'Produce' }, { do: 'answer', errorCode: 18 })
+  const sent = leadership.send({ topic: 'images', messages: messages(1, 10_240) })
+  await expect(clock.settle(sent)).rejects.toThrow(/RECORD_LIST_TOO_LARGE .* raise segment.bytes of the topic$/)
+})

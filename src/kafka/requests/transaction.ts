@@ -308,7 +308,7 @@ export class Transaction {
             topic,
             partition,
             kafkaCode: outcome.errorCode,
-            message: outcome.message,
+            message: refusalText(outcome, batch),
             isPartitionRefused: false,
             recordIndexes: count === 1 ? [before] : outcome.recordIndexes.map((position) => before + position),
             ...(outcome.isAboveLimit === true && { error: aboveLimitError(this.#epoch, topic, partition, outcome) }),
@@ -810,6 +810,14 @@ export function asFailure(error: unknown): Error {
     return new TransactionFailure({ kind: 'failed' }, error.message, transportError(error))
   }
   return isError(error) ? error : new Error(thrownText(error))
+}
+
+/** Kafka names neither the size of a batch that is too large, nor the setting that limits it. */
+function refusalText(outcome: Extract<ProduceOutcome, { kind: 'refused' }>, batch: ProducedBatch): string {
+  const { message, errorCode, isAboveLimit } = outcome
+  if (!isTooLarge(errorCode) || isAboveLimit === true) return message
+  const setting = kafkaErrorName(errorCode) === 'MESSAGE_TOO_LARGE' ? 'max.message.bytes' : 'segment.bytes'
+  return `${message} (about ${batchBytesOf(batch)} bytes); send smaller records, or raise ${setting} of the topic`
 }
 
 /** After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry nothing else (I9). */
