@@ -65,7 +65,7 @@ test('are refused where a single record is too large, which costs the others not
 test('name the size of a record that is too large, and the setting that limits it', async () => {
   const sent = leadership.send({ topic: 'images', messages: [...messages(3, 10_240), ...messages(1, 70_000)] })
   await expect(clock.settle(sent)).rejects.toThrow(
-    /MESSAGE_TOO_LARGE \(about 70[01]\d\d bytes\); send smaller records, or raise max.message.bytes of the topic$/,
+    /MESSAGE_TOO_LARGE \(10\), for about 70[01]\d\d bytes; send smaller records, or raise max.message.bytes of the topic$/,
   )
 })
 

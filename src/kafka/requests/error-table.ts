@@ -249,6 +249,11 @@ export function isTooLarge(code: number): boolean {
   return code === 10 || code === 18
 }
 
+/** The topic's setting that a batch exceeds, if `isTooLarge(code)`. */
+export function sizeSettingOf(code: number): string {
+  return code === 10 ? 'max.message.bytes' : 'segment.bytes'
+}
+
 /** Whether an answer refuses the name of a topic. */
 export function isInvalidTopicName(code: number): boolean {
   return code === 17

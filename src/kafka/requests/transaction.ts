@@ -20,6 +20,7 @@ import {
   kafkaErrorName,
   ownCode,
   refusalError,
+  sizeSettingOf,
 } from './error-table.js'
 import { isOperatingFailure, OperatingFailure, transportError, Unanswered } from './failures.js'
 import { fenceGroups, raiseEpoch } from './late-writes.js'
@@ -816,8 +817,7 @@ export function asFailure(error: unknown): Error {
 function refusalText(outcome: Extract<ProduceOutcome, { kind: 'refused' }>, batch: ProducedBatch): string {
   const { message, errorCode, isAboveLimit } = outcome
   if (!isTooLarge(errorCode) || isAboveLimit === true) return message
-  const setting = kafkaErrorName(errorCode) === 'MESSAGE_TOO_LARGE' ? 'max.message.bytes' : 'segment.bytes'
-  return `${message} (about ${batchBytesOf(batch)} bytes); send smaller records, or raise ${setting} of the topic`
+  return `${message}, for about ${batchBytesOf(batch)} bytes; send smaller records, or raise ${sizeSettingOf(errorCode)} of the topic`
 }
 
 /** After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry nothing else (I9). */
