@@ -14,9 +14,15 @@ export interface Revision extends AsyncDisposable {
   readonly commit: string
 }
 
-/** The commit of this checkout, with `-dirty` behind it if files differ; null where there is no repository. */
-export async function currentCommit(): Promise<string | null> {
-  return await git('describe', '--always', '--dirty', '--exclude', '*').catch(() => null)
+/**
+ * The commit of a checkout, with `-dirty` behind it if files differ; null where there is no repository. Results and the manual
+ * do not count, so that several pages can be measured at one commit.
+ */
+export async function currentCommit(folder: string = projectRoot): Promise<string | null> {
+  const commit = await git('-C', folder, 'rev-parse', '--short', 'HEAD').catch(() => null)
+  if (commit === null) return null
+  const changed = await git('-C', folder, 'diff', '--name-only', 'HEAD', '--', ':!docs', ':!tools/bench/results')
+  return changed === '' ? commit : `${commit}-dirty`
 }
 
 /**

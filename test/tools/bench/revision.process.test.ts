@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadLibrary } from '../../../tools/bench/measure.js'
-import { buildRevision } from '../../../tools/bench/revision.js'
+import { buildRevision, currentCommit } from '../../../tools/bench/revision.js'
 import { projectRoot } from '../../support/project-root.js'
 
 let folder: string
@@ -25,6 +25,21 @@ function expectNothingLeft(): void {
   expect(readdirSync(folder)).toEqual([])
   expect(git('worktree', 'list')).not.toContain(folder)
 }
+
+test('changed code makes a checkout dirty, and written results do not', async () => {
+  expect(await currentCommit(folder)).toBeNull()
+  git('-C', folder, 'init', '--quiet')
+  const [code, ...results] = ['src/index.ts', 'tools/bench/results/crashes.md', 'docs/reference/performance.md']
+  for (const file of [code, ...results]) cpSync(join(projectRoot, file), join(folder, file))
+  git('-C', folder, 'add', '.')
+  git('-C', folder, '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--message=Copy')
+  const commit = git('-C', folder, 'log', '--format=%h')
+
+  for (const file of results) appendFileSync(join(folder, file), '\n')
+  expect(await currentCommit(folder)).toBe(commit)
+  appendFileSync(join(folder, code), '\n')
+  expect(await currentCommit(folder)).toBe(`${commit}-dirty`)
+})
 
 test('a commit is built in a work tree that goes with it', async () => {
   {
