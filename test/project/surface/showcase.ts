@@ -111,7 +111,7 @@ export class Showcase {
 
   /** Starts a `mandate` that runs until the showcase is closed. Undefined = it ended without a line. */
   async firstLine(words: readonly string[]): Promise<string | undefined> {
-    const child = await this.#start([...words, '--config', projectPath('test/project/surface/patient.properties')])
+    const child = await this.#start([...words, '--config', projectPath('test/cli/patient.properties')])
     child.stderr.resume()
     return (await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next()).value
   }

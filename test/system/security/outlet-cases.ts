@@ -5,6 +5,7 @@ import { defineEntity } from '../../../src/entities/index.js'
 import { endRunningAfterEach, startMandate } from '../../cli/mandate.js'
 import { eventually } from '../../support/eventually.js'
 import { freshName } from '../../support/kafka-suites.js'
+import { projectPath } from '../../support/project-root.js'
 import { Audit } from './audit.js'
 import { rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
@@ -21,7 +22,8 @@ function start({ broker }: Audit, [subcommand = '', ...words]: readonly string[]
     KAFKA_SSL_KEY: broker.ssl.key,
     KAFKA_SSL_KEY_PASSWORD: broker.ssl.passphrase,
   }
-  return startMandate([...subcommand.split(' '), '--log-level', 'debug', ...words], { environment })
+  const flags = ['--log-level', 'debug', '--config', projectPath('test/cli/patient.properties')]
+  return startMandate([...subcommand.split(' '), ...flags, ...words], { environment })
 }
 
 async function exitCodeOf(audit: Audit, words: readonly string[], secret?: string): Promise<number | null> {
