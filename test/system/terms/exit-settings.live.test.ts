@@ -105,7 +105,9 @@ describeWithBrokers('with 15 connections for one address', () => {
     await unlimited.child.kill()
 
     const without = await leadAndWrite(false)
-    expect(await fillLimit(address), 'the connections that the option adds').toHaveLength(1)
+    // The broker counts a killed member's connection until it has responded to the Fetch that waits on it.
+    const added = await eventually(async () => (await fillLimit(address)).length || undefined)
+    expect(added, 'the connections that the option adds').toBe(1)
     await without.child.kill()
 
     const limited = await leadAndWrite(true)
