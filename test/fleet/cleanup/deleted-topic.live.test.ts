@@ -28,7 +28,8 @@ for (const { name, kind } of kinds()) {
           memberId,
           topic,
           partitions: 2,
-          leaseMs: 120_000,
+          // After a sixth of the lease, an update also renews it, which the deleted coordination topic would refuse.
+          leaseMs: 900_000,
         })
         clients.push(client)
         const fleet = new Fleet({ client, name: fleetName, durable: { initial: () => ({ count: 0 }), partitions: 1 } })
