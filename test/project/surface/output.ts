@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fieldsOf } from './json-fields.js'
 import { given, type PromiseLine } from './promise-line.js'
-import { Showcase } from './showcase.js'
+import { patiently, Showcase } from './showcase.js'
 
 /** A new route gets its place here. */
 const routes = [
@@ -106,8 +106,10 @@ export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
 
 /** The variables that `run` sets for a job, and its exit code when the job has run already. */
 async function promisesOfRun(showcase: Showcase): Promise<readonly PromiseLine[]> {
-  const words = ['run', 'backup', '--once-per', '1h', '--', 'env']
-  const { stdout } = await showcase.run(words)
+  const words = ['run', 'backup', '--once-per', '1h', ...patiently, '--', 'env']
+  const { stdout, code: first } = await showcase.run(words)
+  // A report without these variables would silently stop guarding them.
+  if (first !== 0) throw new Error(`mandate ${words.join(' ')} exited with ${first}, wanted 0`)
   const { code } = await showcase.run(words)
   return [
     ...(stdout.match(/^MANDATE_\w+/gm) ?? []).map((name) => given(`environment ${name}`, 'string')),
