@@ -106,7 +106,7 @@ describeWithBrokers('with 15 connections for one address', () => {
 
     const without = await leadAndWrite(false)
     // The broker counts a killed member's connection until it has responded to the Fetch that waits on it.
-    const added = await eventually(async () => (await fillLimit(address)).length || undefined)
+    const added = await eventually(async () => (await fillLimit(address)).length || false)
     expect(added, 'the connections that the option adds').toBe(1)
     await without.child.kill()
 
