@@ -13,6 +13,7 @@ import { isKafkaBefore } from '../../tools/brokers/versions.js'
 import { type Certificate, selfSignedCertificate } from '../support/certificate.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { describeWithBrokers } from '../support/kafka-suites.js'
+import { patientFlags } from '../support/patient-flags.js'
 import { mandate } from './mandate.js'
 
 const missing = findProgram('openssl') === undefined ? 'no openssl on the PATH' : undefined
@@ -28,7 +29,6 @@ function suite(): void {
   let operator: Certificate
   let own: KafkaCluster
   let tlsPort = 0
-  let patient: readonly string[] = []
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'mandate-tls-'))
@@ -46,8 +46,7 @@ function suite(): void {
       },
     })
     tlsPort = own.nodes[0]?.saslPort ?? 0
-    patient = ['--config', fileOf('patient.properties', setupTimeout)]
-    expect(await mandate(['init', '--brokers', own.bootstrap.join(','), ...patient])).toMatchObject({ code: 0 })
+    expect(await mandate(['init', '--brokers', own.bootstrap.join(','), ...patientFlags])).toMatchObject({ code: 0 })
   })
   afterAll(async () => {
     rmSync(folder, { recursive: true })
@@ -73,7 +72,9 @@ function suite(): void {
   })
 
   test('a command runs under the role', async () => {
-    const finished = await mandate(['run', 'orders', ...patient, '--', 'echo', 'leading'], { environment: variables() })
+    const finished = await mandate(['run', 'orders', ...patientFlags, '--', 'echo', 'leading'], {
+      environment: variables(),
+    })
     expect(finished).toEqual({ code: 0, signal: null, stdout: 'leading\n', stderr: noComplaint })
   })
 
@@ -115,7 +116,7 @@ function suite(): void {
       'ssl.endpoint.identification.algorithm=none',
     )
     const attempts = [
-      mandate(['roles', ...patient], {
+      mandate(['roles', ...patientFlags], {
         environment: variables({ KAFKA_SSL_KEY: key, KAFKA_SSL_KEY_PASSWORD: passphrase }),
       }),
       mandate(['roles', '--config', java]),

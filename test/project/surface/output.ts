@@ -1,8 +1,9 @@
 /** The promises of what the command line prints and the console answers: JSON fields, exit codes and variables. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { patientFlags } from '../../support/patient-flags.js'
 import { fieldsOf } from './json-fields.js'
 import { given, type PromiseLine } from './promise-line.js'
-import { patiently, Showcase } from './showcase.js'
+import { Showcase } from './showcase.js'
 
 /** A new route gets its place here. */
 const routes = [
@@ -106,7 +107,7 @@ export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
 
 /** The variables that `run` sets for a job, and its exit code when the job has run already. */
 async function promisesOfRun(showcase: Showcase): Promise<readonly PromiseLine[]> {
-  const words = ['run', 'backup', '--once-per', '1h', ...patiently, '--', 'env']
+  const words = ['run', 'backup', '--once-per', '1h', ...patientFlags, '--', 'env']
   const { stdout, code: first } = await showcase.run(words)
   // A report without these variables would silently stop guarding them.
   if (first !== 0) throw new Error(`mandate ${words.join(' ')} exited with ${first}, wanted 0`)

@@ -13,9 +13,9 @@ import { defineEntity } from '../../../src/entities/index.js'
 import { Fleet, type OwnedEntity } from '../../../src/fleet/index.js'
 import { CoordinationClient, type Runtime } from '../../../src/index.js'
 import { type DevBroker, MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
+import { patientFlags } from '../../support/patient-flags.js'
 import { projectPath } from '../../support/project-root.js'
 
-export const patiently: readonly string[] = ['--config', projectPath('test/cli/patient.properties')]
 const bin = projectPath(JSON.parse(readFileSync(projectPath('package.json'), 'utf8')).bin.mandate)
 /** No lease is renewed or expires while the samples are taken. */
 const leaseMs = 900_000
@@ -112,7 +112,7 @@ export class Showcase {
 
   /** Starts a `mandate` that runs until the showcase is closed. Undefined = it ended without a line. */
   async firstLine(words: readonly string[]): Promise<string | undefined> {
-    const child = await this.#start([...words, ...patiently])
+    const child = await this.#start([...words, ...patientFlags])
     child.stderr.resume()
     return (await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next()).value
   }

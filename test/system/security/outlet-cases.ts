@@ -5,7 +5,7 @@ import { defineEntity } from '../../../src/entities/index.js'
 import { endRunningAfterEach, startMandate } from '../../cli/mandate.js'
 import { eventually } from '../../support/eventually.js'
 import { freshName } from '../../support/kafka-suites.js'
-import { projectPath } from '../../support/project-root.js'
+import { patientFlags } from '../../support/patient-flags.js'
 import { Audit } from './audit.js'
 import { rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
@@ -22,7 +22,7 @@ function start({ broker }: Audit, [subcommand = '', ...words]: readonly string[]
     KAFKA_SSL_KEY: broker.ssl.key,
     KAFKA_SSL_KEY_PASSWORD: broker.ssl.passphrase,
   }
-  const flags = ['--log-level', 'debug', '--config', projectPath('test/cli/patient.properties')]
+  const flags = ['--log-level', 'debug', ...patientFlags]
   return startMandate([...subcommand.split(' '), ...flags, ...words], { environment })
 }
 

@@ -105,7 +105,7 @@ describeWithBrokers('with 15 connections for one address', () => {
     await unlimited.child.kill()
 
     const without = await leadAndWrite(false)
-    // The broker counts a killed member's connection until it has responded to the Fetch that waits on it.
+    // The broker may still count the connections of the member that was killed.
     const added = await eventually(async () => (await fillLimit(address)).length || false)
     expect(added, 'the connections that the option adds').toBe(1)
     await without.child.kill()
