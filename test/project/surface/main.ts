@@ -1,9 +1,23 @@
 /** Writes the public surface as the report of a release, with which later sources are compared. */
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { projectPath } from '../../support/project-root.js'
+import { broken } from './compare.js'
 import { compileSurface } from './declarations.js'
-import { toText } from './promise-line.js'
+import { parseReport, reportOf, toText } from './promise-line.js'
 import { publicSurface } from './surface.js'
+import { promisesOfTypes } from './types.js'
+import { waivers } from './waivers.js'
 
-const lines = (await publicSurface(compileSurface())).map(toText)
-writeFileSync(projectPath('test/project/surface/released.txt'), `${lines.join('\n')}\n`)
+const path = projectPath('test/project/surface/released.txt')
+const released = parseReport(readFileSync(path, 'utf8'))
+const program = compileSurface()
+const lines = await publicSurface(program)
+
+// Output is sampled from running commands. A failed sample must not silently take promises out of the report.
+// Types are compared as the release spelled them, because a type may have been exported since.
+const today = reportOf([...lines, ...promisesOfTypes(program, released)])
+const waived = waivers.flatMap(({ promises }) => promises)
+const breaks = broken(released, today, waived, program)
+if (breaks.length > 0) throw new Error(`${path} was not written:\n\n${breaks.join('\n\n')}`)
+
+writeFileSync(path, `${lines.map(toText).join('\n')}\n`)
