@@ -83,7 +83,14 @@ export const termStartRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-export const lastRelease: Release = termStartRelease
+/** The first release that stores exit notices. */
+export const exitNoticeRelease: Release = {
+  version: '1.0.0',
+  commit: '29ef60baab26ec5635a6fe9b1fd8f9e634e63e36',
+  memberProgram: 'test/support/programs/member',
+}
+
+export const lastRelease: Release = exitNoticeRelease
 
 const releases = [
   firstRelease,
@@ -95,6 +102,7 @@ const releases = [
   batchesRelease,
   reasonsRelease,
   termStartRelease,
+  exitNoticeRelease,
 ]
 
 /** This release and all later ones. */
