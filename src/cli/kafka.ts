@@ -31,5 +31,7 @@ export function openKafka(settings: Omit<KafkaSettings, 'warnings'>, logger: Log
 }
 
 function sslOf({ checksHost, ...pems }: TlsSettings): object {
-  return checksHost ? pems : { ...pems, checkServerIdentity: () => undefined }
+  // Kafka's own tools trust each certificate of a truststore, also an intermediate CA without its root.
+  const ssl = pems.ca === undefined ? pems : { ...pems, allowPartialTrustChain: true }
+  return checksHost ? ssl : { ...ssl, checkServerIdentity: () => undefined }
 }
