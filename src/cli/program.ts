@@ -76,7 +76,10 @@ export function programOf(
       memberId: text('<id>', 'the id of this process in the election (default: host, process id and random digits)'),
       leaseMs: wholeNumber('<ms>', 'how long standbys wait after each renewal before a takeover (default: 30000)'),
       graceMs: wholeNumber('<ms>', 'time between SIGTERM and SIGKILL for the command (default: a sixth of the lease)'),
-      waitMs: wholeNumber('<ms>', 'give up after waiting this long for the role; 0 = one attempt (default: wait)'),
+      waitMs: wholeNumber(
+        '<ms>',
+        'give up after waiting this long for Kafka and the role, or with --cron for Kafka alone; 0 = one attempt (default: no limit, but 5 s for Kafka unless --cron or --restart is given)',
+      ),
       restart: given('after losing the role, wait for the role again and restart the command'),
       deleteRetentionMs,
       ...jobFlags,

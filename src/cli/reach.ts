@@ -6,7 +6,7 @@
  */
 import { isCoordinationError, isRetriableTransport } from '../base/errors.js'
 import { linkedSignal } from '../base/linked-signal.js'
-import { sleep, systemRuntime } from '../base/runtime.js'
+import { longestTimeoutMs, sleep, systemRuntime } from '../base/runtime.js'
 import type { CoordinationClient } from '../index.js'
 import { CommandError, exitCodes } from './exit-codes.js'
 import type { OpenedKafka } from './kafka.js'
@@ -22,9 +22,9 @@ export interface ReachOptions {
   readonly open: (brokers: readonly string[]) => Attempt
   /** Checks the coordination topic with a client. Rejects with `TRANSPORT` if no broker answers. */
   readonly ask: (client: CoordinationClient, signal: AbortSignal, timeoutMs: number) => Promise<void>
-  /** How long to wait for an answer. */
+  /** How long to wait for an answer; may be infinite. */
   readonly reachTimeoutMs: number
-  /** A wait that goes on after this time is explained to the user. */
+  /** A wait that goes on after this time is explained to the user, and again each minute. */
   readonly explainAfterMs: number
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal | undefined
@@ -34,6 +34,7 @@ export interface ReachOptions {
 
 const nextClientAfterMs = 1_000
 const askAgainAfterMs = 100
+const explainEveryMs = 60_000
 const maxClients = 5
 
 /** @throws what `open` throws; what `ask` throws once a broker answers; else a `CommandError` with 6. */
@@ -47,16 +48,22 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     const why = problems.size === 0 ? '' : `: ${[...problems].join('; ')}`
     return `Kafka at ${brokers.join(', ')} did not respond within ${afterMs / 1_000} s${why}`
   }
-  const slow = systemRuntime.setTimer(explainAfterMs, () => {
-    if (reachTimeoutMs > explainAfterMs) printMessage(`${unanswered(explainAfterMs)}. Still trying`)
-  })
+
+  async function explainWait(): Promise<void> {
+    let pauseMs = explainAfterMs
+    for (let waitedMs = pauseMs; waitedMs < reachTimeoutMs; waitedMs += pauseMs) {
+      await sleep(systemRuntime, pauseMs, signal)
+      printMessage(`${unanswered(waitedMs)}. Still trying`)
+      pauseMs = explainEveryMs
+    }
+  }
 
   /** A client gives up its search for the topic after two request timeouts, however long its caller would wait. */
   async function askWithin(client: CoordinationClient, ms: number): Promise<void> {
     const until = systemRuntime.monotonicNow() + ms
     for (let leftMs = ms; ; await sleep(systemRuntime, askAgainAfterMs, signal)) {
       try {
-        return await ask(client, signal, leftMs)
+        return await ask(client, signal, Math.min(leftMs, longestTimeoutMs))
       } catch (error) {
         leftMs = Math.floor(until - systemRuntime.monotonicNow()) - askAgainAfterMs
         if (leftMs <= 0 || !isRetriableTransport(error)) throw error
@@ -80,6 +87,8 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     }
   }
 
+  // It rejects when the wait is over.
+  explainWait().catch(() => undefined)
   let used: CoordinationClient | undefined
   try {
     const first = await Promise.any(brokers.slice(0, maxClients).map((_, index) => attemptFrom(index)))
@@ -88,12 +97,13 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     return used
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error
-    const message = `${unanswered(reachTimeoutMs)}. Check that Kafka runs, and the connection settings`
+    const reason = unanswered(reachTimeoutMs)
+    const hasAdvice = reason.includes('check that Kafka is running')
+    const message = hasAdvice ? reason : `${reason}. Check that Kafka runs, and the connection settings`
     throw new CommandError(exitCodes.unreachable, message, { cause: error })
   } finally {
     over.abort()
     unlink()
-    slow.cancel()
     const unused = attempts.map(({ client }) => client).filter((client) => client !== used)
     await Promise.all(unused.map((client) => client.close({ timeoutMs: 0 })))
   }

@@ -22,11 +22,11 @@ export interface CommandJob {
 }
 
 /** @throws an error of usage, before any broker is asked. */
-export async function checkJobFlags(flags: JobFlags & { readonly waitMs?: number }): Promise<void> {
-  const { cron, timeZone, missed, oncePer, interrupted, clockSetBack, waitMs } = flags
+export async function checkJobFlags(flags: JobFlags): Promise<void> {
+  const { cron, timeZone, missed, oncePer, interrupted, clockSetBack } = flags
   if (cron !== undefined) {
-    if ((oncePer ?? waitMs) !== undefined)
-      throw usageError('--cron cannot be combined with --once-per or --wait-ms, because it runs until stopped')
+    if (oncePer !== undefined)
+      throw usageError('--cron cannot be combined with --once-per, because it runs until stopped')
     await parseCron(cron, timeZone)
   } else if ((timeZone ?? missed) !== undefined) throw usageError('--time-zone and --missed need --cron')
   else if (interrupted !== undefined && oncePer === undefined)

@@ -56,6 +56,8 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
   const signals = Signals.take()
   const { endRequested } = signals
   const beganAt = systemRuntime.monotonicNow()
+  // A service outlasts every later outage, so also one at its start. For a single run, a wrong address fails quickly.
+  const isService = cron !== undefined || (flags.restart === true && oncePer === undefined)
   try {
     return await withSession(
       flags,
@@ -68,7 +70,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         },
         roles: [role],
         signal: endRequested,
-        answerWithinMs: flags.waitMs,
+        answerWithinMs: flags.waitMs ?? (isService ? Number.POSITIVE_INFINITY : undefined),
         closeTimeoutMs: (client) => {
           if (!endRequested.aborted) return policy.leaseMs
           return isSilent(client, role) ? closeInSilenceMs : closeAfterSignalMs
