@@ -98,6 +98,11 @@ export function longestSince(runtime: Runtime, { monotonic, wall }: Instant): nu
 /** The longest that a timeout of Node can be. */
 export const longestTimeoutMs: number = 2 ** 31 - 1
 
+/** Monotonic ms that all processes of this machine share. */
+export function machineNow(): number {
+  return Number(process.hrtime.bigint()) / 1e6
+}
+
 /** The clock, timers and randomness of this machine. */
 export const systemRuntime: Runtime = {
   monotonicNow: () => performance.now(),

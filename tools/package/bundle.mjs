@@ -12,7 +12,11 @@ const entries = [
 ].map((path) => path.slice('./dist/'.length, -'.js'.length))
 
 await build({
-  input: Object.fromEntries(entries.map((name) => [name, `./src/${name}.ts`])),
+  input: {
+    ...Object.fromEntries(entries.map((name) => [name, `./src/${name}.ts`])),
+    // `run` looks for this program beside its code.
+    'chunks/watchdog-main': './src/cli/run/watchdog-main.ts',
+  },
   platform: 'node',
   external: (id) => !id.startsWith('.') && !isAbsolute(id),
   tsconfig: 'src/tsconfig.json',

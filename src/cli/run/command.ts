@@ -60,6 +60,11 @@ export class Command {
     return new Command(child)
   }
 
+  /** Undefined if the system has refused to start the command. */
+  get pid(): number | undefined {
+    return this.#process.pid
+  }
+
   send(signal: NodeJS.Signals): void {
     if (!this.#hasEnded) this.#process.kill(signal)
   }

@@ -3,16 +3,10 @@ import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.
 import { dateOf, systemRuntime } from '../../base/runtime.js'
 import { parseCron, previewOf, termOf } from '../../client/internals.js'
 import type { CoordinationClient, DueRun, Leadership, OncePerOptions } from '../../index.js'
-import { CommandError, type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
+import { CommandError, exitCodes, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import type { JobFlags } from './job-flags.js'
-import type { CommandStop } from './lease-guard.js'
-
-export interface CommandEnd {
-  readonly status: ExitStatus
-  /** Set if the command had to end because the role was lost, or because its lease could not be renewed in time. */
-  readonly ending: CommandStop | undefined
-}
+import type { CommandEnd } from './supervise.js'
 
 export interface CommandJob {
   readonly client: CoordinationClient

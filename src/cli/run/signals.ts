@@ -3,7 +3,7 @@
  *
  * A signal that went to the command too, as Ctrl-C does, is not sent to it again: some programs give up their work at the second one.
  */
-import { systemRuntime } from '../../base/runtime.js'
+import { nextTurnOf, systemRuntime } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
 import { SignalProbe } from './signal-probe.js'
 
@@ -33,6 +33,7 @@ export class EndedBySignal extends Error {
 export class Signals {
   readonly #endRequested = new AbortController()
   #receiver: ((signal: NodeJS.Signals) => void) | undefined
+  #passing: Promise<unknown> = Promise.resolve()
   /** Monotonic ms at which this process, asked to end, had no command any more and began to close its client. */
   #closesSince = Number.POSITIVE_INFINITY
 
@@ -54,12 +55,21 @@ export class Signals {
    */
   passTo(take: (signal: NodeJS.Signals, hadIt: boolean) => void): () => void {
     const probe = new SignalProbe()
-    this.#receiver = (signal) => void probe.saw(signal).then((hadIt) => take(signal, hadIt))
+    this.#receiver = (signal) => {
+      const taken = probe.saw(signal).then((hadIt) => take(signal, hadIt))
+      this.#passing = this.#passing.then(() => taken)
+    }
     return () => {
       probe.stop()
       this.#receiver = undefined
       if (this.#endRequested.signal.aborted) this.#closesSince = systemRuntime.monotonicNow()
     }
+  }
+
+  /** Resolves when `take` has had all signals so far. A signal to the group can end the command before that. */
+  async passedOn(): Promise<void> {
+    await nextTurnOf(systemRuntime)
+    await this.#passing
   }
 
   #received(signal: NodeJS.Signals): void {

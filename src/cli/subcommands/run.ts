@@ -2,23 +2,23 @@
  * `mandate run`: waits for a role, runs a command while it leads the role, and resigns.
  *
  * The command starts after the first lease is committed, and is gone before the lease can expire or the role is
- * resigned. Kafka does not refuse what the command writes after a loss: see docs/reference/command-line.md.
+ * resigned. Kafka does not refuse what the command writes after a loss: see docs/guides/singleton.md.
  */
 
 import { isPermanent } from '../../base/errors.js'
 import { sleep, systemRuntime } from '../../base/runtime.js'
-import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
+import { leasePolicy } from '../../election/policy.js'
 import type { Leadership, LeaseOptions } from '../../index.js'
 import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { withProgress } from '../output/progress.js'
-import { Command, checkCommand } from '../run/command.js'
-import { type Grace, graceOf } from '../run/grace.js'
+import { checkCommand } from '../run/command.js'
+import { graceOf } from '../run/grace.js'
 import type { JobFlags } from '../run/job-flags.js'
-import { type CommandEnd, type CommandJob, checkJobFlags, runOnSchedule, runUnlessDone } from '../run/jobs.js'
-import { type CommandStop, untilEnding } from '../run/lease-guard.js'
+import { type CommandJob, checkJobFlags, runOnSchedule, runUnlessDone } from '../run/jobs.js'
 import { isSilent, waitForRole } from '../run/role-wait.js'
 import { EndedBySignal, isEndSignal, Signals } from '../run/signals.js'
+import { type CommandEnd, supervise } from '../run/supervise.js'
 import { type ClusterFlags, withSession } from '../session.js'
 
 export interface RunFlags extends ClusterFlags, JobFlags {
@@ -40,8 +40,6 @@ const slowAfterMs = 2_000
 const closeAfterSignalMs = 3_000
 /** The same if no broker has answered lately: there is little hope, and a person waits for the prompt. */
 const closeInSilenceMs = 700
-/** The command is killed up to this long before the end of the lease, because a busy machine kills late. */
-const longestMarginMs = 2_000
 
 /** Ends like the command, or with a code of `exitCodes` if the role was not free or was lost. */
 export async function run(role: string, words: readonly string[], flags: RunFlags): Promise<ExitStatus> {
@@ -55,6 +53,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
   const grace = graceOf(flags.graceMs, policy)
   const signals = Signals.take()
   const { endRequested } = signals
+  const supervision = { leaseMs: policy.leaseMs, grace, signals, isSilent: flags.logLevel === 'silent' }
   const beganAt = systemRuntime.monotonicNow()
   // A service outlasts every later outage, so also one at its start. For a single run, a wrong address fails quickly.
   const isService = cron !== undefined || (flags.restart === true && oncePer === undefined)
@@ -79,7 +78,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
       async ({ client, logger }) => {
         const execute: CommandJob['execute'] = (leadership, variables) => {
           logger.info({ role, term: leadership.term.toString() }, 'starting the command')
-          return runUnder(leadership, [name, ...rest], variables, { policy, grace, signals })
+          return supervise(leadership, [name, ...rest], variables, supervision)
         }
         const job = { client, endRequested, execute }
         if (cron !== undefined) return await runOnSchedule(job, role, cron, flags)
@@ -124,42 +123,6 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
 /** `run` dies of the signals by which people and supervisors end a command. A crash of the command is reported by the exit code alone. */
 function ofCommand(status: ExitStatus): ExitStatus {
   return typeof status === 'number' || isEndSignal(status) ? status : signalExitCode(status)
-}
-
-/** Runs the command until it ends. Ends the command if the role is lost. */
-async function runUnder(
-  leadership: Leadership,
-  [name, ...words]: readonly [string, ...string[]],
-  variables: Readonly<Record<string, string>>,
-  { policy, grace, signals }: { readonly policy: LeasePolicy; readonly grace: Grace; readonly signals: Signals },
-): Promise<CommandEnd> {
-  const command = Command.start(name, words, {
-    ...variables,
-    MANDATE_ROLE: leadership.role,
-    MANDATE_MEMBER: leadership.memberId,
-    MANDATE_TOKEN: leadership.token.toString(),
-    MANDATE_TERM: leadership.term.toString(),
-  })
-  const release = signals.passTo((signal, hadIt) => {
-    if (!hadIt) command.send(signal)
-    // Only TERM surely asks a command to end.
-    if (signal === 'SIGTERM') command.killAt(systemRuntime.monotonicNow() + grace.onRequestMs)
-  })
-  const over = new AbortController()
-  let ending: CommandStop | undefined
-  const guard = { graceMs: grace.onLossMs, marginMs: Math.min(longestMarginMs, policy.leaseMs / 20) }
-  void untilEnding(systemRuntime, leadership, guard, over.signal).then((found) => {
-    if (found === undefined) return
-    ending = found
-    command.send('SIGTERM')
-    command.killAt(found.killAt)
-  })
-  try {
-    return { status: await command.ended, ending }
-  } finally {
-    over.abort()
-    release()
-  }
 }
 
 /** Resigns. If no broker answers, that takes the rest of the lease, and a message says so. */

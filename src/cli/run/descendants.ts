@@ -1,0 +1,86 @@
+/** Stops the processes that the command of `run` has started, by the rules of `stop-rules.ts`, and waits for their end. */
+import { passes } from '../../base/passes.js'
+import { machineNow, sleep, systemRuntime } from '../../base/runtime.js'
+import { printMessage } from '../output/print-message.js'
+import { processTable } from './process-table.js'
+import { dueSignals, type Family, follow, type ProcessTable, type StopTimes, stopTimes } from './stop-rules.js'
+
+/** All that another process needs in order to continue a stop. It passes through JSON. */
+export interface StopState {
+  /** The command's `MANDATE_*` variables, as `NAME=value`. */
+  readonly marks: readonly string[]
+  readonly family: Family
+  /** On the clock of `machineNow`. Absent until the stop begins. */
+  readonly times?: StopTimes
+}
+
+const lookEveryMs = 50
+/** A process that outlasts KILL for so long belongs to another user, or hangs in the kernel. */
+const killedWithinMs = 1_000
+
+export class Descendants {
+  #state: StopState
+  readonly #changed: (state: StopState) => void
+  #stopped: Promise<void> | undefined
+
+  constructor(state: StopState, changed: (state: StopState) => void = () => undefined) {
+    this.#state = state
+    this.#changed = changed
+  }
+
+  /** Resolves when the stop is over, or at once if none has begun. */
+  get stopped(): Promise<void> {
+    return this.#stopped ?? Promise.resolve()
+  }
+
+  /** The family that `rule` finds among the processes that run now. */
+  look(rule: (family: Family, table: ProcessTable) => Family = follow): Family {
+    return rule(this.#state.family, processTable(this.#state.marks))
+  }
+
+  /** Makes `family` the one that later looks and the stop begin with. */
+  keep(family: Family): void {
+    this.#update({ family })
+  }
+
+  /** Begins the stop, or shortens its grace. */
+  stopWithin(graceMs: number): void {
+    const times = stopTimes(this.#state.times, machineNow(), graceMs)
+    this.#update({ times })
+    this.#stopped ??= this.#untilGone(times)
+  }
+
+  async #untilGone(firstTimes: StopTimes): Promise<void> {
+    let killedAt = Number.POSITIVE_INFINITY
+    // One look misses a child whose parent forks and exits during that look.
+    while (this.#findsAny() || this.#findsAny()) {
+      const { times = firstTimes } = this.#state
+      const now = machineNow()
+      const { sendings, family } = dueSignals(this.#state.family, times, now)
+      for (const { pid, signal } of sendings) passes(() => process.kill(pid, signal))
+      this.keep(family)
+      if (now - killedAt > killedWithinMs) return nameSurvivors(family)
+      if (now >= times.killAt) killedAt = Math.min(killedAt, now)
+      await sleep(systemRuntime, now < times.killAt ? Math.min(lookEveryMs, times.killAt - now) : lookEveryMs)
+    }
+  }
+
+  #findsAny(): boolean {
+    this.keep(this.look())
+    return this.#state.family.relatives.length > 0
+  }
+
+  #update(change: Partial<StopState>): void {
+    this.#state = { ...this.#state, ...change }
+    this.#changed(this.#state)
+  }
+}
+
+/** Leaves out the command itself, for which `Command` has a message and keeps waiting. */
+function nameSurvivors({ relatives, commandId }: Family): void {
+  const pids = relatives.filter(({ id }) => id !== commandId).map(({ pid }) => pid)
+  if (pids.length === 0) return
+  printMessage(
+    `These processes of the command still run after SIGKILL: pid ${pids.join(', ')}. They probably belong to another user, or hang in the kernel. mandate does not wait for them; end them yourself, because they can work beside the next leader`,
+  )
+}

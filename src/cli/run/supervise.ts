@@ -1,0 +1,119 @@
+/** Runs the command of `run` in one term: passes signals on, and stops the command with its descendants when it must end. */
+import { systemRuntime } from '../../base/runtime.js'
+import type { Leadership } from '../../index.js'
+import type { ExitStatus } from '../exit-codes.js'
+import { Command } from './command.js'
+import { Descendants } from './descendants.js'
+import type { Grace } from './grace.js'
+import { type CommandStop, untilEnding } from './lease-guard.js'
+import { processRow } from './process-table.js'
+import type { Signals } from './signals.js'
+import { afterGroupSignal, beforeOwnSignal, type Family } from './stop-rules.js'
+import { Watchdog } from './watchdog.js'
+
+export interface CommandEnd {
+  readonly status: ExitStatus
+  /** Set if the command had to end because the role was lost, or because its lease could not be renewed in time. */
+  readonly ending: CommandStop | undefined
+}
+
+export interface Supervision {
+  readonly leaseMs: number
+  readonly grace: Grace
+  readonly signals: Signals
+  /** Whether standard error is to get no messages. */
+  readonly isSilent: boolean
+}
+
+/** The command is killed up to this long before the end of the lease, because a busy machine kills late. */
+const longestMarginMs = 2_000
+/** Signals that ask a running command to end. The others, such as HUP, may ask it to read its files again. */
+const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT']
+
+/** Resolves when the command has ended. If it was stopped, its descendants have ended too. */
+export async function supervise(
+  leadership: Leadership,
+  [name, ...words]: readonly [string, ...string[]],
+  variables: Readonly<Record<string, string>>,
+  supervision: Supervision,
+): Promise<CommandEnd> {
+  const environment = {
+    ...variables,
+    MANDATE_ROLE: leadership.role,
+    MANDATE_MEMBER: leadership.memberId,
+    MANDATE_TOKEN: leadership.token.toString(),
+    MANDATE_TERM: leadership.term.toString(),
+  }
+  const marks = Object.entries(environment).map((entry) => entry.join('='))
+  const { session = 0, group = 0 } = processRow(process.pid) ?? {}
+  const unborn: Family = { session, group, relatives: [] }
+  // Nobody renews the lease of a dead `run`, so the grace of a loss applies.
+  const watchdog = new Watchdog(supervision.grace.onLossMs, supervision.isSilent)
+  try {
+    const descendants = new Descendants({ marks, family: unborn }, (state) => watchdog.tell(state))
+    // If this process dies before it knows the command's pid, the watchdog finds the command by its variables.
+    descendants.keep(unborn)
+    const command = Command.start(name, words, environment)
+    if (command.pid !== undefined) descendants.keep({ ...unborn, commandId: processRow(command.pid)?.id })
+    return await untilEnded(leadership, command, descendants, supervision)
+  } finally {
+    watchdog.dismiss()
+  }
+}
+
+async function untilEnded(
+  leadership: Leadership,
+  command: Command,
+  descendants: Descendants,
+  { leaseMs, grace, signals }: Supervision,
+): Promise<CommandEnd> {
+  let isAskedToEnd = false
+  /** A reload can kill a command that has no handler for it. Its descendants are then known only from before. */
+  const beforeReloads = new Map<ExitStatus, Family>()
+
+  function askToEnd(signal: NodeJS.Signals, hadIt: boolean): void {
+    isAskedToEnd = true
+    const rule = hadIt ? afterGroupSignal : beforeOwnSignal
+    descendants.keep(descendants.look((family, table) => rule(family, table, signal)))
+    if (!hadIt) command.send(signal)
+  }
+
+  function killWithin(graceMs: number): void {
+    command.killAt(systemRuntime.monotonicNow() + graceMs)
+    descendants.stopWithin(graceMs)
+  }
+
+  const release = signals.passTo((signal, hadIt) => {
+    if (stopSignals.includes(signal)) askToEnd(signal, hadIt)
+    // A process that outlives the HUP of a closed terminal means to, as under `nohup`.
+    else if (hadIt) beforeReloads.delete(signal)
+    else {
+      beforeReloads.set(signal, descendants.look())
+      command.send(signal)
+    }
+    // Only TERM surely asks a command to end.
+    if (signal === 'SIGTERM') killWithin(grace.onRequestMs)
+  })
+  const over = new AbortController()
+  let ending: CommandStop | undefined
+  const guard = { graceMs: grace.onLossMs, marginMs: Math.min(longestMarginMs, leaseMs / 20) }
+  void untilEnding(systemRuntime, leadership, guard, over.signal).then((found) => {
+    if (found === undefined || over.signal.aborted) return
+    ending = found
+    askToEnd('SIGTERM', false)
+    killWithin(found.killAt - systemRuntime.monotonicNow())
+  })
+  try {
+    const status = await command.ended
+    await signals.passedOn()
+    const beforeReload = beforeReloads.get(status)
+    if (beforeReload !== undefined && !isAskedToEnd) descendants.keep(beforeReload)
+    // A command that ends by itself keeps its leftovers.
+    if (beforeReload !== undefined || isAskedToEnd) descendants.stopWithin(grace.onRequestMs)
+    await descendants.stopped
+    return { status, ending }
+  } finally {
+    over.abort()
+    release()
+  }
+}
