@@ -12,7 +12,7 @@ import { useRuns } from './runs.js'
 describeOnClusters('mandate run that is killed', (cluster) => {
   const { run, untilWaiting } = useRuns(cluster)
 
-  test('leaves its command running, and the next one leads when the lease has expired', async () => {
+  test('has its command stopped, and the next one leads when the lease has expired', async () => {
     const role = freshName('kill-9')
     const leaseMs = 8_000
     const child = run(role, ['--lease-ms', String(leaseMs)])
@@ -23,9 +23,8 @@ describeOnClusters('mandate run that is killed', (cluster) => {
     const at = monotonicNow()
     const started: ChildEvent = await next.next('started')
     expect(Number(started.at) - at).toBeLessThan(2 * leaseMs)
-    // The command keeps running after `mandate` is killed, as docs/reference/command-line.md says.
-    expect(isAlive(pid)).toBe(true)
-    process.kill(Number(pid), 'SIGKILL')
+    expect(isAlive(pid)).toBe(false)
+    expect(await child.next('signal')).toMatchObject({ name: 'TERM' })
     await next.kill('SIGTERM')
   })
 

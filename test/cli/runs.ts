@@ -31,7 +31,7 @@ export function useRuns(cluster: () => Cluster): Runs {
   afterAll(async () => {
     await client?.close()
     for (const child of started) {
-      // If `mandate` was killed, its command lives on. It keeps the pipe open whose end `child.kill` waits for.
+      // A command that a failed test has left keeps the pipe open whose end `child.kill` waits for.
       for (const { event, pid } of child.events)
         if (event === 'started' && isWorker(pid)) process.kill(Number(pid), 'SIGKILL')
       await child.kill()

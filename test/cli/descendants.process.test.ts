@@ -1,0 +1,282 @@
+/** Which of its command's descendants `mandate run` stops, when, and which it leaves alone. */
+import { spawn, spawnSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { passes } from '../../src/base/passes.js'
+import { processRow, processTable, rowsOfPs } from '../../src/cli/run/process-table.js'
+import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import type { Child } from '../support/child.js'
+import { eventually } from '../support/eventually.js'
+import { freshName } from '../support/kafka-suites.js'
+import { monotonicNow } from '../support/live-member.js'
+import { isAlive, mandate } from './mandate.js'
+import { nextOf, startWrapped, storyOf, untilGone, type WrappedOptions } from './wrapped.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'mandate-descendants-'))
+let broker: DevBroker
+beforeAll(async () => {
+  broker = await startDevBroker()
+})
+afterAll(async () => {
+  await broker.close()
+  rmSync(folder, { recursive: true })
+})
+
+/** A test that waits for half of this grace times out. */
+const endlessGrace = ['--lease-ms', '900000', '--grace-ms', '450000']
+vi.setConfig({ testTimeout: 200_000 })
+const graceMs = 4_000
+const shortGrace = ['--grace-ms', String(graceMs)]
+
+function start(script: string, options: WrappedOptions = {}, role = freshName('wrapped')): Child {
+  return startWrapped(broker.bootstrap, role, script, { flags: endlessGrace, ...options })
+}
+
+async function pidsOf(run: Child, ...names: readonly string[]): Promise<readonly number[]> {
+  return Promise.all(names.map(async (name) => Number((await nextOf(run, name, 'started')).pid)))
+}
+
+/** Resolves when the worker's parent has ended, and the kernel has given it another. */
+async function untilOrphan(run: Child, pid: number): Promise<void> {
+  await eventually(() => processRow(processRow(pid)?.parent ?? 0)?.session !== run.pid)
+}
+
+describe('the successor starts after the worker has ended', () => {
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts: { start: 'eval "$WORK"; echo' } }))
+  test.each([
+    ['under sh', 'sh', '@; echo done >&2', 'SIGTERM', 1],
+    ['under bash', 'bash', '@; echo done >&2', 'SIGTERM', 1],
+    ['under two wrappers and a pipe', 'sh', `sh -c '@; true' | cat; true`, 'SIGTERM', 1],
+    ['under npm start', 'sh', `WORK='@' exec npm --silent --prefix ${folder} start`, 'SIGTERM', 1],
+    ['without the variables', 'sh', 'env -i @; true', 'SIGTERM', 1],
+    ['after TERM to the group', 'sh', '@; true', 'SIGTERM', -1],
+    ['after INT', 'sh', '@ & wait', 'SIGINT', 1],
+    ['after a HUP that kills the script', 'sh', '@; true', 'SIGHUP', 1],
+    ['after a USR1 that kills the script', 'sh', '@; true', 'SIGUSR1', 1],
+  ] as const)('%s', async (_, shell, script, signal, sign) => {
+    const role = freshName('wrapped')
+    const worker = `$WORKER a lock=${join(folder, role)}`
+    const first = start(script.replace('@', `${worker} cleanup=1`), { shell }, role)
+    await nextOf(first, 'a', 'started')
+    const second = start(worker, {}, role)
+    await eventually(async () =>
+      (await mandate(['describe', role, '-b', broker.bootstrap.join()])).stdout.includes(`-${second.pid}-`),
+    )
+    process.kill(sign * first.pid, signal)
+    expect(await nextOf(second, 'a', 'started')).toMatchObject({ isAlone: true })
+    await first.ended
+    expect(storyOf(first, 'a')).toEqual(['started', 'term', 'done'])
+  })
+})
+
+test('a deposed leader starts its command again only after the worker has ended', async () => {
+  const role = freshName('wrapped')
+  const flags = ['--restart', '--lease-ms', '10000', '--grace-ms', '3000']
+  const run = start(`$WORKER a cleanup=600 lock=${join(folder, role)}; true`, { flags }, role)
+  await nextOf(run, 'a', 'started')
+  await mandate(['depose', role, '--yes', '-b', broker.bootstrap.join()])
+  expect(await nextOf(run, 'a', 'started')).toMatchObject({ isAlone: true })
+  expect(storyOf(run, 'a')).toEqual(['started', 'term', 'started'])
+})
+
+describe('a parent stops its children in its own order', () => {
+  test('a script that traps TERM and waits', async () => {
+    const stop = 'kill $a; wait $a; kill $b; wait $b; exit 3'
+    const run = start(`trap '${stop}' TERM; $WORKER a cleanup=0.5 & a=$!; $WORKER b & b=$!; wait`)
+    await pidsOf(run, 'a', 'b')
+    process.kill(run.pid, 'SIGTERM')
+    expect(await run.ended).toEqual({ code: 3, signal: null })
+    expect(run.events.slice(2).map(({ name, event }) => `${name} ${event}`)).toEqual([
+      'a term',
+      'a done',
+      'b term',
+      'b done',
+    ])
+  })
+
+  test('a pre-forking server under a wrapper', async () => {
+    const run = start('$WORKER s forks=2 cleanup=0.3; true')
+    await pidsOf(run, 's', 's-0', 's-1')
+    process.kill(run.pid, 'SIGTERM')
+    expect(await run.ended).toEqual({ code: null, signal: 'SIGTERM' })
+    const told = run.events.slice(3).map(({ name, event }) => `${name} ${event}`)
+    expect(told).toEqual(['s term', 's-0 term', 's-0 done', 's-1 term', 's-1 done', 's done'])
+  })
+
+  test('a worker that has had TERM from its script finishes its cleanup', async () => {
+    const run = start(`trap 'kill $!' TERM; $WORKER a cleanup=1 & wait`)
+    await pidsOf(run, 'a')
+    process.kill(run.pid, 'SIGTERM')
+    await run.ended
+    expect(storyOf(run, 'a')).toEqual(['started', 'term', 'done'])
+  })
+})
+
+describe('within the grace', () => {
+  test.each([
+    ['whose script has a handler that passes nothing on', `trap 'exit' TERM; $WORKER a & wait`, 'SIGTERM', 1],
+    ['in a process group of its own, after TERM to the group', 'timeout 600 $WORKER a; true', 'SIGTERM', -1],
+    ['in the background, after Ctrl-C', '$WORKER a & wait', 'SIGINT', -1],
+  ] as const)('TERM comes at half of it to a worker %s', async (_, script, signal, sign) => {
+    const run = start(script, { flags: shortGrace })
+    await pidsOf(run, 'a')
+    const at = monotonicNow()
+    process.kill(sign * run.pid, signal)
+    expect(Number((await nextOf(run, 'a', 'term')).at) - at).toBeGreaterThanOrEqual(graceMs / 2)
+    await run.ended
+  })
+
+  test('KILL comes at its end to all, also below a script that ignores TERM', async () => {
+    const run = start(`trap '' TERM; $WORKER a; true`, { flags: shortGrace })
+    await pidsOf(run, 'a')
+    const at = monotonicNow()
+    process.kill(run.pid, 'SIGTERM')
+    expect(await run.ended).toEqual({ code: 137, signal: null })
+    expect(monotonicNow() - at).toBeGreaterThanOrEqual(graceMs)
+    expect(storyOf(run, 'a')).toEqual(['started'])
+  })
+
+  test('a trap that forks leaves nothing', async () => {
+    const forks = 'for i in $(seq 48); do (sleep 600 &); done; exit'
+    const run = start(`trap '${forks}' TERM; $WORKER a & wait`, { flags: shortGrace })
+    await pidsOf(run, 'a')
+    process.kill(run.pid, 'SIGTERM')
+    await untilGone(run.pid)
+    expect(processTable([]).rows.filter(({ session }) => session === run.pid)).toEqual([])
+  })
+})
+
+describe('a stop spares', () => {
+  test('a daemon with its own session and an earlier orphan, but not a worker under nohup', async () => {
+    const run = start('setsid $WORKER daemon & ($WORKER orphan &); nohup $WORKER nohup & wait')
+    const [daemon = 0, orphan = 0, nohup] = await pidsOf(run, 'daemon', 'orphan', 'nohup')
+    await untilOrphan(run, orphan)
+    process.kill(run.pid, 'SIGTERM')
+    await untilGone(run.pid)
+    expect([daemon, orphan, nohup].map(isAlive)).toEqual([true, true, false])
+    expect([storyOf(run, 'daemon'), storyOf(run, 'orphan')]).toEqual([['started'], ['started']])
+  })
+
+  test('the leftovers of a command that ends by itself, also after a reload', async () => {
+    const go = join(folder, freshName('go'))
+    const run = start(`trap 'touch ${go}' HUP; $WORKER a & until [ -e ${go} ]; do sleep 0.05; done`)
+    const [pid] = await pidsOf(run, 'a')
+    process.kill(run.pid, 'SIGHUP')
+    await untilGone(run.pid)
+    expect([isAlive(pid), storyOf(run, 'a')]).toEqual([true, ['started']])
+  })
+
+  test('a worker under nohup at a hangup of the terminal', async () => {
+    const run = start('nohup $WORKER a & wait')
+    const [pid] = await pidsOf(run, 'a')
+    process.kill(-run.pid, 'SIGHUP')
+    await untilGone(run.pid)
+    expect([isAlive(pid), storyOf(run, 'a')]).toEqual([true, ['started']])
+  })
+
+  test.each(['SIGTERM', 'SIGKILL'] as const)(
+    'the neighbours of mandate in its process group, at %s',
+    async (signal) => {
+      const neighbours = '$WORKER beside & ($WORKER orphan &); "$@"; sleep 600'
+      const run = start('$WORKER a; true', { before: ['sh', '-c', neighbours, 'sh'] })
+      const [worker = 0, ...others] = await pidsOf(run, 'a', 'beside', 'orphan')
+      const ofMandate = processRow(processRow(worker)?.parent ?? 0)?.parent
+      process.kill(Number(ofMandate), signal)
+      await Promise.all([untilGone(worker), untilGone(ofMandate)])
+      expect(others.map(isAlive)).toEqual([true, true])
+      expect([storyOf(run, 'beside'), storyOf(run, 'orphan')]).toEqual([['started'], ['started']])
+    },
+  )
+})
+
+describe('after kill -9 of mandate', () => {
+  test('the worker gets one TERM, and a daemon is spared', async () => {
+    const run = start('setsid $WORKER daemon & $WORKER a cleanup=0.5; true')
+    const [daemon] = await pidsOf(run, 'daemon', 'a')
+    process.kill(run.pid, 'SIGKILL')
+    await nextOf(run, 'a', 'done')
+    expect([storyOf(run, 'a'), isAlive(daemon)]).toEqual([['started', 'term', 'done'], true])
+    expect(run.stderr).toBe('mandate: Stopping the command, because its mandate run has died\n')
+  })
+
+  test.each([
+    ['mandate', 1],
+    ['the group', -1],
+  ])('a stop that began with TERM to %s ends without a second TERM', async (_, sign) => {
+    const run = start('$WORKER a cleanup=600; true', { flags: shortGrace })
+    const [pid] = await pidsOf(run, 'a')
+    process.kill(sign * run.pid, 'SIGTERM')
+    await nextOf(run, 'a', 'term')
+    // No event shows that `mandate` has told its watchdog of the stop. A slow machine may even finish the stop.
+    await delay(graceMs / 4)
+    passes(() => process.kill(run.pid, 'SIGKILL'))
+    await run.ended
+    expect([storyOf(run, 'a'), isAlive(pid)]).toEqual([['started', 'term'], false])
+  })
+
+  test('and of its group, a worker in another group ends too', async () => {
+    const run = start('timeout 600 $WORKER a; true', { flags: [...shortGrace, '--log-level', 'silent'] })
+    const [pid] = await pidsOf(run, 'a')
+    process.kill(-run.pid, 'SIGKILL')
+    await untilGone(pid)
+    expect(run.stderr).toBe('')
+  })
+})
+
+const mayUnshare = spawnSync('unshare', ['--pid', '--fork', '--mount-proc', 'true']).status === 0
+
+describe.skipIf(!mayUnshare)('in a container', () => {
+  test('as process 1, the zombies that nobody reaps do not hold up the stop', async () => {
+    const before = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child']
+    const run = start('$WORKER a cleanup=0.5; true', { before })
+    await pidsOf(run, 'a')
+    process.kill(Number(processTable([]).rows.find(({ parent }) => parent === run.pid)?.pid), 'SIGTERM')
+    expect(await run.ended).toEqual({ code: 143, signal: null })
+    expect(storyOf(run, 'a')).toEqual(['started', 'term', 'done'])
+  })
+
+  test('without sh, the command runs and is stopped', async () => {
+    const hidden = 'mount --bind /dev/null /bin/sh && exec "$@"'
+    const run = start('$WORKER a; true', {
+      shell: 'bash',
+      before: ['unshare', '--mount', 'bash', '-c', hidden, 'bash'],
+    })
+    await pidsOf(run, 'a')
+    process.kill(run.pid, 'SIGTERM')
+    expect(await run.ended).toEqual({ code: null, signal: 'SIGTERM' })
+    expect([storyOf(run, 'a'), run.stderr]).toEqual([['started', 'term', 'done'], ''])
+  })
+
+  test('a process that may not be killed is named and left', async () => {
+    // Without this capability, root may signal only the processes of root.
+    const before = ['setpriv', '--bounding-set', '-kill']
+    const script = `setpriv --reuid 65534 sh -c 'echo "{\\"event\\":\\"started\\",\\"name\\":\\"a\\",\\"pid\\":$$}"; exec sleep 600'; true`
+    const run = start(script, { before, flags: ['--grace-ms', '500'] })
+    const [pid] = await pidsOf(run, 'a')
+    process.kill(run.pid, 'SIGTERM')
+    await untilGone(run.pid)
+    await eventually(() => expect(run.stderr).toContain(`still run after SIGKILL: pid ${pid}.`))
+  })
+})
+
+test('ps and /proc agree on a process whose name looks like the fields after it', async () => {
+  const path = join(folder, 'a) Z 1 (b')
+  writeFileSync(path, readFileSync('/bin/sleep'), { mode: 0o755 })
+  const child = spawn(path, ['600'], { detached: true, argv0: 'sleep' })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const { pid = 0 } = child
+  const row = {
+    id: expect.stringMatching(`^${pid} .`),
+    pid,
+    parent: process.pid,
+    group: pid,
+    session: pid,
+    catchesTerm: false,
+  }
+  expect(processRow(pid)).toEqual(row)
+  expect(rowsOfPs(pid)).toEqual([row])
+  expect(rowsOfPs()).toContainEqual(rowsOfPs(pid)[0])
+})
