@@ -70,7 +70,7 @@ export function programOf(
   add<RunFlags>(program, 'run', {
     summary: 'run a command while this process leads a role',
     description:
-      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets SIGTERM and then SIGKILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. To fence a database, use MANDATE_TERM, which increases with each leader; tokens are not ordered. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
+      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command and its descendants get SIGTERM and then SIGKILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. To fence a database, use MANDATE_TERM, which increases with each leader; tokens are not ordered. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
     operands: { '<role>': 'the role to lead' },
     flags: {
       memberId: text('<id>', 'the id of this process in the election (default: host, process id and random digits)'),

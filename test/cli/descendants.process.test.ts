@@ -49,7 +49,7 @@ describe('the successor starts after the worker has ended', () => {
   test.each([
     ['under sh', 'sh', '@; echo done >&2', 'SIGTERM', 1],
     ['under bash', 'bash', '@; echo done >&2', 'SIGTERM', 1],
-    ['under two wrappers and a pipe', 'sh', `sh -c '@; true' | cat; true`, 'SIGTERM', 1],
+    ['under two wrappers and a pipe', 'sh', `sh -c '@; true' | (trap '' TERM; cat); true`, 'SIGTERM', 1],
     ['under npm start', 'sh', `WORK='@' exec npm --silent --prefix ${folder} start`, 'SIGTERM', 1],
     ['without the variables', 'sh', 'env -i @; true', 'SIGTERM', 1],
     ['after TERM to the group', 'sh', '@; true', 'SIGTERM', -1],
