@@ -24,6 +24,7 @@ import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
 import type { CheckVectorsFlags, VectorsFlags, VerifyVectorsFlags } from './subcommands/vectors.js'
+import { withoutFlagSecrets } from './typed-secrets.js'
 
 const describeFlags: FlagTable<WaitFlags> = {
   waitMs: wholeNumber(
@@ -62,7 +63,11 @@ export function programOf(
     .description('Leader election on Kafka: run a command while leader, see who leads, force a failover.')
     .version(version)
     .exitOverride()
-    .configureOutput({ writeOut: writeOutput, writeErr: (message) => writeError(printableLines(message)) })
+    .configureOutput({
+      writeOut: writeOutput,
+      writeErr: (message) => writeError(printableLines(message)),
+      outputError: (message, write) => write(withoutFlagSecrets(message, process.argv.slice(2))),
+    })
     .showHelpAfterError('(for usage, run mandate --help or mandate SUBCOMMAND --help)')
     .addHelpText('after', '\nExample:\n  mandate run orders --brokers localhost:9092 -- node worker.js')
   const add = adderOf(ended)

@@ -10,6 +10,7 @@ import { similarName } from '../../base/similar-name.js'
 import { orUndefined } from '../../base/thrown.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText, withoutLineEnd } from '../text-file.js'
+import { sharedLength } from '../typed-secrets.js'
 import { parseJaas, parseProperties } from './properties.js'
 
 export interface KafkaFlags {
@@ -134,11 +135,16 @@ export function gatherSettings(
 ): { readonly settings: SourcedSettings; readonly warnings: readonly string[] } {
   const { config } = flags
   const settings = new Map<SettingName, Setting>([
-    ...(config === undefined ? [] : fromFile(decodeText(readFileOf(files, config, `--config ${config}`)), config)),
+    ...(config === undefined ? [] : fromFile(configText(files, config), config)),
     ...fromEnvironment(environment, files),
     ...fromFlags(flags),
   ])
   return { settings, warnings: [...slipsIn(environment), ...blanksIn(settings)] }
+}
+
+/** Kafka's own tools take `--config name=value`, so a path that cannot be read may hold a secret. */
+function configText(files: Files, path: string): string {
+  return decodeText(readFileOf(files, path, `--config ${path.replace(/([=\n]).+/s, '$1...')}`))
 }
 
 /** Properties files and Docker's env files keep quotes as part of the value. Credentials may have them on purpose. */
@@ -191,11 +197,14 @@ function fromEnvironment(environment: Environment, files: Files): SourcedSetting
   return settings
 }
 
+const joinedSecret = /password\s*=|\s(?:kafka_)?(?:sasl|ssl|mandate)[._][\w.]*(?:password|secret|key|key\.pem)[\s=:]/i
+
 /** Folded YAML and misplaced quotes join lines. A password would then be shown, or looked up as a host, as part of another value. */
 function checkAlone(name: string, value: string, source: string): void {
-  if (/password|key$|pem$/i.test(name) || !/password\s*=/i.test(value)) return
+  if (/password|key$|pem$/i.test(name) || !joinedSecret.test(value)) return
+  const sign = /password\s*=/i.test(value) ? '"password="' : 'the name of a secret setting'
   throw usageError(
-    `${source} contains "password=", so two settings seem to be joined; put each in its own line or variable`,
+    `${source} contains ${sign}, so two settings seem to be joined; put each in its own line or variable`,
   )
 }
 
@@ -205,7 +214,7 @@ function slipsIn(environment: Environment): readonly string[] {
     if (!name.startsWith('KAFKA_') || variableNames.includes(name) || ofService.test(name)) return []
     const meant = similarName(name, variableNames)
     if (meant === undefined || environment[meant]) return []
-    return [`The variable ${name} is ignored; did you mean ${meant}?`]
+    return [`The variable ${name.replace(/(?<=PASSWORD)(?!_FILE).+/s, '...')} is ignored; did you mean ${meant}?`]
   })
 }
 
@@ -225,7 +234,7 @@ function fromFile(text: string, path: string): SourcedSettings {
     // Java's clients trim values too.
     for (const name of names ?? []) setOnce(settings, name, { value: value.trim(), source })
     if (names !== undefined || ignored.test(property) || !strictFamilies.test(property)) continue
-    throw usageError(`${source} is not a supported property; ${nameHint(property, new Set(Object.keys(properties)))}`)
+    throw unsupported(property, value, path)
   }
   for (const store of ['truststore', 'keystore'] as const) {
     const type = given.get(`ssl.${store}.type`) ?? 'JKS'
@@ -238,6 +247,22 @@ function fromFile(text: string, path: string): SourcedSettings {
   const jaas = given.get('sasl.jaas.config')
   if (jaas !== undefined) addJaas(settings, jaas, withQuotesHint(`sasl.jaas.config in ${path}`, jaas))
   return settings
+}
+
+/** In a line without its `=`, the value is part of the name. So only the known start of an odd name is shown. */
+function unsupported(property: string, value: string, path: string): Error {
+  const known = Object.keys(properties)
+  const hint = nameHint(property, new Set(known))
+  const hasSecretInName = /(?:passw(?:or)?d|secret|\.pem|jaas\.config)(?!\.(?:file|location)$)./.test(property)
+  if (/^[a-z._-]+$/.test(property) && !/^=*$/.test(value) && !hasSecretInName) {
+    const source = withQuotesHint(`${property} in ${path}`, value)
+    return usageError(`${source} is not a supported property; ${hint}`)
+  }
+  const starts = [...known, 'sasl.jaas.config', 'ssl.truststore.password', 'ssl.keystore.password']
+  const start = property.slice(0, Math.max(...starts.map((name) => sharedLength(name, property))))
+  return usageError(
+    `${start}... in ${path} is not a supported property (the rest may be a secret, and is hidden); check that = follows the name; ${hint}`,
+  )
 }
 
 function addJaas(settings: Map<SettingName, Setting>, text: string, source: string): void {
