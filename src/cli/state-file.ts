@@ -6,8 +6,7 @@ import { thrownMessage } from '../base/errors.js'
 import { usageError } from './exit-codes.js'
 import { printMessage } from './output/print-message.js'
 import { decodeText, utf16In } from './text-file.js'
-
-const textOrNumber = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g
+import { parseTypedJson } from './typed-json.js'
 
 export async function readStateFile(file: string): Promise<object> {
   const refusal = (why: string): Error => usageError(`--set ${JSON.stringify(file)} ${why}`)
@@ -16,20 +15,14 @@ export async function readStateFile(file: string): Promise<object> {
   })
   const text = decodeText(bytes).trim()
   if (text === '') throw refusal('is empty; put the new state in it, as JSON')
-  let state: unknown
-  try {
-    state = JSON.parse(text)
-  } catch (error) {
-    throw refusal(`is not valid JSON: ${thrownMessage(error)}; JSON allows no comment and no trailing comma`)
-  }
+  const state = parseTypedJson(text, {
+    invalid: (problem) => refusal(`is not valid JSON: ${problem}; JSON allows no comment and no trailing comma`),
+    rounded: refusal,
+  })
   const advice = 'save only the state, as `mandate fleet state FLEET ENTITY | jq -r .state` prints it'
   if (typeof state !== 'object' || state === null) throw refusal(`does not contain a JSON object or array; ${advice}`)
   if (['schemaVersion', 'fleet', 'entity', 'state'].every((field) => field in state))
     throw refusal(`holds the whole output of fleet state; ${advice}`)
-  const rounded = text
-    .match(textOrNumber)
-    ?.find((token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
-  if (rounded !== undefined) throw refusal(`has the number ${rounded}, which JavaScript would round; write it as text`)
   if (isUtf8(bytes) || utf16In(bytes) !== undefined) return state
   const words = [...new Set(text.match(/[^\s"]{0,20}\P{ASCII}[^\s"]{0,20}/gu))].slice(0, 5).join('", "')
   const guess = `--set ${JSON.stringify(file)} is not UTF-8, so it was read as Windows-1252, which gives "${words}"`

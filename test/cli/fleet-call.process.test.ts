@@ -106,3 +106,12 @@ test.each([
 ])('%s exits with %i', async (typed, code, told) => {
   expect(await call(typed)).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(told) })
 })
+
+test.each(['750727362669608961', '{"order":{"ids":[1,-750727362669608961]}}'])(
+  'refuses the input %s, whose digits would change',
+  async (input) => {
+    const { code, stdout, stderr } = await call(`accounts rounded deposit ${input}`)
+    expect([code, stdout]).toEqual([2, ''])
+    expect(stderr).toMatch(/would round; quote it as a JSON string, "-?750727362669608961"/)
+  },
+)

@@ -37,3 +37,7 @@ test.each([
 ] as const)('%j before %s gives no warning', async (mark, encoding) => {
   expect(await read(Buffer.from(`${mark}{"city":"Łódź"}`, encoding))).toEqual({ state: { city: 'Łódź' }, warnings: [] })
 })
+
+test('an integer whose digits would change is refused', async () => {
+  await expect(read(Buffer.from('{"ids":[9007199254740993]}'))).rejects.toThrow('has the number 9007199254740993')
+})

@@ -1,6 +1,6 @@
 /** `mandate fleet call`: calls a method or a read of an entity, and prints its result. */
 import { readFileSync } from 'node:fs'
-import { isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { isCoordinationError } from '../../base/errors.js'
 import { httpErrorOf } from '../../base/http-errors.js'
 import { systemRuntime } from '../../base/runtime.js'
 import { failureText } from '../../base/thrown.js'
@@ -15,6 +15,7 @@ import { printable, printableJson } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { fleetSession, type ResultFlags, type TypedTimeout, withSession } from '../session.js'
 import { decodeText } from '../text-file.js'
+import { parseTypedJson } from '../typed-json.js'
 
 export interface CallFlags extends ResultFlags {
   readonly text?: boolean
@@ -77,13 +78,11 @@ export async function callEntity(operands: readonly string[], flags: CallFlags &
 function inputOf(typed: string | undefined, { text }: CallFlags): unknown {
   if (typed === undefined && text === true) throw usageError('--text needs an input after the method')
   if (typed === undefined || text === true) return typed
-  try {
-    return JSON.parse(typed)
-  } catch (error) {
-    throw usageError(
-      `The input is not JSON: ${thrownMessage(error)}; quote it for the shell, or add --text for plain text`,
-    )
-  }
+  return parseTypedJson(typed, {
+    invalid: (problem) =>
+      usageError(`The input is not JSON: ${problem}; quote it for the shell, or add --text for plain text`),
+    rounded: (predicate) => usageError(`The input ${predicate}, and put the input in single quotes for the shell`),
+  })
 }
 
 function secretOf({ secretFile }: CallFlags): string | undefined {

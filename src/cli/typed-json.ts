@@ -1,0 +1,38 @@
+/** Parses JSON that a user has written, and refuses an integer that would arrive with other digits. */
+import { thrownMessage } from '../base/errors.js'
+import { mayHoldSecret } from './typed-secrets.js'
+
+const textOrNumber = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g
+
+interface Refusals {
+  /** `problem` is the parser's message. */
+  readonly invalid: (problem: string) => Error
+  /** `predicate` is the rest of a sentence about the text. */
+  readonly rounded: (predicate: string) => Error
+}
+
+/** @throws what `refusals` make. */
+export function parseTypedJson(text: string, refusals: Refusals): unknown {
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch (error) {
+    // The parser quotes the text around an unexpected token.
+    const problem = thrownMessage(error)
+    throw refusals.invalid(mayHoldSecret(text) ? problem.replace(/(?<=^Unexpected token) .*/s, '') : problem)
+  }
+  const rounded = text.match(textOrNumber)?.find(isRounded)
+  if (rounded === undefined) return value
+  throw refusals.rounded(
+    `has the number ${rounded}, which JavaScript would round; quote it as a JSON string, "${rounded}"`,
+  )
+}
+
+/** A number with a fraction or an exponent is not meant to be exact. */
+function isRounded(token: string): boolean {
+  const [, digits] = /^-?(\d{16,})$/.exec(token) ?? []
+  if (digits === undefined) return false
+  // From 1e21 on, JavaScript writes an exponent in place of the last zeros.
+  const [mantissa = '', exponent = '0'] = String(Number(digits)).split('e+')
+  return mantissa.replace('.', '').padEnd(Number(exponent) + 1, '0') !== digits
+}
