@@ -68,6 +68,27 @@ describe.concurrent('Kafka is away at the start', () => {
     expect(await running.line((line) => line === 'ran')).toBe('ran')
   })
 
+  test('run --restart outlasts a name that does not resolve yet', async ({ onTestFinished }) => {
+    await using broker = await startDevBroker()
+    const resolver = `import dns from 'node:dns'
+      const { lookup } = dns
+      let resolves = false
+      process.on('SIGWINCH', () => (resolves = true))
+      const notFound = Object.assign(new Error('getaddrinfo ENOTFOUND'), { code: 'ENOTFOUND' })
+      dns.lookup = (_, options, done) => resolves ? lookup('127.0.0.1', options, done) : setImmediate(done, notFound)`
+    const environment = { NODE_OPTIONS: `--import=data:text/javascript;base64,${btoa(resolver)}` }
+    const address = broker.bootstrap.join().replace('127.0.0.1', 'kafka.test')
+    const running = startMandate(['run', 'orders', '-b', address, '--restart', '--', 'echo', 'ran'], { environment })
+    onTestFinished(() => void running.process.kill('SIGKILL'))
+    await untilExplained(running)
+    running.process.kill('SIGWINCH')
+    expect(await running.finished).toMatchObject({
+      code: 0,
+      stdout: 'ran\n',
+      stderr: expect.stringContaining('ENOTFOUND'),
+    })
+  })
+
   test.for([
     ['--restart', 'SIGTERM'],
     ['--cron', 'SIGINT'],
