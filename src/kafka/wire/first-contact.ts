@@ -34,7 +34,7 @@ export function socketHint(error: Error, { stage, ssl, sasl }: Attempt): string 
   const { ca, cert, pfx } = Object(ssl)
   if (isNobodyListening(error)) return 'check that Kafka is running, and check kafka.brokers'
   if (/ALTNAME/.test(code)) return "use a host name from the broker's certificate in kafka.brokers"
-  if (/SELF_SIGNED|^UNABLE_TO_|CERT_SIGNATURE/.test(code)) return caHint(ca)
+  if (/SELF_SIGNED|^UNABLE_TO_|CERT_SIGNATURE/.test(code)) return caHint(ca, code)
   if (stage === 'open') return sasl ? undefined : `${restarting} requires SASL, set kafka.sasl`
   if (!ssl) return stage === 'greeting' ? `${restarting} uses TLS, set kafka.ssl` : undefined
   if (stage === 'connecting' && !/ALERT.*(CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/.test(code)) {
@@ -46,10 +46,13 @@ export function socketHint(error: Error, { stage, ssl, sasl }: Attempt): string 
   return `${code.startsWith('ERR_SSL') ? 'if this listener' : restarting} requires a client certificate, ${remedy}`
 }
 
-function caHint(ca: unknown): string {
+function caHint(ca: unknown, code: string): string {
   const texts = [ca || []].flat().map((entry) => Buffer.from(entry as string).toString())
   const unread = texts.find((text) => !/^\ufeff?-----BEGIN [A-Z0-9 ]*CERTIFICATE-----\s*$/m.test(text))
   if (texts.length === 0) return "set kafka.ssl.ca to the certificate of the CA that signed the broker's certificate"
+  // OpenSSL has this code only for a chain that has reached a trusted certificate.
+  if (unread === undefined && code === 'UNABLE_TO_GET_ISSUER_CERT')
+    return "kafka.ssl.ca holds the broker's intermediate CA, but not its root CA; add the root's certificate, or set kafka.ssl.allowPartialTrustChain to true"
   if (unread === undefined)
     return "no CA in kafka.ssl.ca has signed this certificate; check that it holds the broker's CA, and that no ingress or proxy presents its own certificate instead of passing TLS through"
   if (!unread.includes('CERTIFICATE-----')) {
