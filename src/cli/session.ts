@@ -6,17 +6,19 @@
 import type { Logger } from 'pino'
 import { isCoordinationError } from '../base/errors.js'
 import { type AskOptions, type ClientOptions, CoordinationClient } from '../index.js'
-import { CommandError, exitCodes } from './exit-codes.js'
+import { CommandError, exitCodeOf, exitCodes } from './exit-codes.js'
 import { openKafka } from './kafka.js'
 import { openLogger } from './logging.js'
 import { printMessage } from './output/print-message.js'
 import { muteError } from './output/standard-error.js'
 import { reachCluster } from './reach.js'
-import { kafkaSettingsOf } from './settings/configuration.js'
+import { type ConnectionFlags, modulePathOf, sourceOfModule } from './settings/kafka-module.js'
+import { type KafkaSource, sourceOfSettings } from './settings/kafka-source.js'
+import { loadModule } from './settings/module-loading.js'
 import { nameWarning } from './settings/name-warning.js'
-import type { KafkaFlags } from './settings/setting-sources.js'
+import { followSettings } from './settings/rotation.js'
 
-export interface ClusterFlags extends KafkaFlags {
+export interface ClusterFlags extends ConnectionFlags {
   readonly topic?: string
   readonly logLevel: string
 }
@@ -69,20 +71,42 @@ export async function withSession<T>(
   options: SessionOptions,
   use: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const settings = kafkaSettingsOf(flags, process.env)
+  const source = await sourceOf(flags, options.signal)
+  try {
+    return await withClient(source, flags, options, use)
+  } catch (error) {
+    if (!isCoordinationError(error)) throw error
+    const message = source.withOwnNames(error.message)
+    throw message === error.message ? error : new CommandError(exitCodeOf(error), message, { cause: error })
+  }
+}
+
+async function sourceOf(flags: ClusterFlags, signal: AbortSignal | undefined): Promise<KafkaSource> {
+  const path = modulePathOf(flags, process.env)
+  if (path === undefined) return sourceOfSettings(followSettings(flags, process.env, printMessage))
+  const loaded = await loadModule(path, signal)
+  return sourceOfModule(loaded.default, path, flags, process.env)
+}
+
+async function withClient<T>(
+  source: KafkaSource,
+  flags: ClusterFlags & TypedTimeout,
+  options: SessionOptions,
+  use: (session: Session) => Promise<T>,
+): Promise<T> {
   const logger = openLogger(flags.logLevel)
   muteError(flags.logLevel === 'silent')
-  for (const warning of [...settings.warnings, ...nameWarnings(options)]) printMessage(warning)
-  const { connectionTimeoutMs } = settings
+  for (const warning of [...source.warnings, ...nameWarnings(options)]) printMessage(warning)
+  const { connectionTimeoutMs } = source
   const more = {
     ...(flags.topic === undefined ? {} : { topic: flags.topic }),
     // A request is given up after 5 s by default, and with it the connection that it waits for.
     ...(connectionTimeoutMs < answerWithinMs ? {} : { requestTimeoutMs: connectionTimeoutMs + 1_000 }),
   }
   const client = await reachCluster({
-    brokers: settings.brokers,
+    brokers: source.brokers,
     open: (brokers) => {
-      const kafka = openKafka({ ...settings, brokers }, logger)
+      const kafka = openKafka(source.optionFor(brokers), logger, source.withOwnNames)
       return { kafka, client: new CoordinationClient({ ...kafka.options, ...more, ...options.client }) }
     },
     ask: (client, signal, timeoutMs) => checkTopic(client, options, { signal, timeoutMs }),
@@ -97,7 +121,7 @@ export async function withSession<T>(
     printMessage,
   })
   try {
-    return await use({ client, logger, brokers: settings.brokers })
+    return await use({ client, logger, brokers: source.brokers })
   } finally {
     const timeoutMs = options.closeTimeoutMs?.(client)
     await client.close(timeoutMs === undefined ? {} : { timeoutMs })

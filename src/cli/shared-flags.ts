@@ -8,6 +8,7 @@ export const clusterFlags: FlagTable<ClusterFlags> = {
     letter: 'b',
   },
   config: text('<file>', 'properties file with the setting names of Java clients or librdkafka'),
+  kafkaModule: text('<file>', "ES module that exports the library's kafka option (default: $MANDATE_KAFKA_MODULE)"),
   clientId: text('<id>', 'the client.id that brokers log (default: mandate)'),
   topic: text('<name>', 'the coordination topic (default: __coordination_state)'),
   logLevel: { ...text('<level>', 'debug, info, warn, error or silent'), byDefault: 'warn' },

@@ -34,10 +34,7 @@ async function reach(
   const client = await reachCluster({
     brokers,
     open: (order) => {
-      const kafka = openKafka(
-        { brokers: order, clientId: 'test', connectionTimeoutMs: 4_000, tls: undefined, sasl: undefined },
-        logger,
-      )
+      const kafka = openKafka({ brokers: order, clientId: 'test' }, logger)
       return { kafka, client: new CoordinationClient({ ...kafka.options, ...options }) }
     },
     ask: async (one, signal, timeoutMs) => void (await one.prepareTopic({ signal, timeoutMs })),

@@ -22,7 +22,7 @@ const inEntities = 'base/ client/internals.ts format/fleet/ entities/{call-rules
 const inCalls = `${inEntities} telemetry/ entities/{behaviour,permits}.ts entities/wire/ fleet/internals.ts fleet/durable/options.ts`
 const inCli = `base/ telemetry/ format/ format/fleet/{erasure,message-report,method-body,names,command,state}.ts election/ ${clientDoors} cli/** entities/index.ts fleet/index.ts fleet/backup/{backup-file,export,import}.ts fleet/observe/{backlog,durable-fleets,stored-messages,stored-state}.ts fleet/operate/{command,discard,discard-due,forget,undated-members}.ts fleet/durable/turns/{differences,encoding}.ts fleet/placement/newest-shape.ts testing/index.ts version.ts`
 const nodeOfCli =
-  'node:{buffer,child_process,events,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,url,zlib}'
+  'node:{buffer,child_process,console,events,fs,fs/promises,http,module,net,os,path,readline,stream,stream/consumers,tls,tty,url,zlib}'
 
 const layers = {
   'base/': 'node:{async_hooks,fs,net,os,perf_hooks}',

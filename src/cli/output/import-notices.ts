@@ -17,8 +17,9 @@ export function importNotices(imported: Imported, flags: ClusterFlags): readonly
 }
 
 function termsNotice({ terms }: Imported, flags: ClusterFlags): string | undefined {
-  const cluster = (['brokers', 'config', 'topic'] as const)
-    .map((name) => (flags[name] === undefined ? '' : ` --${name} ${shellWord(flags[name])}`))
+  const { brokers, config, kafkaModule, topic } = flags
+  const cluster = Object.entries({ brokers, config, 'kafka-module': kafkaModule, topic })
+    .map(([name, value]) => (value === undefined ? '' : ` --${name} ${shellWord(value)}`))
     .join('')
   const remedy = (term: string): string =>
     `If a database fences by term, run this before a member starts, with ${term} as TERM: mandate init --fleet --min-offset TERM${cluster}`

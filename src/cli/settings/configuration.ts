@@ -141,7 +141,7 @@ function saslOf(settings: SourcedSettings): SaslSettings {
   const mechanism = saslMechanisms[wordOf(named)]
   if (mechanism === undefined) {
     throw usageError(
-      `${named.source} is ${JSON.stringify(named.value)}, but must be one of ${Object.keys(saslMechanisms).join(', ')}`,
+      `${named.source} is ${JSON.stringify(named.value)}, but must be one of ${Object.keys(saslMechanisms).join(', ')}; for OAUTHBEARER or MSK's IAM, use --kafka-module`,
     )
   }
   if (username === undefined) throw usageError('SASL needs a username; set KAFKA_SASL_USERNAME or sasl.username')

@@ -21,3 +21,12 @@ const options = /(?:set|remove) kafka\.(?:ssl|sasl)(?![\w.])|(?<= )kafka(?:\.[a-
 export function withCommandLineNames(message: string): string {
   return message.replace(options, (name) => names[name] ?? name)
 }
+
+const fields = /(?<=^| )kafka\.((?:brokers|ssl|sasl|clientId|connectionTimeout)(?:\.[a-zA-Z]+)?)(?=[ ,;]|$)/g
+
+/** The same for the user of `--kafka-module`, who has written these options in the file `path`. */
+export function withModuleNames(message: string, path: string): string {
+  return message
+    .replace(fields, (_, field: string) => `${field} in ${path}`)
+    .replaceAll('(connectionTimeout)', () => `(connectionTimeout in ${path})`)
+}

@@ -55,6 +55,7 @@ declare module '*/account.mjs' {
 }
 declare module '*/loops.mjs'
 declare module 'next'
+declare module 'aws-msk-iam-sasl-signer-js'
 `
 
 /** The compiler's error for a parameter without a type, which JavaScript cannot write. */

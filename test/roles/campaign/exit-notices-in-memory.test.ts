@@ -62,8 +62,7 @@ test('a standby logs once whom it waits for; tryAcquire and the commands do not'
   const logger = { ...silentLogger, info: (...line: unknown[]) => void lines.push(line) }
   await clock.settle(newClient({ memberId: 'a', leaseMs: 9_000 }).acquire('role'))
   await clock.settle(newClient({ logger }).tryAcquire('role'))
-  const settings = { brokers: [], clientId: '', connectionTimeoutMs: 1, tls: undefined, sasl: undefined }
-  void newClient({ logger: openKafka(settings, logger).options.logger }).acquire('role')
+  void newClient({ logger: openKafka({}, logger).options.logger }).acquire('role')
   void newClient({ memberId: 'b', logger }).acquire('role')
   await until(() => lines.length > 0, 100)
   await clock.advance(70_000)

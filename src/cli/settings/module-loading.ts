@@ -1,0 +1,59 @@
+/** Runs the user's module in this process, and keeps its failures and its output from doing harm. */
+import { Console } from 'node:console'
+import { resolve } from 'node:path'
+import { Writable } from 'node:stream'
+import { pathToFileURL } from 'node:url'
+import { withSignal } from '../../base/linked-signal.js'
+import { systemRuntime, waitAtMost } from '../../base/runtime.js'
+import { fieldOf, thrownStack, thrownText } from '../../base/thrown.js'
+import { exitCodes, usageError } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
+import { writeError } from '../output/standard-error.js'
+import { endProcess } from '../process-end.js'
+
+const loadWithinMs = 30_000
+
+/** @throws a usage error, or the reason of `signal`. */
+export async function loadModule(
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly default: unknown }> {
+  sendConsoleToStandardError()
+  let loadError: unknown
+  // Node.js would print the error's fields too, where an HTTP client attaches its request with the secret.
+  process.on('uncaughtException', (error) => {
+    // Node.js reports the error of an imported CommonJS file here too.
+    if (error === loadError) return
+    printMessage(`An error was not caught, probably in ${path}: ${withoutQuote(error) ?? thrownStack(error)}`)
+    void endProcess(exitCodes.failed)
+  })
+  const loading = import(pathToFileURL(resolve(path)).href).catch((error: unknown) => {
+    loadError = error
+    throw usageError(`The module ${path} cannot be loaded: ${withoutQuote(error) ?? thrownText(error)}`)
+  })
+  const loaded: unknown = await withSignal(waitAtMost(systemRuntime, loadWithinMs, loading), signal)
+  if (loaded !== undefined) return { default: fieldOf(loaded, 'default') }
+  throw usageError(`The module ${path} has not loaded within ${loadWithinMs / 1_000} s; check what it awaits`)
+}
+
+/** Standard output is for results alone, but kafkajs and dotenv log to it. */
+function sendConsoleToStandardError(): void {
+  const stream = new Writable({
+    write(chunk, _encoding, done) {
+      writeError(String(chunk))
+      done()
+    },
+  })
+  Object.assign(console, new Console(stream))
+}
+
+/** Describes an error whose message quotes source code or JSON, which may be a secret. Undefined for other errors. */
+function withoutQuote(thrown: unknown): string | undefined {
+  const error = [thrown, fieldOf(thrown, 'cause')].find(
+    (one) => one instanceof SyntaxError || one instanceof ReferenceError,
+  )
+  if (error === undefined || /^(?:The requested module|Named export) | in ES module scope/.test(error.message)) {
+    return undefined
+  }
+  return `${error.name}; its message may quote a secret, so run the module with node to see it`
+}

@@ -1,0 +1,62 @@
+/** Follows rotated credentials: each new connection and log-in gets those that the files hold at that time. */
+import { createSecureContext } from 'node:tls'
+import { passes } from '../../base/passes.js'
+import { thrownText } from '../../base/thrown.js'
+import { type KafkaSettings, kafkaSettingsOf, type SaslSettings, type TlsSettings } from './configuration.js'
+import { followFiles } from './followed-files.js'
+import type { Environment, KafkaFlags } from './setting-sources.js'
+
+/**
+ * Returns a function that gives the first settings with the newest usable credentials. `warn` is told once about each
+ * change that is not taken. @throws a usage error if the first settings are wrong.
+ */
+export function followSettings(
+  flags: KafkaFlags,
+  environment: Environment,
+  warn: (sentence: string) => void,
+): () => KafkaSettings {
+  const followed = followFiles()
+  const read = (): KafkaSettings => followed.parseWith((files) => kafkaSettingsOf(flags, environment, files))
+  let settings = read()
+  let isFresh = false
+
+  function refresh(): void {
+    const changed = 'A file of the connection has changed, but'
+    try {
+      const next = read()
+      const [tlsProblem, saslProblem] = [problemOfTls(settings.tls, next.tls), problemOfSasl(settings.sasl, next.sasl)]
+      if (tlsProblem === undefined) settings = { ...settings, tls: next.tls }
+      else warn(`${changed} the former certificates stay in use: ${tlsProblem}`)
+      if (saslProblem === undefined) settings = { ...settings, sasl: next.sasl }
+      else warn(`${changed} the former password stays in use: ${saslProblem}`)
+      if (next.brokers.join() !== settings.brokers.join()) warn(`${changed} other brokers need a restart`)
+    } catch (error) {
+      warn(`${changed} the former credentials stay in use: ${thrownText(error)}`)
+    }
+  }
+
+  return () => {
+    if (isFresh) return settings
+    // A connection reads its certificate and its key in one go, and must get a pair.
+    isFresh = true
+    queueMicrotask(() => {
+      isFresh = false
+    })
+    if (followed.haveChanged()) refresh()
+    return settings
+  }
+}
+
+function problemOfTls(former: TlsSettings | undefined, next: TlsSettings | undefined): string | undefined {
+  if (former?.checksHost !== next?.checksHost) return 'another security protocol or host check needs a restart'
+  if (former === undefined || next === undefined) return undefined
+  // A properties file that is still being written lacks its last lines.
+  if ((former.ca && !next.ca) || (former.cert && !next.cert)) return 'removing a certificate needs a restart'
+  // A certificate and its key are seldom written at once.
+  return passes(() => createSecureContext(next)) ? undefined : 'the certificate and the key do not belong together'
+}
+
+function problemOfSasl(former: SaslSettings | undefined, next: SaslSettings | undefined): string | undefined {
+  if (former?.mechanism !== next?.mechanism) return 'another SASL mechanism needs a restart'
+  return next?.username === '' || next?.password === '' ? 'the username or the password is empty' : undefined
+}
