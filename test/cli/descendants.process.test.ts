@@ -12,7 +12,7 @@ import type { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { freshName } from '../support/kafka-suites.js'
 import { monotonicNow } from '../support/live-member.js'
-import { isAlive, mandate } from './mandate.js'
+import { isAlive, mandate, program } from './mandate.js'
 import { nextOf, startWrapped, storyOf, untilGone, type WrappedOptions } from './wrapped.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-descendants-'))
@@ -55,6 +55,7 @@ describe('the successor starts after the worker has ended', () => {
     ['after TERM to the group', 'sh', '@; true', 'SIGTERM', -1],
     ['after INT', 'sh', '@ & wait', 'SIGINT', 1],
     ['after a HUP that kills the script', 'sh', '@; true', 'SIGHUP', 1],
+    ['below timeout, which signals its group', 'sh', `exec timeout 1h sh -c '@; true'`, 'SIGTERM', 1],
     ['after a USR1 that kills the script', 'sh', '@; true', 'SIGUSR1', 1],
   ] as const)('%s', async (_, shell, script, signal, sign) => {
     const role = freshName('wrapped')
@@ -106,6 +107,15 @@ describe('a parent stops its children in its own order', () => {
     expect(told).toEqual(['s term', 's-0 term', 's-0 done', 's-1 term', 's-1 done', 's done'])
   })
 
+  test('an inner mandate run', async () => {
+    const inner = `${process.execPath} ${program} run ${freshName('inner')} -b ${broker.bootstrap.join()} ${endlessGrace.join(' ')}`
+    const run = start(`exec ${inner} -- sh -c '$WORKER a cleanup=1; true'`)
+    await pidsOf(run, 'a')
+    process.kill(run.pid, 'SIGTERM')
+    await run.ended
+    expect(storyOf(run, 'a')).toEqual(['started', 'term', 'done'])
+  })
+
   test('a worker that has had TERM from its script finishes its cleanup', async () => {
     const run = start(`trap 'kill $!' TERM; $WORKER a cleanup=1 & wait`)
     await pidsOf(run, 'a')
@@ -119,6 +129,7 @@ describe('within the grace', () => {
   test.each([
     ['whose script has a handler that passes nothing on', `trap 'exit' TERM; $WORKER a & wait`, 'SIGTERM', 1],
     ['in a process group of its own, after TERM to the group', 'timeout 600 $WORKER a; true', 'SIGTERM', -1],
+    ['whose script exits in its trap for HUP', `trap 'exit 1' HUP TERM; $WORKER a & wait`, 'SIGHUP', 1],
     ['in the background, after Ctrl-C', '$WORKER a & wait', 'SIGINT', -1],
   ] as const)('TERM comes at half of it to a worker %s', async (_, script, signal, sign) => {
     const run = start(script, { flags: shortGrace })
@@ -217,6 +228,16 @@ describe('after kill -9 of mandate', () => {
     expect([storyOf(run, 'a'), isAlive(pid)]).toEqual([['started', 'term'], false])
   })
 
+  test('the command is stopped although a deploy has deleted a file of NODE_OPTIONS', async () => {
+    const preload = join(folder, 'preload.cjs')
+    writeFileSync(preload, '')
+    const run = start('$WORKER a; true', { before: ['env', `NODE_OPTIONS=--require ${preload}`] })
+    await pidsOf(run, 'a')
+    rmSync(preload)
+    process.kill(run.pid, 'SIGKILL')
+    await nextOf(run, 'a', 'done')
+  })
+
   test('and of its group, a worker in another group ends too', async () => {
     const run = start('timeout 600 $WORKER a; true', { flags: [...shortGrace, '--log-level', 'silent'] })
     const [pid] = await pidsOf(run, 'a')
@@ -248,6 +269,12 @@ describe.skipIf(!mayUnshare)('in a container', () => {
     process.kill(run.pid, 'SIGTERM')
     expect(await run.ended).toEqual({ code: null, signal: 'SIGTERM' })
     expect([storyOf(run, 'a'), run.stderr]).toEqual([['started', 'term', 'done'], ''])
+  })
+
+  test('where sh is bash, TMOUT does not stop the command', async () => {
+    const asBash = 'mount --bind /bin/bash /bin/sh && TMOUT=1 exec "$@"'
+    const run = start('sleep 3; exit 3', { before: ['unshare', '--mount', 'bash', '-c', asBash, 'bash'] })
+    expect([await run.ended, run.stderr]).toEqual([{ code: 3, signal: null }, ''])
   })
 
   test('a process that may not be killed is named and left', async () => {

@@ -48,7 +48,9 @@ function rowOfProc(pid: number): ProcessRow | undefined {
 export function rowsOfPs(onlyPid?: number): readonly ProcessRow[] {
   const columns = ['pid=', 'ppid=', 'pgid=', 'stat=', 'lstart='].flatMap((column) => ['-o', column])
   const which = onlyPid === undefined ? ['-A'] : ['-p', String(onlyPid)]
-  const { stdout } = spawnSync('ps', [...which, ...columns], { encoding: 'utf8', timeout: psWithinMs })
+  // The watchdog must read the same start times as `run`, whatever the user's language and time zone.
+  const env = { PATH: process.env.PATH, LC_ALL: 'C', TZ: 'UTC' }
+  const { stdout } = spawnSync('ps', [...which, ...columns], { encoding: 'utf8', env, timeout: psWithinMs })
   const lines = (stdout ?? '').matchAll(/^ *(\d+) +(\d+) +(\d+) +([^Z ]\S*) +(\S.*?) *$/gm)
   return [...lines].map(([, pid, parent, group, state, start]) => ({
     id: `${pid} ${start}`,

@@ -33,6 +33,8 @@ type TermTime = 'soon' | 'late' | 'sent'
 
 export interface Relative extends Pick<ProcessRow, 'id' | 'pid' | 'parent' | 'group'> {
   readonly term: TermTime
+  /** The id of the nearest ancestor that had a handler for TERM, and so may pass the signal on. */
+  readonly handler: string | undefined
 }
 
 /** The command and its descendants, as of the last look. */
@@ -60,22 +62,27 @@ export interface Sending {
 /** The family without the processes that have gone, and with those that have come. */
 export function follow(family: Family, table: ProcessTable): Family {
   const { rows } = table
-  const known = new Map(family.relatives.map(({ id, term }) => [id, term]))
+  const known = new Map(family.relatives.map((relative) => [relative.id, relative]))
   const staying = rows.filter((row) => row.id === family.commandId || (known.has(row.id) && !isDaemon(row)))
   const orphans = markedOrphans(family, table).filter(({ id }) => id !== family.commandId && !known.has(id))
   // The command has set earlier orphans free on purpose. If it has gone already, they may be its workers.
   const sparedIds = new Set(family.spared ?? (staying.length > 0 ? orphans.map(({ id }) => id) : []))
   const adopted = new Set(orphans.filter(({ id }) => !sparedIds.has(id)))
   const found = withDescendants([...staying, ...adopted], rows)
-  const relatives = [...found.values()].map((row): Relative => {
+  const relatives = new Map<number, Relative>()
+  for (const row of found.values()) {
     const { id, pid, parent, group } = row
-    const before = known.get(id) ?? 'soon'
-    // A parent with a handler may pass TERM on. The parent of an adopted orphan is unknown, and may have done so too.
-    const mayHaveHadIt = adopted.has(row) || found.get(parent)?.catchesTerm === true
-    return { id, pid, parent, group, term: before === 'soon' && mayHaveHadIt ? 'late' : before }
-  })
+    const { term = 'soon', handler: formerHandler } = known.get(id) ?? {}
+    const ownHandler = found.get(parent)?.catchesTerm ? found.get(parent)?.id : undefined
+    const handler = ownHandler ?? relatives.get(parent)?.handler ?? formerHandler
+    // An ancestor such as `timeout` signals a whole group. The parent of an adopted orphan is unknown.
+    const mayHaveHadIt =
+      ownHandler !== undefined || (handler !== undefined && group !== family.group) || adopted.has(row)
+    relatives.set(pid, { id, pid, parent, group, handler, term: term === 'soon' && mayHaveHadIt ? 'late' : term })
+  }
   const stillSpared = rows.filter(({ id }) => sparedIds.has(id))
-  return { ...family, relatives, spared: [...withDescendants(stillSpared, rows).values()].map(({ id }) => id) }
+  const spared = [...withDescendants(stillSpared, rows).values()].map(({ id }) => id)
+  return { ...family, relatives: [...relatives.values()], spared }
 }
 
 /** The family that `run` has seen just before it sends `signal` to the command. */
@@ -101,8 +108,10 @@ export function dueSignals(
   const { relatives } = family
   if (now >= killAt) return { sendings: relatives.map(({ pid }) => ({ pid, signal: 'SIGKILL' })), family }
   const pids = new Set(relatives.map(({ pid }) => pid))
-  const isDue = ({ parent, term }: Relative): boolean =>
-    !pids.has(parent) && (term === 'soon' || (term === 'late' && now >= lateAt))
+  const ids = new Set<string | undefined>(relatives.map(({ id }) => id))
+  // A live ancestor with a handler, such as an inner `mandate run`, may be about to send TERM itself.
+  const isDue = ({ parent, term, handler }: Relative): boolean =>
+    !pids.has(parent) && term !== 'sent' && (now >= lateAt || (term === 'soon' && !ids.has(handler)))
   return {
     sendings: relatives.filter(isDue).map(({ pid }) => ({ pid, signal: 'SIGTERM' })),
     family: withTerms(family, (relative) => (isDue(relative) ? 'sent' : relative.term)),

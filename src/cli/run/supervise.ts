@@ -1,7 +1,7 @@
 /** Runs the command of `run` in one term: passes signals on, and stops the command with its descendants when it must end. */
 import { systemRuntime } from '../../base/runtime.js'
 import type { Leadership } from '../../index.js'
-import type { ExitStatus } from '../exit-codes.js'
+import { type ExitStatus, exitCodes } from '../exit-codes.js'
 import { Command } from './command.js'
 import { Descendants } from './descendants.js'
 import type { Grace } from './grace.js'
@@ -23,6 +23,13 @@ export interface Supervision {
   readonly signals: Signals
   /** Whether standard error is to get no messages. */
   readonly isSilent: boolean
+}
+
+/** A signal such as HUP that was passed on. If it ends the command, the descendants are known only from before. */
+interface Reload {
+  readonly signal: NodeJS.Signals
+  readonly at: number
+  readonly family: Family
 }
 
 /** The command is killed up to this long before the end of the lease, because a busy machine kills late. */
@@ -68,8 +75,7 @@ async function untilEnded(
   { leaseMs, grace, signals }: Supervision,
 ): Promise<CommandEnd> {
   let isAskedToEnd = false
-  /** A reload can kill a command that has no handler for it. Its descendants are then known only from before. */
-  const beforeReloads = new Map<ExitStatus, Family>()
+  const reloads = new Map<NodeJS.Signals, Reload>()
 
   function askToEnd(signal: NodeJS.Signals, hadIt: boolean): void {
     isAskedToEnd = true
@@ -78,6 +84,7 @@ async function untilEnded(
     if (!hadIt) command.send(signal)
   }
 
+  /** `command` needs no table of processes, so the command itself is killed also where the system gives none. */
   function killWithin(graceMs: number): void {
     command.killAt(systemRuntime.monotonicNow() + graceMs)
     descendants.stopWithin(graceMs)
@@ -86,9 +93,9 @@ async function untilEnded(
   const release = signals.passTo((signal, hadIt) => {
     if (stopSignals.includes(signal)) askToEnd(signal, hadIt)
     // A process that outlives the HUP of a closed terminal means to, as under `nohup`.
-    else if (hadIt) beforeReloads.delete(signal)
+    else if (hadIt) reloads.delete(signal)
     else {
-      beforeReloads.set(signal, descendants.look())
+      reloads.set(signal, { signal, at: systemRuntime.monotonicNow(), family: descendants.look() })
       command.send(signal)
     }
     // Only TERM surely asks a command to end.
@@ -106,14 +113,19 @@ async function untilEnded(
   try {
     const status = await command.ended
     await signals.passedOn()
-    const beforeReload = beforeReloads.get(status)
-    if (beforeReload !== undefined && !isAskedToEnd) descendants.keep(beforeReload)
+    const fatalReload = [...reloads.values()].find((reload) => hasEnded(reload, status, grace))
+    if (fatalReload !== undefined && !isAskedToEnd) descendants.keep(fatalReload.family)
     // A command that ends by itself keeps its leftovers.
-    if (beforeReload !== undefined || isAskedToEnd) descendants.stopWithin(grace.onRequestMs)
+    if (fatalReload !== undefined || isAskedToEnd) descendants.stopWithin(grace.onRequestMs)
     await descendants.stopped
     return { status, ending }
   } finally {
     over.abort()
     release()
   }
+}
+
+/** Whether the reload has ended the command: directly, or through a trap such as `trap 'exit 1' HUP`. */
+function hasEnded({ signal, at }: Reload, status: ExitStatus, { onRequestMs }: Grace): boolean {
+  return status === signal || (status !== exitCodes.ok && systemRuntime.monotonicNow() - at < onRequestMs)
 }

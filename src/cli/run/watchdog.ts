@@ -29,13 +29,15 @@ export class Watchdog {
   /** Does nothing on a system without `sh`. */
   constructor(graceMs: number, isSilent: boolean) {
     this.#graceMs = graceMs
-    // The paths are not arguments, so that a kill of all processes by the name "mandate" or "node" misses the shell.
-    const program = fileURLToPath(new URL('watchdog-main.js', import.meta.url))
-    const env = { ...process.env, WATCHDOG_RUNTIME: process.execPath, WATCHDOG_PROGRAM: program }
     const errors = isSilent ? 'ignore' : 'inherit'
     // In a session of its own, the shell outlasts a signal to the process group of `run`.
     this.#shell = orUndefined(() =>
-      spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'ignore', errors], detached: true, env }),
+      spawn('/bin/sh', ['-c', script], {
+        stdio: ['pipe', 'ignore', errors],
+        detached: true,
+        cwd: '/',
+        env: shellEnvironment(),
+      }),
     )
     this.#shell?.on('error', () => undefined).stdin?.on('error', () => undefined)
   }
@@ -48,5 +50,19 @@ export class Watchdog {
 
   dismiss(): void {
     this.#shell?.kill('SIGKILL')
+  }
+}
+
+/** The user's other variables do harm here: `TMOUT` ends the `read` of bash, and `NODE_OPTIONS` may preload anything. */
+function shellEnvironment(): NodeJS.ProcessEnv {
+  const { PATH, LD_LIBRARY_PATH, NODE_OPTIONS } = process.env
+  return {
+    PATH,
+    LD_LIBRARY_PATH,
+    // Under Yarn's Plug'n'Play, only its preload can read this package.
+    NODE_OPTIONS: process.versions.pnp === undefined ? undefined : NODE_OPTIONS,
+    // The paths are not arguments, so that a kill of all processes by the name "mandate" or "node" misses the shell.
+    WATCHDOG_RUNTIME: process.execPath,
+    WATCHDOG_PROGRAM: fileURLToPath(new URL('watchdog-main.js', import.meta.url)),
   }
 }
