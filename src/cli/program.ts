@@ -85,7 +85,9 @@ export function programOf(
         '<ms>',
         'give up after waiting this long for Kafka and the role, or with --cron for Kafka alone; 0 = one attempt (default: no limit, but 5 s for Kafka unless --cron or --restart is given)',
       ),
-      restart: given('after losing the role, wait for the role again and restart the command'),
+      restart: given(
+        "after losing the role, wait for it again and restart the command; not after the command's own exit",
+      ),
       deleteRetentionMs,
       ...jobFlags,
       ...clusterFlags,

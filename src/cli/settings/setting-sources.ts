@@ -271,7 +271,7 @@ function addJaas(settings: Map<SettingName, Setting>, text: string, source: stri
   const mechanism = Object.hasOwn(mechanismOfModule, className) ? mechanismOfModule[className] : undefined
   if (mechanism === undefined) {
     throw usageError(
-      `${source} names ${module}, but only ${Object.keys(mechanismOfModule).join(' and ')} are supported`,
+      `${source} names ${module}, but only ${Object.keys(mechanismOfModule).join(' and ')} are supported; for OAUTHBEARER or MSK's IAM, use --kafka-module`,
     )
   }
   const named = settings.get('mechanism')
