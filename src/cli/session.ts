@@ -50,6 +50,8 @@ export interface SessionOptions {
   readonly roles?: readonly string[]
   /** Ends the first request. */
   readonly signal?: AbortSignal
+  /** Ends the subcommand after an uncaught error of the user's module. By default, the process exits at once. */
+  readonly crashed?: () => void
   /** How long to wait for the cluster's first answer; at least 5 s, which is the default. */
   readonly answerWithinMs?: number | undefined
   /** Whether the subcommand runs also if the coordination topic is missing, has wrong settings or may not be read. */
@@ -71,7 +73,7 @@ export async function withSession<T>(
   options: SessionOptions,
   use: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const source = await sourceOf(flags, options.signal)
+  const source = await sourceOf(flags, options)
   try {
     return await withClient(source, flags, options, use)
   } catch (error) {
@@ -81,10 +83,10 @@ export async function withSession<T>(
   }
 }
 
-async function sourceOf(flags: ClusterFlags, signal: AbortSignal | undefined): Promise<KafkaSource> {
+async function sourceOf(flags: ClusterFlags, { signal, crashed }: SessionOptions): Promise<KafkaSource> {
   const path = modulePathOf(flags, process.env)
   if (path === undefined) return sourceOfSettings(followSettings(flags, process.env, printMessage))
-  const loaded = await loadModule(path, signal)
+  const loaded = await loadModule(path, signal, crashed)
   return sourceOfModule(loaded.default, path, flags, process.env)
 }
 

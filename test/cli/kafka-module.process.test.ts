@@ -3,10 +3,12 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { modulePathOf, sourceOfModule } from '../../src/cli/settings/kafka-module.js'
+import { startDevBroker } from '../../src/testing/index.js'
 import { freePorts } from '../support/free-ports.js'
 import { mandate, startMandate } from './mandate.js'
+import { nextOf, startWrapped, storyOf } from './wrapped.js'
 
 const secret = 'hunter2'
 const folder = mkdtempSync(join(tmpdir(), 'mandate-module-'))
@@ -33,6 +35,13 @@ test.concurrent.each<[source: string, code: number, said: string]>([
   [`throw ${withRequest}`, 2, 'cannot be loaded: status 503'],
   [`Promise.reject(${withRequest}); ${hanging}`, 1, 'kafka.mjs: Error: status 503'],
   [`setTimeout(() => JSON.parse('${secret}')); ${hanging}`, 1, 'kafka.mjs: SyntaxError'],
+  [
+    `export default { brokers: 'localhost', sasl: { mechanism: 'plain', username: 'a', get password() { return JSON.parse('${secret}') } } }`,
+    2,
+    'kafka.mjs has thrown: SyntaxError',
+  ],
+  [`export default { brokers: async () => JSON.parse('${secret}') }`, 6, 'kafka.mjs has thrown: SyntaxError'],
+  ["export default { brokers() { throw new Error('no discovery') } }", 6, 'kafka.mjs has thrown: no discovery'],
   ['export const kafka = {}', 2, 'has no default export'],
   [`export default '${secret}'`, 2, 'is a string'],
   ['export default async () => ({})', 2, 'is a function'],
@@ -52,6 +61,28 @@ test('a signal ends `run` while its module loads', async () => {
   await once(child.stderr ?? child, 'data')
   child.kill('SIGTERM')
   expect(await finished).toMatchObject({ signal: 'SIGTERM', stderr: 'loading\n' })
+})
+
+test('the error of a token provider quotes no secret', async () => {
+  const sasl = { mechanism: 'oauthbearer', oauthBearerProvider: () => JSON.parse(secret) }
+  const option = sourceOfModule({ brokers: 'localhost', sasl }, 'kafka.mjs', {}, {}).optionFor([]) as {
+    sasl: typeof sasl
+  }
+  await expect(option.sasl.oauthBearerProvider()).rejects.toThrow(
+    /^oauthBearerProvider in kafka.mjs has thrown: SyntaxError;/,
+  )
+})
+
+test('a later error of the module stops the command of `run` in order, and frees the role', async () => {
+  const broker = await startDevBroker()
+  onTestFinished(() => broker.close())
+  const path = moduleOf("process.on('SIGWINCH', () => Promise.reject(new Error('no refresh'))); export default {}")
+  const flags = ['--restart', '--lease-ms', '900000', '--kafka-module', path]
+  const run = startWrapped(broker.bootstrap, 'role', '$WORKER a cleanup=0.3; true', { flags })
+  await nextOf(run, 'a', 'started')
+  process.kill(run.pid, 'SIGWINCH')
+  expect([await run.ended, storyOf(run, 'a')]).toEqual([{ code: 1, signal: null }, ['started', 'term', 'done']])
+  expect(await mandate(['describe', 'role', '-b', broker.bootstrap.join()])).toMatchObject({ code: 3 })
 })
 
 test('an unreachable broker of a module ends with 6', async () => {

@@ -9,6 +9,7 @@ import { brokerListOf, defaultConnectionTimeoutMs } from '../../base/broker-list
 import { fieldOf, hideCredentials, orUndefined } from '../../base/thrown.js'
 import { usageError } from '../exit-codes.js'
 import type { KafkaSource } from './kafka-source.js'
+import { withSafeErrors } from './module-loading.js'
 import { withModuleNames } from './setting-names.js'
 import type { Environment, KafkaFlags, Setting } from './setting-sources.js'
 
@@ -31,9 +32,16 @@ export function modulePathOf({ config, kafkaModule }: ConnectionFlags, environme
   throw usageError(`${source} is ${shown}, which is not a file; give the path of an ES module, such as ./kafka.mjs`)
 }
 
-/** `kafka` is the module's default export. The library checks the fields that are not read here. @throws a usage error. */
-export function sourceOfModule(kafka: unknown, path: string, flags: KafkaFlags, environment: Environment): KafkaSource {
-  checkExport(kafka, path)
+/** `exported` is the module's default export. The library checks the fields that are not read here. @throws a usage error. */
+export function sourceOfModule(
+  exported: unknown,
+  path: string,
+  flags: KafkaFlags,
+  environment: Environment,
+): KafkaSource {
+  checkExport(exported, path)
+  const isClient = typeof fieldOf(exported, 'producer') === 'function'
+  const kafka = isClient ? exported : withSafeErrors(exported, path)
   hideCredentials('sasl', fieldOf(fieldOf(kafka, 'sasl'), 'password'))
   const timeoutMs = fieldOf(kafka, 'connectionTimeout')
   const common = {
@@ -42,7 +50,7 @@ export function sourceOfModule(kafka: unknown, path: string, flags: KafkaFlags, 
     warnings: [],
     withOwnNames: (message: string) => withModuleNames(message, path),
   }
-  if (typeof fieldOf(kafka, 'producer') === 'function') {
+  if (isClient) {
     if ((flags.brokers ?? flags.clientId) === undefined) return { ...common, optionFor: () => kafka }
     const flag = flags.brokers === undefined ? '--client-id' : '--brokers'
     throw usageError(

@@ -40,6 +40,10 @@ function sslOf({ checksHost, ca, cert, key, passphrase }: TlsSettings): object {
 }
 
 function withLiveFields(current: () => object): object {
-  const fieldOf = (name: string) => [name, { enumerable: true, get: (): unknown => Reflect.get(current(), name) }]
-  return Object.defineProperties({}, Object.fromEntries(Object.keys(current()).map(fieldOf)))
+  return withGetters(Object.keys(current()), (name) => Reflect.get(current(), name))
+}
+
+export function withGetters(names: readonly string[], read: (name: string) => unknown): object {
+  const fieldOf = (name: string) => [name, { enumerable: true, get: () => read(name) }]
+  return Object.defineProperties({}, Object.fromEntries(names.map(fieldOf)))
 }

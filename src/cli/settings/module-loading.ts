@@ -10,13 +10,15 @@ import { exitCodes, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { writeError } from '../output/standard-error.js'
 import { endProcess } from '../process-end.js'
+import { withGetters } from './kafka-source.js'
 
 const loadWithinMs = 30_000
 
-/** @throws a usage error, or the reason of `signal`. */
+/** `crashed` is called for each error that the module leaves uncaught. @throws a usage error, or the reason of `signal`. */
 export async function loadModule(
   path: string,
   signal: AbortSignal | undefined,
+  crashed: () => void = () => void endProcess(exitCodes.failed),
 ): Promise<{ readonly default: unknown }> {
   sendConsoleToStandardError()
   let loadError: unknown
@@ -25,7 +27,7 @@ export async function loadModule(
     // Node.js reports the error of an imported CommonJS file here too.
     if (error === loadError) return
     printMessage(`An error was not caught, probably in ${path}: ${withoutQuote(error) ?? thrownStack(error)}`)
-    void endProcess(exitCodes.failed)
+    crashed()
   })
   const loading = import(pathToFileURL(resolve(path)).href).catch((error: unknown) => {
     loadError = error
@@ -34,6 +36,41 @@ export async function loadModule(
   const loaded: unknown = await withSignal(waitAtMost(systemRuntime, loadWithinMs, loading), signal)
   if (loaded !== undefined) return { default: fieldOf(loaded, 'default') }
   throw usageError(`The module ${path} has not loaded within ${loadWithinMs / 1_000} s; check what it awaits`)
+}
+
+/** A copy of the module's option `kafka`, whose getters and functions throw errors that name the module and quote nothing. */
+export function withSafeErrors(kafka: object, path: string): object {
+  let lastReason: string | undefined
+  const failure = (name: string, error: unknown): Error =>
+    usageError(`${name} in ${path} has thrown: ${withoutQuote(error) ?? thrownText(error)}`)
+
+  function safeField(owner: object, name: string): unknown {
+    let value: unknown
+    try {
+      value = Reflect.get(owner, name)
+    } catch (error) {
+      throw failure(name, error)
+    }
+    if (typeof value !== 'function' || !['brokers', 'oauthBearerProvider'].includes(name)) return value
+    return async (): Promise<unknown> => {
+      try {
+        return await Reflect.apply(value, owner, [])
+      } catch (error) {
+        const safe = failure(name, error)
+        // kafkajs logs no failure of this function, so the wait for Kafka would lack its reason.
+        if (name === 'brokers' && safe.message !== lastReason) printMessage(safe.message)
+        lastReason = safe.message
+        throw safe
+      }
+    }
+  }
+
+  const safeCopy = (owner: object): object => withGetters(Object.keys(owner), (name) => safeField(owner, name))
+  const fields = Object.entries(safeCopy(kafka)).map(([name, value]: [string, unknown]) => {
+    const holdsSecrets = (name === 'ssl' || name === 'sasl') && value?.constructor === Object
+    return [name, holdsSecrets ? safeCopy(value) : value]
+  })
+  return Object.fromEntries(fields)
 }
 
 /** Standard output is for results alone, but kafkajs and dotenv log to it. */

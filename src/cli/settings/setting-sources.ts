@@ -144,7 +144,7 @@ export function gatherSettings(
 
 /** Kafka's own tools take `--config name=value`, so a path that cannot be read may hold a secret. */
 function configText(files: Files, path: string): string {
-  return decodeText(readFileOf(files, path, `--config ${path.replace(/([=\n]).+/s, '$1...')}`))
+  return decodeText(readFileOf(files, path, `--config ${path.replace(/(^[^/=]*=|\n).+/s, '$1...')}`))
 }
 
 /** Properties files and Docker's env files keep quotes as part of the value. Credentials may have them on purpose. */

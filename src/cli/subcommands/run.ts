@@ -57,8 +57,14 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
   const beganAt = systemRuntime.monotonicNow()
   // A service outlasts every later outage, so also one at its start. For a single run, a wrong address fails quickly.
   const isService = cron !== undefined || (flags.restart === true && oncePer === undefined)
+  let hasCrashed = false
+  const crashed = (): void => {
+    // The command gets its ordered stop, and the standbys need not wait for the lease.
+    if (!hasCrashed) process.kill(process.pid, 'SIGTERM')
+    hasCrashed = true
+  }
   try {
-    return await withSession(
+    const status = await withSession(
       flags,
       {
         client: {
@@ -69,6 +75,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         },
         roles: [role],
         signal: endRequested,
+        crashed,
         answerWithinMs: flags.waitMs ?? (isService ? Number.POSITIVE_INFINITY : undefined),
         closeTimeoutMs: (client) => {
           if (!endRequested.aborted) return policy.leaseMs
@@ -114,8 +121,9 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         }
       },
     )
+    return hasCrashed ? exitCodes.failed : status
   } catch (error) {
-    if (error instanceof EndedBySignal) return error.signal
+    if (error instanceof EndedBySignal) return hasCrashed ? exitCodes.failed : error.signal
     throw error
   }
 }
