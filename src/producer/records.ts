@@ -26,7 +26,7 @@ export interface GuardedMessage {
   readonly value: string | Uint8Array | null
   /**
    * The partition to write to. By default the key chooses it, as in the Java client (murmur2). All messages of a call
-   * that have no key go to one partition, which changes from call to call.
+   * that have no key go to one partition, which changes from call to call, and has a leader as far as is known.
    */
   readonly partition?: number | undefined
   /** The headers by name. An array writes the header once for each value. Default: none of your own. */
