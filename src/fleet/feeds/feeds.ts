@@ -110,6 +110,7 @@ export class Feeds {
       })
       return await next
     } catch (error) {
+      if (isCoordinationError(error, 'UNAUTHORIZED')) this.#warnOfStop(topic, error)
       if (!isCoordinationError(error, 'CONFIG') || error.option !== 'partitions') throw error
       // A shard has found no partition of its number: a broker is behind, or the topic was created anew.
       await sleep(this.#services.runtime, retryMs, stopped)
@@ -118,6 +119,13 @@ export class Feeds {
       outdated.abort()
       unlink()
     }
+  }
+
+  /** The member recovers, so a program that ignores the rejection would turn healthy without its feed. */
+  #warnOfStop(topic: string, error: Error): void {
+    const { fleet } = this.#member
+    const message = `The feed of '${topic}' into '${fleet}' has stopped for good in this process; call feed() again, or restart the process. ${error.message}`
+    this.#services.diagnostics.alert({ fleet, topic, err: error }, message)
   }
 
   /** @throws the signal's reason */
