@@ -1,6 +1,7 @@
 /** Finds one of the library's topics, or creates it with as many of the wanted settings as the cluster accepts. */
 import { coordinationError } from '../../base/errors.js'
 import { retentionSetting, shortestRetentionMs } from '../../base/retention.js'
+import { splitAllowed } from './allowed-settings.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ApiResponse, MetadataTopic } from './api-table.js'
 import type { Cluster } from './cluster.js'
@@ -198,17 +199,23 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
 }
 
 /**
- * The settings to try after a refusal: without those that the broker names; else without those that only save time;
- * else without the next of `givenUpInOrder`. A longer `segment.ms` is tried before it is left out. What is missing then is checked like the settings of any topic.
+ * The settings to try after a refusal: without those that the broker names as refused; else without those that only
+ * save time; else without the next of `givenUpInOrder`. Settings that the broker lists as allowed go last of all.
+ * A longer `segment.ms` is tried before it is left out. What is missing then is checked like the settings of any topic.
  */
 function withoutRefused(configs: ReadonlyMap<string, string>, message: string): ReadonlyMap<string, string> {
   const given = [...configs.keys()]
-  const named = given.filter((setting) => message.includes(setting))
+  const { allowed, rest } = splitAllowed(message, given)
+  const named = given.filter((setting) => rest.includes(setting))
+  const guesses = (suspects: readonly string[]): readonly string[][] => [
+    suspects.filter((setting) => growthSettings.has(setting) && setting !== retentionSetting),
+    givenUpInOrder.filter((setting) => suspects.includes(setting)).slice(0, 1),
+  ]
   const choices = [
-    // A text that names several settings may list those that are allowed, or repeat the request.
+    // A text that names several settings may repeat the request.
     named.filter((setting) => setting !== policy && (!essentials.includes(setting) || named.length === 1)),
-    given.filter((setting) => growthSettings.has(setting) && setting !== retentionSetting),
-    givenUpInOrder.filter((setting) => configs.has(setting)).slice(0, 1),
+    ...guesses(given.filter((setting) => !allowed.has(setting))),
+    ...guesses(given),
   ]
   const refused = choices.find((settings) => settings.length > 0) ?? []
   if (refused.includes('segment.ms') && configs.get('segment.ms') !== longerSegmentMs) {

@@ -1,5 +1,5 @@
 /** The coordination topic: made once where that is allowed, never changed, refused by name and value. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { ensureTopic } from '../../../src/kafka/requests/topic.js'
 import type { TopicSpec } from '../../../src/kafka/requests/topic-creation.js'
 import { LazyTopic } from '../../../src/topics/table/lazy-topic.js'
@@ -364,6 +364,51 @@ describe('a cluster that refuses settings', () => {
       [policy],
     ])
     expect(ensured.now().value?.warnings).toHaveLength(6)
+  })
+
+  const allowed = ['cleanup.policy', 'compression.type', 'max.compaction.lag.ms', 'message.timestamp.type']
+  const listed = [...allowed, 'max.message.bytes', 'retention.ms']
+
+  test.each<(refused: string) => string>([
+    // The wording of MSK Serverless, as users have reported it for a change of settings.
+    (refused) =>
+      `Amazon MSK Serverless can't alter topic configuration ${refused}. Only the following topic configurations are alterable: [${listed.join(', ')}]. For all topic configurations, MSK Serverless uses defaults that follow best practices.`,
+    (refused) => `Invalid config specified: ${refused}. The following configs are allowed: ${listed.join(',')}`,
+    (refused) => `'${refused}' is not allowed, supported settings are '${allowed.join("', '")}'`,
+    (refused) => `${refused} is not one of [${allowed.join(', ')}]`,
+    (refused) => `Unsupported config ${refused} (allowed: ${allowed.join(' ')})`,
+    (refused) => `Allowed:\n- ${allowed.join('\n- ')}\nRefused: ${refused}`,
+    () => `Invalid config: only ${allowed.join(' and ')} may be set`,
+    () => `Choose from ${listed.join(', ')}`,
+  ])('keeps each setting that the refusal lists as allowed: text %#', async (textOf) => {
+    const cluster = missing()
+    const ensured = ensure(cluster)
+    const create = cluster.connection.request.bind(cluster.connection)
+    vi.spyOn(cluster.connection, 'request').mockImplementation((to, channel, request, options) => {
+      const settings = request.api === 'CreateTopics' ? [...request.configs.keys()] : []
+      const refused = settings.find((setting) => !allowed.includes(setting))
+      if (refused !== undefined) cluster.connection.next('CreateTopics', refusal(textOf(refused)))
+      return create(to, channel, request, options)
+    })
+    await cluster.runtime.advance(500)
+    expect(settingsOf(cluster).at(-1)?.toSorted()).toEqual(allowed)
+    expect(ensured.now().error).toBeUndefined()
+  })
+
+  test.each([
+    'These settings are not allowed: [segment.bytes, compression.type]',
+    'Unsupported configs: segment.bytes, compression.type',
+    'segment.bytes and compression.type are read-only',
+    'Forbidden settings: flush.ms, segment.bytes, compression.type',
+    'Only the default values are allowed for segment.bytes and compression.type',
+    'Allowed: cleanup.policy, segment.ms\nRefused: segment.bytes, compression.type',
+  ])('drops the settings of a list of what is refused: %s', async (message) => {
+    const cluster = missing()
+    cluster.connection.next('CreateTopics', refusal(message))
+    ensure(cluster)
+    await cluster.runtime.advance(500)
+    const [first = [], second] = settingsOf(cluster)
+    expect(second).toEqual(first.filter((setting) => !['segment.bytes', 'compression.type'].includes(setting)))
   })
 
   test('with an error that echoes the request: LogAppendTime and min.insync.replicas are kept', async () => {
