@@ -1,8 +1,10 @@
 /** The `x.test.ts` files that take over about a second. `.ci/run` runs them, and `npm test` does not. */
 export const longer: readonly string[] = [
+  'test/cli/console/many-roles.test.ts',
   'test/cli/console/server.test.ts',
   'test/client/close-in-outage.test.ts',
   'test/client/wrong-addresses.test.ts',
+  'test/consumer/abandoned.test.ts',
   'test/consumer/across-partitions.test.ts',
   'test/consumer/first-start.test.ts',
   'test/consumer/shards/read.test.ts',

@@ -21,6 +21,7 @@ import { pageFiles } from './page-files.js'
 import { recentTerms } from './recent-terms.js'
 import { roleJson } from './role-json.js'
 import { RoleRegistry } from './role-registry.js'
+import { type TermLog, termsByRole } from './term-log.js'
 
 export interface ConsoleOptions {
   readonly client: ConsoleClient
@@ -38,6 +39,8 @@ export interface ConsoleOptions {
   readonly allowedHosts?: readonly string[]
   /** Default: no role has runs. */
   readonly runsOf?: (role: string) => Promise<ReadableRuns>
+  /** Default: each role is read alone. */
+  readonly termLog?: TermLog
   /** Ends the console. */
   readonly signal: AbortSignal
   /** Default the clock and timers of the system. */
@@ -80,8 +83,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     },
     runtime,
   )
-  // With its own cache, counting never takes the turn of a role's page.
-  const recent = recentTerms(registry, cachedHistories(client, runtime, signal), runtime)
+  const recent = recentTerms(registry, options.termLog ?? termsByRole(client), runtime, signal)
   const countTerms = () => recent.refresh(registry.statuses().filter((status) => !fleets.placeOf(status)))
   const answer = answerTo({
     client,

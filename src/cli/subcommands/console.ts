@@ -4,6 +4,7 @@ import { Fleet } from '../../fleet/index.js'
 import { durableFleets } from '../../fleet/observe/durable-fleets.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
+import { termsByPartition } from '../console/term-log.js'
 import { type ExitStatus, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { writeOutput } from '../output/standard-output.js'
@@ -34,6 +35,7 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
         fleetOf,
         durableFleets: (options) => durableFleets(internalsOf(client), options),
         runsOf,
+        termLog: termsByPartition(internalsOf(client)),
         host,
         port,
         allowedHosts,

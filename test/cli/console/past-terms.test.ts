@@ -2,10 +2,11 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { closableRuntime } from '../../../src/base/closable-runtime.js'
 import { systemRuntime } from '../../../src/base/runtime.js'
-import { cachedHistories } from '../../../src/cli/console/histories.js'
 import { recentTerms } from '../../../src/cli/console/recent-terms.js'
 import { RoleRegistry } from '../../../src/cli/console/role-registry.js'
 import { startConsole } from '../../../src/cli/console/server.js'
+import { termsByPartition, termsByRole } from '../../../src/cli/console/term-log.js'
+import { internalsOf } from '../../../src/client/internals.js'
 import { FencingToken } from '../../../src/format/token.js'
 import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { ManualClock } from '../../../src/testing/clock.js'
@@ -23,7 +24,9 @@ function setUp() {
     return client
   }
   async function open() {
-    const { url } = await startConsole({ client: clientOf(), host: '127.0.0.1', port: 0, signal: stop.signal })
+    const client = clientOf()
+    const termLog = termsByPartition(internalsOf(client))
+    const { url } = await startConsole({ client, termLog, host: '127.0.0.1', port: 0, signal: stop.signal })
     return async (path: string) => {
       const response = await fetch(`${url}api/roles${path}`)
       return { status: response.status, ...JSON.parse(await response.text()) }
@@ -51,7 +54,7 @@ test('counts skipped and compacted terms for five minutes, and reads an unchange
   const clock = new ManualClock()
   const client = new FakeClient()
   const registry = new RoleRegistry(clock, () => undefined)
-  const recent = recentTerms(registry, cachedHistories(client, clock, new AbortController().signal), clock)
+  const recent = recentTerms(registry, termsByRole(client), clock, new AbortController().signal)
   async function countWith(...epochs: number[]) {
     const beganAt = BigInt(clock.wallNow())
     const terms = epochs.map((epoch) => pastTerm({ holder: 'a', token: FencingToken.parse(`7:${epoch}`), beganAt }))
@@ -96,11 +99,12 @@ test('reads each of many released locks once, and again when the watch reports i
   const clock = new ManualClock()
   const client = new FakeClient()
   const registry = new RoleRegistry(clock, () => undefined)
-  const recent = recentTerms(registry, cachedHistories(client, clock, new AbortController().signal), clock)
+  const recent = recentTerms(registry, termsByRole(client), clock, new AbortController().signal)
   const release = (role: string) => registry.putWatched(statusOf(role, { state: 'vacant' }))
   for (let index = 0; index < 200; index++) release(`lock-${index}`)
   for (let poll = 0; poll < 60; poll++) await recent.refresh(registry.statuses())
   expect(client.read).toBe(200)
+  registry.putWatched(statusOf('lock-50'))
   release('lock-50')
   await recent.refresh(registry.statuses())
   expect(client.read).toBe(201)
