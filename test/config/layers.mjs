@@ -43,7 +43,7 @@ const layers = {
   'kafka/requests/': 'base/',
   'kafka/wire/bytes/': `${seam} base/{buffer-pool,errors}.ts npm:crc-32 node:{util,zlib}`,
   'kafka/wire/protocol/': `${seam} kafka/wire/bytes/ version.ts`,
-  'kafka/wire/': `${seam} kafka/requests/{error-table,versions}.ts base/ kafka/wire/** npm:kafkajs node:{net,tls}`,
+  'kafka/wire/': `${seam} kafka/requests/{error-table,retry,versions}.ts base/ kafka/wire/** npm:kafkajs node:{net,tls}`,
   'options/': basics,
   'options/settings.ts': `${basics} options/ node:{tls,v8}`,
   'topics/read/': 'base/ kafka/requests/',

@@ -22,6 +22,8 @@ test.each([
   ['acquire, begin to resign', 'exit 7', 7, ['exited role']],
   ['acquire, begin to close', 'exit 7', 7, ['exited role']],
   ['acquire, resign, acquire', 'exit 7', 7, ['exited role', 'left role']],
+  ['acquire, exit at the abort', 'resign', 7, ['exited role']],
+  ['acquire, exit at the abort', 'close', 7, ['exited role']],
   ['acquire, resign', 'exit 7', 7, ['left role']],
   ['acquire, close', 'exit 7', 7, ['left role']],
   ['graceful, acquire', 'SIGHUP', 'SIGHUP', ['exited role']],
@@ -80,6 +82,24 @@ test('a process that cannot reach Kafka ends as without the option', async () =>
   }
   expect(await end({})).toEqual(await end(off))
 })
+
+test.each(['InitProducerId', 'Produce', 'EndTxn'] as const)(
+  'the standby leads if the leader dies at the %s of its resignation',
+  async (api) => {
+    const { broker, start, client } = await stage()
+    const proxy = await startFrameProxy(broker.bootstrap)
+    onTestFinished(() => proxy.close())
+    const child = start('acquire, wait, begin to resign, wait, throw', { KAFKA_BROKERS: proxy.bootstrap.join() })
+    await child.next('waiting')
+    const takeover = client('standby').acquire('role', { signal: AbortSignal.timeout(30_000) })
+    await untilQueued(broker.bootstrap, 'standby')
+    const lost = proxy.rule({ api }, { do: api === 'EndTxn' ? 'drop' : 'dropAnswer' })
+    child.send({})
+    await Promise.all([lost.hit(), child.next('waiting')])
+    child.send({})
+    expect((await takeover).signal.aborted).toBe(false)
+  },
+)
 
 test('a standby only leaves the queue', async () => {
   const { broker, start, client, tombstones } = await stage()

@@ -13,6 +13,8 @@ import type { Channel, ChannelOptions } from './channel.js'
 export const idleCloseMs = 60_000
 /** How long a client does without further sockets after they have filled a limit. Each new try can keep out a neighbour. */
 const limitedForMs = 600_000
+/** Only its next ping opens `exit` again, which can take so long. So it stops giving way that much earlier. */
+const exitPingMs = 5_000
 
 type CreateChannel = (options: Pick<ChannelOptions, 'name' | 'idleCloseMs' | 'givesWay'>) => Channel
 
@@ -53,11 +55,19 @@ export class BrokerSockets {
     return best
   }
 
-  /** Gives way after a failed dial, if an open socket shows that the broker is up. Returns whether one does. */
-  noteFailedDial(): boolean {
-    if (!this.channels().some(isConnected)) return false
+  /** Whether an open socket shows that the broker is up. */
+  get isUp(): boolean {
+    return this.channels().some(isConnected)
+  }
+
+  /** Gives way for long, because the broker is up and has turned a dial away. */
+  noteLimit(): void {
     this.giveWay(this.#further.some(isConnected) ? limitedForMs : idleCloseMs)
-    return true
+  }
+
+  /** Closes the links that no request uses. `exit` stays: its pings test it, and a notice cannot dial. */
+  dropIdle(): void {
+    for (const channel of this.channels()) if (channel !== this.#named.get('exit')) channel.dropIfIdle()
   }
 
   /** Closes each optional socket as soon as it is idle, and opens none for `forMs`. */
@@ -68,12 +78,13 @@ export class BrokerSockets {
   }
 
   #open(name: ChannelName, isOptional: boolean): Channel {
-    if (isOptional) return this.#create({ name, idleCloseMs, givesWay: () => this.#givesWay() })
+    const earlierMs = name === 'exit' ? exitPingMs : 0
+    if (isOptional) return this.#create({ name, idleCloseMs, givesWay: () => this.#givesWay(earlierMs) })
     return this.#create({ name, idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined })
   }
 
-  #givesWay(): boolean {
-    return this.#runtime.monotonicNow() < this.#givesWayUntil
+  #givesWay(earlierMs = 0): boolean {
+    return this.#runtime.monotonicNow() + earlierMs < this.#givesWayUntil
   }
 
   /** Never beside another dial, because a broker may admit only so many connections a second. */

@@ -24,6 +24,11 @@ export function isNobodyListening(error: unknown): boolean {
   return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|EHOSTDOWN)$/.test(Object(error).code)
 }
 
+/** Whether the dial failed on its way, so that no limit of a broker or a gateway can be the cause. */
+export function hasReachedNobody(error: unknown): boolean {
+  return isNobodyListening(error) && Object(error).code !== 'ECONNREFUSED'
+}
+
 /** Whether the other side accepted the connection, and then closed it. */
 export function wasTurnedAway(error: Error): boolean {
   return error.message === closedByBroker || /^(ECONNRESET|EPIPE)$/.test(Reflect.get(error, 'code'))

@@ -22,7 +22,7 @@ import {
   type SocketFactoryArguments,
 } from './kafkajs-internals.js'
 import { LargeFrames } from './large-frames.js'
-import { guardLogIn } from './log-in.js'
+import { guardLogIn, isPassingRefusal } from './log-in.js'
 import { nextSeedBroker } from './seed-broker.js'
 import { certificateProblemOf, explained, localFaultOf } from './socket-errors.js'
 
@@ -307,9 +307,18 @@ export class Link {
   #dialFailure(error: unknown): RequestFailure {
     if (error instanceof RequestFailure) return error
     const kind = kindOfDialError(error)
+    if (kind === 'authentication' && isPassingRefusal(thrownMessage(error)))
+      return new PostponedLogIn(this.#address, error)
     const hint = kind === 'authentication' ? `; ${saslHint(Object(error).code, this.#sasl?.mechanism)}` : ''
     const message = `${dialMessage[kind]} ${this.#address}: ${thrownMessage(error)}${hint}`
     return new RequestFailure(kind, message, { written: false, cause: error })
+  }
+}
+
+/** A broker has refused a log-in that it may accept a moment later. */
+export class PostponedLogIn extends RequestFailure {
+  constructor(address: string, cause: unknown) {
+    super('unreachable', `${address} accepts no log-in for now: ${thrownMessage(cause)}`, { written: false, cause })
   }
 }
 

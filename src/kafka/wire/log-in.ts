@@ -30,6 +30,14 @@ export function guardLogIn(connection: KafkajsConnection): void {
   }
 }
 
+/**
+ * Whether a broker's refusal of a log-in says nothing against the credentials. MSK's IAM gives these reasons the error
+ * code of a wrong password: a limit on the rate of log-ins, credentials just before their rotation, and its own fault.
+ */
+export function isPassingRefusal(reason: string): boolean {
+  return /too many connects|session too short|\]: internal error/i.test(reason)
+}
+
 /** The error of a token provider often comes from an HTTP client, which attaches the request with the client's secret. */
 function withoutAttachments(error: unknown): Error {
   const [name = 'Error', code] = [fieldOf(error, 'name'), fieldOf(error, 'code')]

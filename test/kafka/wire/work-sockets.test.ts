@@ -267,6 +267,51 @@ describe('under a limit on connections', () => {
     expect(open()).toBe(3)
   })
 
+  async function failedBesideExit(fail: string) {
+    const world = await refusedBeside(3)
+    const { connection, node, within, greeting, dialled, clock } = world
+    const ping = async () => {
+      const request = { api: 'EndTxn', transactionalId: 'a', producerId: 1n, producerEpoch: 0, committed: true } as const
+      void world.broker.taken('EndTxn').then(({ answer }) => answer(endTxnAnswer(0)))
+      await connection.request(node, 'exit', request, within(5_000))
+    }
+    await ping()
+    greeting.next = 'ignore'
+    const failed = connection.request(node, 'mint', question, within(20_000)).catch(() => undefined)
+    const socket = await vi.waitUntil(() => dialled[4], soon)
+    await vi.waitUntil(() => !socket.connecting, soon)
+    if (fail === 'a timeout') await clock.advance(20_000)
+    else socket.destroy(Object.assign(new Error(fail), { code: fail }))
+    await failed
+    greeting.next = 'answer'
+    return { ...world, ping }
+  }
+
+  test.each(['EAI_AGAIN', 'ENOTFOUND', 'ENETUNREACH'])('%s costs its own broker no socket', async (code) => {
+    expect((await failedBesideExit(code)).open()).toBe(4)
+  })
+
+  test.each(['a timeout', 'ETIMEDOUT', 'ECONNREFUSED'])('after %s all sockets return within 10 s', async (fail) => {
+    const { open, clock, ping, grow } = await failedBesideExit(fail)
+    expect(open()).toBe(1)
+    await clock.advance(5_000)
+    await ping()
+    await clock.advance(5_000)
+    await grow(3)
+  })
+
+  test('a further socket whose own dial met EAI_AGAIN is dialled again after 10 s', async () => {
+    const { round, greeting, dialled, clock, grow, open } = await refusedBeside(2)
+    greeting.next = 'ignore'
+    await round(3)
+    const socket = await vi.waitUntil(() => dialled[2], soon)
+    await new Promise((closed) => socket.destroy(Object.assign(new Error(), { code: 'EAI_AGAIN' })).on('close', closed))
+    greeting.next = 'answer'
+    expect(open()).toBe(2)
+    await clock.advance(10_000)
+    await grow(3)
+  })
+
   test('a broker that refused dials while it stopped gets further sockets right after its restart', async () => {
     const { refuse, broker, open, grow } = await refusedBeside(3)
     await refuse()

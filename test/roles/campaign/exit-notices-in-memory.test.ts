@@ -57,6 +57,16 @@ test.each([
   expect(await clock.settle(newClient().describe('role'))).toMatchObject({ holder: 'b', state })
 })
 
+test('a socket whose ping got no response is replaced, and carries the notice', async () => {
+  const { client, exit } = mortal('a')
+  await clock.settle(client.acquire('role'))
+  cluster.rule({ api: 'ApiVersions' }, { do: 'delay', ms: 600_000 })
+  await clock.advance(11_000)
+  exit()
+  await clock.advance(100)
+  expect(await clock.settle(newClient().describe('role'))).toMatchObject({ state: 'expired' })
+})
+
 test('a standby logs once whom it waits for; tryAcquire and the commands do not', async () => {
   const lines: unknown[] = []
   const logger = { ...silentLogger, info: (...line: unknown[]) => void lines.push(line) }

@@ -49,6 +49,7 @@ const steps: Record<string, () => unknown> = {
   send: () => void leadership.send({ topic: 'out', messages: [{ value: 'x'.repeat(500_000) }] }),
   resign: () => leadership.resign(),
   'begin to resign': () => void leadership.resign(),
+  'exit at the abort': () => leadership.signal.addEventListener('abort', () => process.exit(7)),
   close: () => client.close(),
   'begin to close': () => void client.close(),
   'term ends': () => leadership.signal.aborted || once(leadership.signal, 'abort'),

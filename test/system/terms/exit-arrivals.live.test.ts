@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { KafkaOptions } from '../../../src/index.js'
 import { type KafkaCluster, startCluster } from '../../../tools/brokers/cluster.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
+import { Child } from '../../support/child.js'
 import { eventually } from '../../support/eventually.js'
 import { rounds, tell, testWhere } from '../../support/form.js'
 import { makeTopic } from '../../support/hand-writer.js'
@@ -14,12 +15,21 @@ import { holdsWithin } from '../../support/holds-within.js'
 import { describeWithBrokers, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { deaths, ExitingMember, exitedTerms } from './exiting-member.js'
+import type { Block } from './programs/blocked.js'
 
 const crashes = rounds(3, 100)
 /** Of a login by PLAIN. Its renewal is due after half of that. */
 const sessionMs = 20_000
 /** On a busy machine, a TLS handshake can outlast the default timeouts and fail the first write. */
 const timeoutMs = 30_000
+
+const blocks: Record<string, Pick<Block, 'begins' | 'blocksMs'>> = {
+  'a ping is overdue': { begins: { afterMs: 1_000 }, blocksMs: [5_200] },
+  'a ping is overdue twice': { begins: { afterMs: 1_000 }, blocksMs: [5_200, 300] },
+  'a ping is about to be sent': { begins: { afterMs: 4_950 }, blocksMs: [5_200] },
+  'a ping has not been read': { begins: 'behind a ping', blocksMs: [5_200] },
+  'a request times out': { begins: 'behind a request', blocksMs: [12_000] },
+}
 
 for (const nodes of [1, 3] as const) {
   describeWithBrokers(nodes === 1 ? 'one broker' : 'three brokers', () => {
@@ -84,6 +94,29 @@ for (const nodes of [1, 3] as const) {
       await end(leader)
       await eventually(async () => expect(await exitedTerms(cluster.bootstrap, topic)).toEqual([term]))
     }
+
+    testWhere(nodes === 1, 'a notice arrives from the turn after a long block', async () => {
+      const topic = await newTopic()
+      const kafka = { brokers: cluster.nodes.map(({ saslPort }) => `127.0.0.1:${saslPort}`), ca }
+      const terms = await Promise.all(
+        Object.entries(blocks).map(async ([name, block]) => {
+          const setup: Block = { kafka, topic, role: freshName('role'), ...block }
+          const child = Child.start('test/system/terms/programs/blocked.js', { arguments: [JSON.stringify(setup)] })
+          onTestFinished(async () => void (await child.kill()))
+          const { term } = await child.next('leading')
+          await child.ended
+          expect(child.stderr).toContain('Error: deadly exception')
+          return { name, term: String(term) }
+        }),
+      )
+      let lost: string[] = []
+      await holdsWithin(10_000, async () => {
+        const exited = await exitedTerms(cluster.bootstrap, topic)
+        lost = terms.filter(({ term }) => !exited.includes(term)).map(({ name }) => name)
+        return lost.length === 0
+      })
+      expect(lost).toEqual([])
+    })
 
     // No timer can renew the session while the event loop is blocked.
     testWhere(nodes === 1, 'a notice does not wait for a SASL renewal that is due', () =>
