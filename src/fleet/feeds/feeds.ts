@@ -37,8 +37,8 @@ export class Feeds {
   readonly #closed = new AbortController()
   readonly #budget: LoopBudget
   readonly #stalls: Stalls
-  /** The last error of a shard that a restart is unlikely to cure. */
-  #failure: { readonly text: string; readonly until: number } | undefined
+  /** By shard, the last error that a restart is unlikely to cure. It is forgotten when the shard commits a batch. */
+  readonly #failures = new Map<string, { readonly text: string; readonly until: number }>()
 
   constructor(member: Membership, services: Services, shards: Shards, backpressure: Backpressure) {
     this.#member = member
@@ -50,7 +50,8 @@ export class Feeds {
   }
 
   get problem(): string | undefined {
-    if (this.#services.runtime.monotonicNow() < (this.#failure?.until ?? 0)) return this.#failure?.text
+    const now = this.#services.runtime.monotonicNow()
+    for (const { text, until } of this.#failures.values()) if (now < until) return text
     return [...this.#running, this.#stalls, this.#backpressure].find(({ problem }) => problem !== undefined)?.problem
   }
 
@@ -172,13 +173,14 @@ export class Feeds {
 
   async #work(context: FeedContext, shard: Shard, adopt: StartStep): Promise<void> {
     const feed = new PartitionFeed(context, shard)
+    const place = `${context.topic}-${shard.number}`
     this.#running.add(feed)
     try {
-      await feed.run(await adopt(shard))
+      await feed.run(await adopt(shard), () => this.#failures.delete(place))
     } catch (error) {
       if (isPermanent(error) && !shard.signal.aborted) {
-        const text = `The feed has stopped in ${context.topic}-${shard.number}: ${thrownText(error)}`
-        this.#failure = { text, until: this.#services.runtime.monotonicNow() + failureMs }
+        const text = `The feed has stopped in ${place}: ${thrownText(error)}`
+        this.#failures.set(place, { text, until: this.#services.runtime.monotonicNow() + failureMs })
       }
       throw error
     } finally {

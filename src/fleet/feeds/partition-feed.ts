@@ -43,12 +43,13 @@ export class PartitionFeed {
     return this.#writer.stall.problem ?? this.#stall.problem
   }
 
-  async run(checkFirst?: (batch: Batch) => void): Promise<void> {
+  async run(checkFirst: ((batch: Batch) => void) | undefined, committed: () => void): Promise<void> {
     let check = checkFirst
     for await (const batch of this.#shard.read(this.#context.topic, this.#context.read)) {
       check?.(batch)
       check = undefined
       await this.#feed(batch)
+      committed()
     }
   }
 
