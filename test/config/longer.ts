@@ -110,6 +110,7 @@ export const longer: readonly string[] = [
   'test/system/age/first-reads.test.ts',
   'test/system/chaos/checker/transfer-rules.test.ts',
   'test/system/other-servers/missing-requests.test.ts',
+  'test/system/passing-faults/passing-faults.test.ts',
   'test/system/sim/outage/head-start.test.ts',
   'test/system/stale-replicas/missed-aborts.test.ts',
   'test/testing/test-entities.test.ts',
