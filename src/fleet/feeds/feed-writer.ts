@@ -116,7 +116,7 @@ export class FeedWriter {
       return void report()
     } catch (error) {
       if (isCoordinationError(error, 'COMMIT_UNKNOWN')) report()
-      if (isCoordinationError(error) && (isOfBadValue(error) || isOfRecords(error, own))) return error
+      if (isCoordinationError(error) && (isOfBadValue(error) || isOfRecords(error, [own]))) return error
       throw error
     }
   }

@@ -144,9 +144,9 @@ export function isOfOutage(error: unknown): boolean {
   return isRetriableTransport(error) || (isCoordinationError(error, 'REGISTRY') && error.retriable)
 }
 
-/** Whether a write that held one message's records alone has failed because of them. */
-export function isOfRecords(error: unknown, stateTopic: string): boolean {
-  if (isCoordinationError(error, 'REFUSED')) return error.topic !== stateTopic || tooLarge.has(error.kafkaCode)
-  if (isCoordinationError(error, 'TOPIC')) return error.topic !== stateTopic
+/** Whether a write that held one message's records alone has failed because of them, and not of `ownTopics`. */
+export function isOfRecords(error: unknown, ownTopics: readonly string[]): boolean {
+  if (isCoordinationError(error, 'REFUSED')) return !ownTopics.includes(error.topic) || tooLarge.has(error.kafkaCode)
+  if (isCoordinationError(error, 'TOPIC')) return !ownTopics.includes(error.topic)
   return isCoordinationError(error, 'TRANSACTION_ABORTED') && error.retriable === false
 }

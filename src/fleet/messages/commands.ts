@@ -144,7 +144,7 @@ async function replaceState(
   } catch (error) {
     if (isCoordinationError(error, 'COMMIT_UNKNOWN'))
       diagnostics.alert(names, `${subject} may be replaced, as an operator has asked; read it to find out`)
-    if (!isCoordinationError(error, 'SCHEMA') && !isOfRecords(error, store.topic)) throw error
+    if (!isCoordinationError(error, 'SCHEMA') && !isOfRecords(error, store.ownTopics)) throw error
     diagnostics.alert({ ...names, err: error }, `${subject} was not replaced: ${thrownMessage(error)}`)
     return 'refused'
   }

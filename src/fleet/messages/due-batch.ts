@@ -192,7 +192,7 @@ export class DueBatch implements Delivery {
     const sequel = isOfFirst && fault?.error === error ? this.#last?.method?.sequel : undefined
     const isCaused = isOfFirst
       ? fault !== undefined && Object.is(fault.error, error) && (sequel?.usesAttempt ?? !isOfOutage(error))
-      : calls === 1 && this.#messages.length === 1 && isOfRecords(error, this.#context.store.topic)
+      : calls === 1 && this.#messages.length === 1 && isOfRecords(error, this.#context.store.ownTopics)
     return { received, failure: { error, isOfFirst, isCaused, hasNewIds: sequel?.hasNewIds } }
   }
 }

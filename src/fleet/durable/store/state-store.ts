@@ -20,6 +20,7 @@ import { markKey } from '../../../format/fleet/mark.js'
 import type { FleetName } from '../../../format/fleet/names.js'
 import { partitionsKey, placementKey, stateHeader } from '../../../format/fleet/state.js'
 import { timersKeyPrefix } from '../../../format/fleet/timers.js'
+import { fleetTopic } from '../../../format/fleet/topic.js'
 import type { Deadline } from '../../../kafka/requests/deadline.js'
 import { retry } from '../../../kafka/requests/retry.js'
 import { unwritablePartitions } from '../../../kafka/requests/topic.js'
@@ -73,6 +74,8 @@ const maxBodyBytes = 32 * 1024 * 1024
 
 export class StateStore {
   readonly topic: string
+  /** The topics to which the library itself writes in a turn's transaction: the state, the lease and the rows. */
+  readonly ownTopics: readonly string[]
   readonly partitionCount: number
   /** Called whenever the index of a partition becomes complete. */
   onIndexed: (() => void) | undefined
@@ -102,6 +105,7 @@ export class StateStore {
     { timeoutMs, cacheBytes, receive }: Pick<DurableSettings, 'timeoutMs' | 'cacheBytes' | 'receive'>,
   ) {
     this.topic = follower.topic
+    this.ownTopics = [this.topic, services.settings.topic, fleetTopic(services.settings.topic)]
     this.partitionCount = partitionCount
     this.#services = services
     this.#fleet = fleet
