@@ -135,7 +135,32 @@ export const minimumsOfRoles: Minimums = {
   'jobs, judged: a response': 6_000,
 }
 
+/** Every fifth seed has denials. A permission counts if a request was refused for want of it. */
+const denials: Minimums = {
+  'denial: WRITE on the transactional ids': 10,
+  'denial: all on the transactional ids': 10,
+  'denial: WRITE on the coordination topic': 10,
+  'denial: READ on the coordination topic': 10,
+  'denial: all on the coordination topic': 10,
+  'denial: WRITE on the fleet topic': 4,
+  'denial: READ on the fleet topic': 10,
+  'denial: all on the fleet topic': 10,
+  'denial: for one member': 120,
+  'denial: for all members': 120,
+  'denial: shorter than a lease': 120,
+  'denial: longer than a lease': 120,
+  'denial: a caller was told': 500,
+}
+
+const denialsOfState: Minimums = {
+  ...denials,
+  'denial: WRITE on the state topic': 4,
+  'denial: READ on the state topic': 10,
+  'denial: all on the state topic': 10,
+}
+
 export const minimumsOfFleets: Minimums = {
+  ...denials,
   'fault: process stopped': 80,
   'fault: stopped at EndTxn': 30,
   'fault: stopped at Produce': 30,
@@ -166,6 +191,7 @@ export const minimumsOfFleets: Minimums = {
 }
 
 export const minimumsOfDurable: Minimums = {
+  ...denialsOfState,
   'fault: stopped at EndTxn': 20,
   'fault: process killed': 80,
   'fault: log compacted': 150,
@@ -200,6 +226,7 @@ const sieges: Minimums = {
 }
 
 export const minimumsOfPartitions: Minimums = {
+  ...denialsOfState,
   ...sieges,
   'start: hung': 10,
   'vice: hook computes': 10,
@@ -237,6 +264,7 @@ const backlogs: Minimums = {
 }
 
 export const minimumsOfMessages: Minimums = {
+  ...denialsOfState,
   'concurrency: reached': 200,
   ...backlogs,
   ...sieges,
@@ -272,6 +300,7 @@ export const minimumsOfMessages: Minimums = {
 }
 
 export const minimumsOfLifecycles: Minimums = {
+  ...denialsOfState,
   ...backlogs,
   'fault: all members replaced': 150,
   'named timer: received': 4_000,
@@ -305,6 +334,7 @@ export const minimumsOfLifecycles: Minimums = {
 }
 
 export const minimumsOfCalls: Minimums = {
+  ...denialsOfState,
   'call: method returned': 25_000,
   'call: method threw': 2_500,
   'call: method refused': 500,
@@ -346,6 +376,7 @@ export const minimumsOfCalls: Minimums = {
 }
 
 export const minimumsOfRetries: Minimums = {
+  ...denialsOfState,
   'attempt: committed': 10_000,
   'attempt: passed an outage on': 1_000,
   'attempt: threw': 3_000,

@@ -40,6 +40,10 @@ describe('the simulation', () => {
     expect((await runFleetSeed(118311723, 'messages')).violations).toEqual([])
   })
 
+  test('counts no attempt against a message if the lease in its transaction is denied', async () => {
+    expect((await runFleetSeed(1139, 'messages')).violations).toEqual([])
+  })
+
   test('gives up a frozen broker that is removed while the coordinator is busy', async () => {
     expect((await runOutageSeed(2574)).violations).toEqual([])
   })

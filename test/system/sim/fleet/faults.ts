@@ -215,8 +215,13 @@ export function refuseInquiries(world: FleetWorld): Rule {
     request.topics.some(
       ({ topic, partitions }) => [stateTopic, effectsTopic].includes(topic) && partitions[0]?.offset !== 0n,
     )
+  const when = (arrived: ArrivedRequest): boolean => {
+    const isRefused = isInquiry(arrived)
+    if (isRefused) world.denials.noteRefusal()
+    return isRefused
+  }
   const topicAuthorizationFailed = 29
-  return world.cluster.rule({ when: isInquiry, times: 1_000 }, { do: 'answer', errorCode: topicAuthorizationFailed })
+  return world.cluster.rule({ when, times: 1_000 }, { do: 'answer', errorCode: topicAuthorizationFailed })
 }
 
 /** The commit of an update is never answered, and its member may not read the outcome. So the entity's term goes on in doubt. */

@@ -311,6 +311,7 @@ export class FleetLife {
       counts.note(`${subcommand}: done`)
       return value
     } catch (error) {
+      this.#world.denials.judge(`${subcommand} of ${this.name}`, error)
       if (isCoordinationError(error)) counts.note(`${subcommand}: ${error.code}`)
       else if (error instanceof UserError) counts.note(`${subcommand}: ${error.message}`)
       else history.violations.push(`${subcommand} of ${this.name} rejected without a code: ${error}`)

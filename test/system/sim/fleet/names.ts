@@ -5,6 +5,7 @@ import { rolePartition } from '../../../../src/format/partition.js'
 import type { KafkaRequest } from '../../../../src/testing/memory/served.js'
 
 export const fleetName = 'tenants'
+export const coordinationTopic = '__coordination_state'
 export const fleetTopic = '__coordination_fleet'
 export const fleetPartition: number = rolePartition(parseFleetName(fleetName), fleetPartitions)
 /** Has one partition for each entity. */

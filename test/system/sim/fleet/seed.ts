@@ -28,11 +28,14 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   for (let member = 1; member <= setting.members; member += 1) world.bear(`m${member}`)
   for (let count = 0; count < (setting.outsiders ?? 0); count += 1) world.calling.addOutsider()
   const endings = schedule(world)
+  const deniedMs = world.denials.schedule()
   await clock.advance(setting.faultMs)
   for (const end of endings) end()
+  if (deniedMs > setting.faultMs) await clock.advance(deniedMs - setting.faultMs + 1)
   for (const { network } of world.lives) Object.assign(network.weather, { fleetPollMs: 0, statePollMs: 0 })
   world.tell('the world is whole again')
   world.isWhole = true
+  world.denials.noteWhole()
   await comeToRest(world)
   // The last transactions get their markers.
   await clock.advance(2_000)

@@ -85,6 +85,7 @@ export class Updater {
       call.outcome = 'answered'
       counts.note(`update: ${call.runs === 0 ? 'repeat' : kind}`)
     } else if (isCoordinationError(answer)) {
+      this.#world.denials.judge(`update ${number}`, answer)
       if (answer.code !== 'COMMIT_UNKNOWN') call.outcome = 'rejected'
       counts.note(`update: ${answer.code}`)
     } else history.violations.push(`update ${number} rejected without a code: ${answer}`)

@@ -12,7 +12,7 @@ import { CoordinationClient } from '../../../../src/index.js'
 import { ManualClock } from '../../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
 import { MemoryConnection } from '../../../../src/testing/memory/connection.js'
-import type { ServedRequest, ServingCluster } from '../../../../src/testing/memory/served.js'
+import type { ServedOutcome, ServedRequest, ServingCluster } from '../../../../src/testing/memory/served.js'
 import { seededRandom } from '../../../../src/testing/seeded-random.js'
 import { SimulatedProcess } from '../../../support/simulated-process.js'
 import { BrokerClocks } from '../broker-clocks.js'
@@ -23,11 +23,12 @@ import { LostRecords, withoutErasureOfTimers, withoutStateTopicId } from './alte
 import { Calling } from './calls/calling.js'
 import { ServingLife } from './calls/life.js'
 import type { Version } from './codecs.js'
+import { Denials } from './denials.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
 import { Transactions } from './lifecycle/transactions.js'
-import { dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
+import { coordinationTopic, dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
 import type { Release } from './retries/history.js'
 import { DispatcherLife } from './retries/life.js'
 import type { Vice } from './vices.js'
@@ -251,6 +252,7 @@ export class FleetWorld {
   /** Only the world `lifecycle` feeds it. */
   readonly transactions: Transactions = new Transactions()
   readonly calling: Calling = new Calling(this)
+  readonly denials: Denials = new Denials(this)
   readonly entities: readonly string[]
   readonly history: FleetHistory = {
     events: 0,
@@ -353,7 +355,7 @@ export class FleetWorld {
       'compression.type': 'uncompressed',
     }
     this.cluster.createTopic(fleetTopic, { partitions: fleetPartitions, configs })
-    this.cluster.createTopic('__coordination_state', { partitions: 2, configs })
+    this.cluster.createTopic(coordinationTopic, { partitions: 2, configs })
     this.cluster.createTopic(dataTopic, { partitions: entities })
     const ofState = isDurable
       ? [
@@ -471,7 +473,7 @@ export class FleetWorld {
     })
     const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
     const { leaseMs, requestTimeoutMs } = this.setting
-    const cluster = this.#observed(process, isOld)
+    const cluster = this.#observed(memberId, process, isOld)
     const client = new CoordinationClient({
       kafka: {
         connectCluster: () => new MemoryConnection({ cluster, network, runtime: process }),
@@ -501,7 +503,7 @@ export class FleetWorld {
   }
 
   /** The cluster, with the open requests and the ends of transactions noted. No log tells when a coordinator decided one. */
-  #observed(process: SimulatedProcess, isOld: boolean): ServingCluster {
+  #observed(memberId: string, process: SimulatedProcess, isOld: boolean): ServingCluster {
     const { cluster, clock } = this
     const { transactionEnds } = this.history
     const note = (request: ServedRequest): void => {
@@ -518,7 +520,10 @@ export class FleetWorld {
         const asked = isCut ? (Object.assign({}, request, { maxBytes }) as typeof request) : request
         const isLifecycle = this.kind === 'lifecycle'
         const takeOutcome = isLifecycle ? this.transactions.watch(request as ServedRequest) : undefined
-        const served = cluster.serve(nodeId, isLifecycle && isOld ? withoutErasureOfTimers(asked) : asked, context)
+        const sent = isLifecycle && isOld ? withoutErasureOfTimers(asked) : asked
+        const served = this.denials.authorize(memberId, sent as ServedRequest, (allowed) =>
+          cluster.serve(nodeId, allowed, context),
+        ) as Promise<ServedOutcome<typeof request.api>>
         if (takeOutcome !== undefined) served.then(takeOutcome, ignore)
         const settled = (): void => void this.openRequests.delete(request as ServedRequest)
         this.openRequests.set(request as ServedRequest, process)

@@ -8,8 +8,11 @@ import type { FleetWorld, Host } from '../world.js'
 import { flakyCode, methodTimeoutMs, type Tenant } from './definition.js'
 import type { Call, Order, Request } from './history.js'
 
-/** A deadline, a refused record, and a method that has run out of time. The library retries after all other errors. */
-const expectedCodes: readonly string[] = ['COMMIT_UNKNOWN', 'TRANSPORT', 'REFUSED', 'TRANSACTION_ABORTED']
+/**
+ * A deadline, a refused record, a method that has run out of time, and a denial. The library retries after all other
+ * errors.
+ */
+const expectedCodes: readonly string[] = ['COMMIT_UNKNOWN', 'TRANSPORT', 'REFUSED', 'TRANSACTION_ABORTED', 'UNAUTHORIZED']
 
 export class User {
   readonly host: Host
@@ -76,7 +79,8 @@ export class User {
   }
 
   #outcomeOf(error: unknown, signal: AbortSignal | undefined): Call['outcome'] {
-    const { counts, history } = this.#world
+    const { counts, denials, history } = this.#world
+    denials.judge(`a call of ${this.host.process.name}`, error)
     if (Object(error).code === flakyCode) return 'threw'
     if (error === signal?.reason) return httpErrorOf(error).status === 503 ? 'refused' : 'unknown'
     // A caller that knows only the type does not wait for a deploy.

@@ -81,6 +81,7 @@ export class Turns {
     }
     const answer = await entity.update(change, { id: plan.id }).catch((error: unknown) => error as Error)
     request.ended = history.events++
+    this.#world.denials.judge(`an update of ${life}`, answer)
     if (typeof answer === 'number') request.answer = answer
     else if (isCoordinationError(answer)) request.code = answer.code
     else if (!(answer instanceof Declined)) history.violations.push(`an update rejected without a code: ${answer}`)
