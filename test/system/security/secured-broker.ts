@@ -27,6 +27,8 @@ export interface SecuredBroker {
   bySasl(sasl: SASLOptions): KafkaConfig
   /** Resolves when the broker goes by the ACLs. */
   allow(user: string, grants: readonly Grant[]): Promise<void>
+  /** Takes back a grant of `allow`. Resolves when the broker goes by that. */
+  revoke(user: string, grant: Grant): Promise<void>
   stop(): Promise<void>
 }
 
@@ -44,6 +46,10 @@ export async function tokenOf(user: string, lifetimeSeconds: number): Promise<{ 
 
 export function bearer(user: string, lifetimeSeconds = 3_600): SASLOptions {
   return { mechanism: 'oauthbearer', oauthBearerProvider: () => tokenOf(user, lifetimeSeconds) }
+}
+
+function entryOf(user: string, grant: Grant): AclEntry {
+  return storable({ ...grant, principal: `User:${user}`, host: '*', permissionType: AclPermissionTypes.ALLOW })
 }
 
 export async function startSecuredBroker(
@@ -90,11 +96,15 @@ export async function startSecuredBroker(
     secrets: [password, wrongPassword, passphrase, tokenId, ...ssl.key.split('\n').slice(10, 11), ',i=4096'],
     bySasl: (sasl) => ({ brokers: [address], ssl: { ca: own.cert }, sasl }),
     async allow(user, grants) {
-      const toUser = { principal: `User:${user}`, host: '*', permissionType: AclPermissionTypes.ALLOW }
-      const acl = grants.map((grant) => storable({ ...grant, ...toUser }))
+      const acl = grants.map((grant) => entryOf(user, grant))
       if (acl.length > 0) await admin.createAcls({ acl })
       // The controller answers before it has told the broker.
       for (const entry of acl) while ((await admin.describeAcls(entry)).resources.length === 0);
+    },
+    async revoke(user, grant) {
+      const entry = entryOf(user, grant)
+      await admin.deleteAcls({ filters: [entry] })
+      while ((await admin.describeAcls(entry)).resources.length > 0);
     },
     async stop() {
       await admin.disconnect()

@@ -13,6 +13,7 @@ import { aclCases } from './acl-cases.js'
 import { topics } from './audit.js'
 import { logInCases } from './log-in-cases.js'
 import { outletCases } from './outlet-cases.js'
+import { revocationCases } from './revocation-cases.js'
 import { type SecuredBroker, startSecuredBroker } from './secured-broker.js'
 import { trustCases } from './trust-cases.js'
 
@@ -39,5 +40,6 @@ function suite(kind: KafkaKind): void {
   describe('log-in', () => logInCases(() => broker))
   describe('secrets', () => outletCases(() => broker))
   describe('ACLs', () => aclCases(() => broker))
+  describe('revoked ACLs', () => revocationCases(() => broker))
   describe('trust', () => trustCases(() => broker))
 }
