@@ -12,7 +12,13 @@ import type { Call, Order, Request } from './history.js'
  * A deadline, a refused record, a method that has run out of time, and a denial. The library retries after all other
  * errors.
  */
-const expectedCodes: readonly string[] = ['COMMIT_UNKNOWN', 'TRANSPORT', 'REFUSED', 'TRANSACTION_ABORTED', 'UNAUTHORIZED']
+const expectedCodes: readonly string[] = [
+  'COMMIT_UNKNOWN',
+  'TRANSPORT',
+  'REFUSED',
+  'TRANSACTION_ABORTED',
+  'UNAUTHORIZED',
+]
 
 export class User {
   readonly host: Host
