@@ -366,6 +366,6 @@ export class StateStore {
   #endWith(error: CoordinationError): void {
     if (this.#ended !== undefined) return
     this.#ended = error
-    this.#services.diagnostics.warn({ topic: this.topic, err: error }, error.message)
+    this.#services.diagnostics.alert({ topic: this.topic, err: error }, error.message)
   }
 }
