@@ -3,14 +3,17 @@
  * that it has stopped for good. `table.ts` pins which of these happens.
  */
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { isLongForm } from '../../support/form.js'
 import { timeoutFactor } from '../../support/timeouts.js'
 import { type FaultName, faults } from './faults.js'
 import { parts } from './parts.js'
-import { table } from './table.js'
+import { longTable, table } from './table.js'
 import { courses, outcomeOf } from './trial.js'
 
 describe.each(Object.keys(table) as (keyof typeof table)[])('%s', { timeout: timeoutFactor * 60_000 }, (part) => {
-  test.each(Object.entries(table[part]))('%s', async (fault, row) => {
+  const rows = { ...table[part], ...(isLongForm ? longTable[part] : undefined) }
+
+  test.each(Object.entries(rows))('%s', async (fault, row) => {
     const unhandled: unknown[] = []
     const note = (reason: unknown): void => void unhandled.push(reason)
     process.on('unhandledRejection', note)

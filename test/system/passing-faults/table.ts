@@ -119,3 +119,69 @@ export const table: Record<PartName, Partial<Record<FaultName, Row>>> = {
     'leaderless state': [works, works, works],
   },
 }
+
+/** The other faults that reach a part. Only the long form runs them. */
+export const longTable: Partial<typeof table> = {
+  relay: {
+    'no WRITE on ids': [rejects, rejects, rejects],
+    'no READ on coordination': [works, works, rejects],
+    'no WRITE on coordination': [rejects, rejects, rejects],
+    'no ACL on coordination': [rejects, works, works],
+    'no READ on notes': [works, works, works],
+    'no WRITE on notes': [works, works, works],
+    'leaderless output': [works, works, works],
+    'leaderless coordination': [works, works, works],
+  },
+  job: {
+    'no ACL on coordination': [rejects, rejects, works],
+    'no ACL on notes': [rejects, rejects, rejects],
+    'leaderless output': [works, works, works],
+    'leaderless coordination': [works, works, works],
+  },
+  watch: {
+    'no ACL on notes': [works, works],
+  },
+  fleetWatch: {
+    'no READ on coordination': [works, works],
+    'leaderless coordination': [works, works],
+  },
+  shards: {
+    'no READ on coordination': [works, works, works],
+    'no ACL on coordination': [works, works, works],
+    'no ACL on fleet': [works, works, works],
+    'leaderless output': [works, works, works],
+    'leaderless coordination': [works, works, works],
+  },
+  claims: {
+    'no WRITE on output': [works, works, works],
+    'no READ on coordination': [works, works, works],
+    'no WRITE on coordination': [works, works, works],
+    'no ACL on coordination': [works, works, works],
+    'no ACL on fleet': [works, works, works],
+    'no ACL on state': [works, works, works],
+    'leaderless output': [works, works, works],
+    'leaderless coordination': [works, works, works],
+  },
+  entities: {
+    'no ACL on coordination': [works, works, works],
+    'no ACL on fleet': [works, works, works],
+  },
+  gateway: {
+    'no READ on coordination': [works, works],
+    'no READ on fleet': [works, works],
+    'leaderless coordination': [works, works],
+  },
+  feed: {
+    'no WRITE on output': [works, works, works],
+    'no READ on coordination': [works, works, works],
+    'no WRITE on coordination': [works, rejects, rejects],
+    'no ACL on coordination': [works, works, works],
+    'no WRITE on fleet': [works, works, works],
+    'no ACL on fleet': [works, works, works],
+    'no READ on state': [works, works, works],
+    'no ACL on state': [works, works, works],
+    'leaderless output': [works, works, works],
+    'leaderless coordination': [works, works, works],
+    'leaderless fleet': [works, works, works],
+  },
+}
