@@ -14,7 +14,7 @@ export interface RequestObserver {
   sent(to: Node | 'seed', channel: ChannelName, api: string): void
   answered(by: Node | 'seed', clusterId: string | null): void
   /** The broker cannot be reached or did not answer in time. */
-  silent(broker: Node | 'seed', failure: RequestFailure): void
+  silent(broker: Node | 'seed', failure: RequestFailure, channel: ChannelName): void
 }
 
 export function closableConnection(cluster: ClusterConnection, observer: RequestObserver): ClusterConnection {
@@ -38,7 +38,8 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
           if (!(error instanceof RequestFailure)) throw error
           // A listener that requires SASL accepts the connection of a client without it, and closes it at the first request.
           const isShutOut = error.kind === 'closed' && !hasAnswer && !isClosed
-          if (isShutOut || error.kind === 'timeout' || error.kind === 'unreachable') watcher?.silent(node, error)
+          if (isShutOut || error.kind === 'timeout' || error.kind === 'unreachable')
+            watcher?.silent(node, error, channel)
           throw error
         },
       )

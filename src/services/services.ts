@@ -105,7 +105,9 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       const message = `This client has reached two Kafka clusters, with the ids ${[...clusterIds].join(' and ')}. If the first was replaced, as when a dev broker restarts, restart this process. If both are running, a role can have a leader in each: run \`mandate doctor\`, and correct the list of brokers or advertised.listeners`
       diagnostics.alert({}, message)
     },
-    silent: (broker, failure) => {
+    silent: (broker, failure, channel) => {
+      // A limit on connections can turn a probe away, and would then also stop the lookups of what is forgotten.
+      if (broker !== 'seed' && channel === 'probe' && removedBrokers.hasJustAnswered(broker)) return
       failures.note(broker, failure)
       // Otherwise each role and partition would spend a request timeout of its own on finding out that the broker is dead.
       if (broker !== 'seed') forget(broker)

@@ -28,6 +28,7 @@ interface Used {
 /** A step that takes this long is held up. The answer to a check is used for as long. */
 const heldUpMs = 1_000
 const intervalMs = 250
+const checksUntilQuiet = 2
 
 export class RemovedBrokers {
   readonly #options: RemovedBrokersOptions
@@ -54,6 +55,11 @@ export class RemovedBrokers {
   noteAnswer({ id }: Node): void {
     const used = this.#used.get(id)
     if (used !== undefined) used.quietChecks = 0
+  }
+
+  /** Whether the broker has answered a request since the last check but one. */
+  hasJustAnswered({ id }: Node): boolean {
+    return (this.#used.get(id)?.quietChecks ?? checksUntilQuiet) < checksUntilQuiet
   }
 
   /** A broker to ask in place of a seed, which may be the frozen one. Undefined unless one has just answered a check. */
@@ -117,8 +123,8 @@ export class RemovedBrokers {
   }
 
   #giveUpAllBut(brokers: readonly Node[]): void {
-    for (const [id, { node, channels, quietChecks }] of [...this.#used]) {
-      if (quietChecks < 2 || brokers.some((broker) => broker.id === id)) continue
+    for (const [id, { node, channels }] of [...this.#used]) {
+      if (this.hasJustAnswered(node) || brokers.some((broker) => broker.id === id)) continue
       this.#used.delete(id)
       this.#options.removed(node)
       for (const channel of channels) this.#options.cluster().connection.reset(node, channel)
