@@ -39,7 +39,7 @@ const projects: readonly TestProjectInlineConfiguration['test'][] = [
   {
     name: 'quick',
     ...inProcess,
-    include: ['test/**/*.test.ts', 'examples/**/*.test.mjs'],
+    include: ['test/**/*.test.ts', 'examples/**/*.test.{mjs,ts}'],
     exclude: [slowFiles, measures, ...longer, '**/node_modules/**'],
   },
   { name: 'promises', ...waiting, include: [...promises] },

@@ -7,7 +7,7 @@ import { CoordinationClient, type DueRun, type Leadership } from '../../../src/i
 import { LeaseStore } from '../../../src/leases/index.js'
 import { numbers, recordOf, write } from '../../support/input-topic.js'
 import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
-import { sectionOf, textOf } from './pages.js'
+import { sectionOf } from './pages.js'
 import { recipeOf } from './recipe-trial.js'
 import { run } from './run-in-memory.js'
 import { snippetsOf } from './snippets.js'
@@ -299,13 +299,4 @@ test('the holder of a single lease learns that it has expired', async () => {
 test('a timer follows the manual clock', async () => {
   await example('testing.md', 'Control time')
   expect(printed).toEqual(['a minute has passed'])
-})
-
-test("the dispatcher's test passes with the loops of the example", async () => {
-  const [loops = ''] =
-    /^async function commitCommands[\s\S]*?(?=^\/\*\*)/m.exec(textOf('examples/dispatcher.mjs')) ?? []
-  const module = loops
-    .replace('commitCommands(leadership)', 'commitCommands(leadership, devices)')
-    .replace('dispatchCommands(leadership)', 'dispatchCommands(leadership, deliver)')
-  await run(`${module}${recipeOf('dispatching.md', '## Test it')}`)
 })

@@ -1,0 +1,57 @@
+// A device to try the control plane with. It refuses an older term and a known offset, also after its own restart.
+// A term is no credential, so a real device authenticates its callers first.
+//
+//   node --import tsx device.ts 8081 pump.json
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
+import { dirname } from 'node:path'
+import { text } from 'node:stream/consumers'
+
+interface State {
+  readonly term: string
+  readonly offset: string
+  /** The effect of the last command. */
+  readonly action: string
+}
+
+const [port = '8081', file = 'pump.json'] = process.argv.slice(2)
+let state: State = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : { term: '-1', offset: '-1', action: '' }
+
+/** Has no await, so no other request can come between the checks and the effect. */
+function obey(headers: IncomingHttpHeaders, action: string): [status: number, text: string] {
+  const [term, offset, id] = [String(headers['mandate-term']), String(headers['command-offset']), headers['command-id']]
+  if (!/^\d+$/.test(term) || !/^\d+$/.test(offset)) return [400, 'Send the headers mandate-term and command-offset']
+  if (BigInt(term) < BigInt(state.term)) return [409, `refuses ${id}: term ${term} is over`]
+  if (BigInt(offset) > BigInt(state.offset)) {
+    save({ term, offset, action })
+    return [200, `obeys ${id} in term ${term}: ${action}`]
+  }
+  if (term !== state.term) save({ ...state, term })
+  return [208, `has obeyed ${id} before`]
+}
+
+/** One rename stores the term, the offset and the effect, so a crash cannot part them. */
+function save(next: State): void {
+  writeFileSync(`${file}.new`, JSON.stringify(next), { flush: true })
+  renameSync(`${file}.new`, file)
+  // The rename outlasts a power cut only when the folder is flushed too.
+  const folder = openSync(dirname(file), 'r')
+  try {
+    fsyncSync(folder)
+  } finally {
+    closeSync(folder)
+  }
+  state = next
+}
+
+createServer((request, response) => {
+  const respond = ([status, line]: [number, string]): void => {
+    console.log(line)
+    response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(line)
+  }
+  if (!(Number(request.headers['content-length']) <= 2 ** 20))
+    return respond([413, 'Send a content-length up to 1 MiB'])
+  text(request)
+    .then((action) => obey(request.headers, action))
+    .then(respond, (error: unknown) => respond([500, String(error)]))
+}).listen(Number(port), '127.0.0.1', () => console.log(`listens on port ${port}`))

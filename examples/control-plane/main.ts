@@ -1,0 +1,73 @@
+// One replica of the control plane. Start several: each takes commands, and the leader dispatches them.
+//
+//   PORT=3001 node --import tsx main.ts
+import { createServer, type IncomingMessage } from 'node:http'
+import { CoordinationClient, gracefulShutdown, isCoordinationError } from 'mandate'
+import { collectMetrics } from 'mandate/metrics'
+import { Counter, Registry } from 'prom-client'
+import { postCommand, type Reply } from './api.js'
+import { httpDelivery } from './delivery.js'
+import { kafkaIntake } from './intake.js'
+import { lead, role } from './leader.js'
+import { deviceUrls, kafka, leaseMs, logger, port } from './settings.js'
+
+// With `exitNotice`, a standby leads at once after an exception. That is safe, because the devices refuse older terms.
+const client = new CoordinationClient({ kafka, leaseMs, logger, exitNotice: true })
+const intake = kafkaIntake(kafka)
+const devices = [...deviceUrls.keys()]
+
+const registry = new Registry()
+collectMetrics({ client, registry })
+const deliver = httpDelivery(deviceUrls, logger, registry)
+const requests = new Counter({
+  name: 'control_plane_requests_total',
+  help: 'Responses to POST /commands',
+  labelNames: ['status'],
+  registers: [registry],
+})
+
+let hasReachedKafka = false
+
+async function route(request: IncomingMessage): Promise<Reply> {
+  switch (`${request.method} ${request.url?.split('?')[0]}`) {
+    case 'POST /commands': {
+      const reply = await postCommand({ intake, devices, logger }, request)
+      requests.inc({ status: reply.status })
+      return reply
+    }
+    // A standby is ready too. So is a replica in an outage, where its 503 tells callers more than a refused connection.
+    case 'GET /ready':
+      return hasReachedKafka ? { status: 200, text: 'Ready' } : { status: 503, text: 'Waiting for Kafka' }
+    case 'GET /health': {
+      const health = client.health()
+      return { status: hasReachedKafka && health.isHealthy ? 200 : 503, text: JSON.stringify(health) }
+    }
+    case 'GET /metrics':
+      return { status: 200, text: await registry.metrics() }
+    default:
+      return { status: 404, text: 'Use POST /commands, or GET /ready, /health or /metrics' }
+  }
+}
+
+const server = createServer({ requestTimeout: 10_000 }, (request, response) => {
+  const respond = ({ status, text }: Reply): void => {
+    response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text.trimEnd()}\n`)
+  }
+  route(request).then(respond, (error: unknown) => {
+    logger.warn({ err: error }, 'A request has failed')
+    respond({ status: 500, text: 'The request has failed' })
+  })
+})
+server.listen(port, () => logger.info({ port }, 'Listening'))
+// At SIGTERM, requests finish first. Then the client resigns, and then the producer disconnects.
+gracefulShutdown({ client, server, cleanup: () => intake.close() })
+
+try {
+  // The first status waits for Kafka. A replica with wrong settings never gets it, and so stops a rolling deploy.
+  for await (const _status of client.watch([role])) break
+  hasReachedKafka = true
+  await client.lead(role, (leadership) => lead(leadership, devices, deliver), { onError: 'retry' })
+} catch (error) {
+  // CLOSED: the replica was stopped while it waited for Kafka.
+  if (!isCoordinationError(error, 'CLOSED')) throw error
+}

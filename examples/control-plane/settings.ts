@@ -1,0 +1,27 @@
+// The settings from the environment, the logger, and the one `Kafka` object. Add `ssl` and `sasl` to it here.
+import kafkajs, { type Kafka } from 'kafkajs'
+import { type Logger, pino } from 'pino'
+
+const { KAFKA_BROKERS = 'localhost:9092', PORT = '3000', LEASE_MS = '15000', LOG_LEVEL = 'info' } = process.env
+const { DEVICES = 'pump=http://127.0.0.1:8081,valve=http://127.0.0.1:8082' } = process.env
+
+export const port: number = Number(PORT)
+export const leaseMs: number = Number(LEASE_MS)
+export const deviceUrls: ReadonlyMap<string, string> = new Map(DEVICES.split(',').map(parseDevice))
+export const logger: Logger = pino({ level: LOG_LEVEL })
+
+export const kafka: Kafka = new kafkajs.Kafka({
+  clientId: 'control-plane',
+  brokers: KAFKA_BROKERS.split(',').map((broker) => broker.trim()),
+  connectionTimeout: 4_000,
+  // `disconnect` waits for each request in flight, so the default of 30 s would outlast a shutdown.
+  requestTimeout: 4_000,
+  logLevel: kafkajs.logLevel.WARN,
+  logCreator: () => (entry) => logger.warn({ component: 'kafkajs', error: entry.log.error }, entry.log.message),
+})
+
+function parseDevice(entry: string): [name: string, url: string] {
+  const [, name, url] = /^([\w.-]+)=(https?:\S+)$/.exec(entry.trim()) ?? []
+  if (name !== undefined && url !== undefined && URL.canParse(url)) return [name, url]
+  throw new Error(`DEVICES has the entry "${entry}"; write NAME=URL, such as pump=http://127.0.0.1:8081`)
+}
