@@ -4,6 +4,7 @@
  * It runs on a dev broker of its own, which needs nothing but Node; on the cluster that KAFKA_BROKERS or KAFKA_BOOTSTRAP_SERVERS names,
  * where it uses names of its own and removes its topics; or with `--kafka` on a real one-node Kafka that it starts. Exit code 0 only
  * if everything held. Whatever happens, it ends the processes and the broker that it started.
+ * `--verbose` adds times, process ids, tokens and the protocol's names.
  */
 import { randomBytes } from 'node:crypto'
 import { parseArgs } from 'node:util'
@@ -18,7 +19,7 @@ import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
 import { chosenKafkaVersion } from '../brokers/versions.js'
 import { Cast } from './cast.js'
 import { check, type Run } from './checker.js'
-import { machineNow } from './events.js'
+import { narratorOf } from './narrator.js'
 import { play } from './story.js'
 
 const leaseMs = 3_000
@@ -30,24 +31,14 @@ interface Names {
   readonly commandsTopic: string
 }
 
-let startedAt = machineNow()
-
-/** Prints a line with the time since the start; an empty one as it is. */
-function tell(line: string): void {
-  console.log(
-    line === ''
-      ? ''
-      : `${Math.round(machineNow() - startedAt)
-          .toString()
-          .padStart(6)} ms  ${line}`,
-  )
-}
+const { startsKafka, isVerbose } = readArguments()
+const { tell, detail } = narratorOf(isVerbose)
 
 /** Names on a broker that is the demo's alone. */
 const ownNames: Names = { role: 'controller', coordinationTopic: '__coordination_state', commandsTopic: 'commands' }
 
 /** Runs the demo; answers whether everything held. Rejects with the signal's reason when it aborts. */
-async function demo(startsKafka: boolean, signal: AbortSignal): Promise<boolean> {
+async function demo(signal: AbortSignal): Promise<boolean> {
   if (startsKafka) return await onOwnKafka(signal)
   const named = namedBrokers()
   return named === undefined ? await onDevBroker(signal) : await onNamedKafka(named, signal)
@@ -55,7 +46,8 @@ async function demo(startsKafka: boolean, signal: AbortSignal): Promise<boolean>
 
 async function onDevBroker(signal: AbortSignal): Promise<boolean> {
   await using devBroker = await startDevBroker()
-  tell(`A dev broker answers on ${devBroker.bootstrap.join(', ')}: Kafka's protocol, kept in memory`)
+  tell(`A Kafka in memory, mandate's dev broker, answers on ${devBroker.bootstrap.join(', ')}.`)
+  tell('For real Kafka, run: npm run demo -- --kafka')
   return await onKafka(devBroker.bootstrap, ownNames, signal)
 }
 
@@ -79,14 +71,13 @@ async function onOwnKafka(signal: AbortSignal): Promise<boolean> {
   if (!availability.available) {
     throw new Error(`No Kafka can be started: ${availability.missing}. Leave --kafka out for a dev broker.`)
   }
-  tell(`Kafka ${chosenKafkaVersion} starts on this machine, with one node (the first time it is downloaded)`)
+  tell(`Kafka ${chosenKafkaVersion} starts on this machine, with one broker. The first run downloads it.`)
   await kafkaArtifacts(chosenKafkaVersion)
-  startedAt = machineNow()
   const starting = startCluster({ nodes: 1, transactionVersion: 2 })
   let cluster: KafkaCluster | undefined
   try {
     cluster = await orAborted(starting, signal)
-    tell(`Kafka answers on ${cluster.bootstrap.join(', ')}`)
+    tell(`Kafka answers on ${cluster.bootstrap.join(', ')}.`)
     return await onKafka(cluster.bootstrap, ownNames, signal)
   } finally {
     cluster ??= await starting.catch(() => undefined)
@@ -106,8 +97,12 @@ async function onKafka(bootstrap: readonly string[], names: Names, signal: Abort
   try {
     const memberNames = cast.members.map(({ name }) => name).join(', ')
     const pids = cast.members.map(({ pid }) => pid).join(', ')
-    tell(`${memberNames} (pid ${pids}) compete for '${role}'`)
-    const stage = { cast, observer, role, commandsTopic, bootstrap, leaseMs, tell }
+    tell('')
+    tell(`The processes ${memberNames} compete for the role '${role}'.`)
+    detail(`pids ${pids}`)
+    tell(`Whichever leads keeps writing to the topic '${commandsTopic}'.`)
+    tell('')
+    const stage = { cast, observer, role, commandsTopic, bootstrap, leaseMs, tell, detail }
     const { killedTerms } = await orAborted(play(stage), signal)
     return await verdict(bootstrap, commandsTopic, { role, writes: cast.writes, killedTerms })
   } finally {
@@ -121,12 +116,16 @@ async function verdict(bootstrap: readonly string[], commandsTopic: string, run:
   const records = await readCommittedLog(bootstrap, commandsTopic)
   const { violations, committedByTerm, aborted, refusedAfterWaking } = check(records, run)
   tell('')
-  tell(`The log of '${commandsTopic}', read batch by batch without the library:`)
-  for (const [term, count] of committedByTerm) tell(`  term ${term}: ${count} committed`)
-  tell(`  ${aborted} aborted, which readers at isolation level read_committed never see`)
-  tell(`  ${refusedAfterWaking} refused after waking, and not committed`)
-  for (const violation of violations) tell(`  VIOLATION: ${violation}`)
-  if (violations.length === 0) tell('  no committed record of an older term follows one of a newer term')
+  tell(`Finally, the demo reads the topic '${commandsTopic}' without mandate.`)
+  for (const [term, count] of committedByTerm) detail(`term ${term}: ${count} committed`)
+  detail(`${aborted} aborted, which readers at isolation level read_committed skip`)
+  detail(`${refusedAfterWaking} refused after waking`)
+  for (const violation of violations) tell(`   VIOLATION: ${violation}`)
+  if (violations.length === 0) {
+    const confirmed = run.writes.filter(({ outcome }) => outcome === 'committed').length
+    tell(`   Each of the ${confirmed} confirmed writes is there exactly once, and no refused write is.`)
+    tell("   No former leader's write follows a write of its successor.")
+  }
   return violations.length === 0
 }
 
@@ -173,10 +172,16 @@ function readable(error: unknown): string {
     .join('\n')
 }
 
-/** Whether a real Kafka is asked for. Throws on any other argument. */
-function readArguments(): boolean {
-  const { values } = parseArgs({ options: { kafka: { type: 'boolean', default: false } } })
-  return values.kafka
+/** Ends the process on an unknown argument. */
+function readArguments(): { readonly startsKafka: boolean; readonly isVerbose: boolean } {
+  const flag = { type: 'boolean', default: false } as const
+  try {
+    const { values } = parseArgs({ options: { kafka: flag, verbose: flag } })
+    return { startsKafka: values.kafka, isVerbose: values.verbose }
+  } catch (error) {
+    console.log(`FAILED: ${readable(error)}. The demo takes --kafka and --verbose.`)
+    return process.exit(1)
+  }
 }
 
 const interruption = new AbortController()
@@ -184,9 +189,10 @@ for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(name, () => interruption.abort(new Error(`Stopped by ${name}`)))
 }
 try {
-  const held = await demo(readArguments(), interruption.signal)
+  const held = await demo(interruption.signal)
   tell('')
-  tell(held ? 'All of it held.' : 'FAILED: the log does not hold what was promised.')
+  tell(held ? 'All checks passed.' : 'FAILED: the topic does not hold what was promised.')
+  if (!isVerbose) tell('For the details of each step, run: npm run demo -- --verbose')
   process.exitCode = held ? 0 : 1
 } catch (error) {
   tell('')

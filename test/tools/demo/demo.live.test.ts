@@ -14,50 +14,75 @@ import { Program } from '../../support/program.js'
 const demo = 'build/tools/demo/main.js'
 const oneRunMs = 600_000
 
+const takeover = /^node-\d takes over [\d.]+ m?s later, in term \d+\.$/
+
 /** What a run that holds says, in this order. */
 const story: readonly RegExp[] = [
-  /^node-\d leads \d+ ms after the processes started: token \d+:\d+, term \d+$/,
-  /^ {2}in the queue: node-\d \(rank 0\), node-\d \(rank 1\)$/,
-  /^ {2}\d+ guarded commands committed, median [\d.]+ ms$/,
-  /^node-\d crashes with an uncaught exception/,
-  /^node-\d leads [\d.]+ ms later: token/,
-  /^ {2}in the queue: node-\d \(rank 0\), node-4 \(rank 1\)$/,
-  /^node-\d is killed with kill -9/,
-  /^node-\d leads \d+ ms later: token/,
-  /^ {2}\d+ guarded commands committed/,
-  /^node-\d is stopped with SIGSTOP/,
-  /^node-\d leads \d+ ms later: token/,
-  /^ {2}\d+ guarded commands committed/,
-  /^node-\d is woken with SIGCONT after \d+ ms/,
-  /^ {2}its write is refused: (LEASE_EXPIRED|FENCED)$/,
-  /^ {2}AddPartitionsToTxn by hand under \d+:\d+: the broker answers \d+ [A-Z_]+$/,
-  /^node-\d resigns$/,
-  /^node-\d leads: handed over in [\d.]+ ms, token \d+:\d+, term \d+$/,
-  /^ {2}\d+ guarded commands committed/,
-  /^describe\('controller/,
-  /^ {2}held by node-\d, token \d+:\d+, term \d+; the token is current for the broker$/,
-  /^ {2}term \d+: \d+ committed$/,
-  /^ {2}no committed record of an older term follows one of a newer term$/,
-  /^All of it held\.$/,
+  /^node-\d leads in term \d+\./,
+  /^Waiting in the queue: node-\d, node-\d\.$/,
+  /^node-\d commits \d+ writes\.$/,
+  /^1\. node-\d crashes with an uncaught exception/,
+  takeover,
+  /^Waiting in the queue: node-\d, node-4\.$/,
+  /^2\. node-\d is killed with kill -9/,
+  takeover,
+  /^node-\d commits \d+ writes/,
+  /^3\. node-\d is paused/,
+  takeover,
+  /^node-\d commits \d+ writes/,
+  /^4\. node-\d wakes after [\d.]+ s, and tries to write in its old term \d+\.$/,
+  /^mandate refuses the write, because /,
+  /^To test Kafka too, the demo asks it directly /,
+  /^Kafka itself refuses the former leader/,
+  /^node-\d still leads/,
+  /^5\. node-\d resigns/,
+  takeover,
+  /^node-\d commits \d+ writes/,
+  /^6\. Another process asks who leads\. The answer is node-\d, in term \d+\.$/,
+  /^Each of the \d+ confirmed writes is there exactly once/,
+  /^No former leader's write follows a write of its successor\.$/,
+  /^All checks passed\.$/,
 ]
 
-async function expectHeld(program: Program): Promise<void> {
+/** What `--verbose` adds, in this order. */
+const details: readonly RegExp[] = [
+  /^token \d+:\d+, [\d.]+ m?s after the processes started$/,
+  /^median [\d.]+ m?s; \d+ more were aborted/,
+  /^token \d+:\d+$/,
+  /^send rejects with (LEASE_EXPIRED|FENCED)$/,
+  /^AddPartitionsToTxn with token \d+:\d+: the broker answers \d+ [A-Z_]+$/,
+  /^describe: state held, token \d+:\d+, authority current$/,
+  /^term \d+: \d+ committed$/,
+]
+
+/** Names of requests, of errors and signals, and of settings; and tokens, which an address must not pass for. */
+const jargon = /\b(?:[A-Z][a-z]+){2,}\b|\b[A-Z_]{4,}\b|\b[a-z]+_[a-z]+\b|(?<![\w.-])\d+:\d+|token|epoch|guarded/g
+
+async function expectHeld(program: Program, args: readonly string[] = []): Promise<void> {
   expect(await program.ended, program.output).toBe(0)
   expect(program.stderr).toBe('')
-  const said = program.lines.map((line) => line.replace(/^ *\d+ ms {2}/, ''))
+  expect(program.lines.filter((line) => line.length > 100)).toEqual([])
+  expectInOrder(program, story)
+  if (args.includes('--verbose')) {
+    expectInOrder(program, details)
+    expect(program.output.includes('has expired by the clock')).toBe(program.output.includes('with LEASE_EXPIRED'))
+  } else expect(program.output.match(jargon) ?? []).toEqual([])
+}
+
+function expectInOrder(program: Program, patterns: readonly RegExp[]): void {
+  const said = program.lines.map((line) => line.replace(/^ *\d+ ms {2}/, '').trim())
   let from = 0
-  for (const pattern of story) {
+  for (const pattern of patterns) {
     const at = said.findIndex((line, index) => index >= from && pattern.test(line))
     expect(at, `${pattern} from line ${from} on in\n${program.output}`).toBeGreaterThanOrEqual(0)
     from = at + 1
   }
-  expect(program.lines.filter((line) => line.length > 100)).toEqual([])
 }
 
-/** The process ids that the demo told of. */
+/** The process ids that the demo tells with `--verbose`. */
 async function memberPids(program: Program): Promise<readonly number[]> {
-  const [, pids = ''] = await program.line(/\(pid ([\d, ]+)\) compete for/)
-  const [, replacement] = await program.line(/\(pid (\d+)\) starts in place of/)
+  const [, pids = ''] = await program.line(/ pids ([\d, ]+)$/)
+  const [, replacement] = await program.line(/ pid (\d+)$/)
   return [...pids.split(', '), replacement].map(Number)
 }
 
@@ -93,17 +118,17 @@ async function topicsOf(bootstrap: readonly string[]): Promise<readonly string[]
 }
 
 /** Where the demo says its own broker is. */
-const answersOn = /answers? on ([\d.:]+)/
+const answersOn = /answers on ([\d.]+:\d+)/
 
 async function expectHeldOnItsOwn(...args: readonly string[]): Promise<number> {
   const startedAt = performance.now()
-  const program = new Program(demo, undefined, args)
+  const program = new Program(demo, undefined, ['--verbose', ...args])
   try {
     const [, address = ''] = await program.line(answersOn)
     expect(await isListening(address)).toBe(true)
     const pids = await memberPids(program)
     expect(pids).toHaveLength(4)
-    await expectHeld(program)
+    await expectHeld(program, ['--verbose'])
     expect(pids.filter(isAlive)).toEqual([])
     expect(await isListening(address)).toBe(false)
     return Math.round(performance.now() - startedAt)
@@ -113,11 +138,11 @@ async function expectHeldOnItsOwn(...args: readonly string[]): Promise<number> {
 }
 
 async function expectEndedByInterruption(...args: readonly string[]): Promise<void> {
-  const program = new Program(demo, undefined, args)
+  const program = new Program(demo, undefined, ['--verbose', ...args])
   try {
     const [, address = ''] = await program.line(answersOn)
     const pids = await memberPids(program)
-    await program.line(/ is stopped with SIGSTOP/)
+    await program.line(/ SIGSTOP$/)
     program.signal('SIGINT')
     expect(await program.ended, program.output).toBe(1)
     expect(program.lines.at(-1)).toMatch(/FAILED: Stopped by SIGINT$/)
@@ -139,11 +164,20 @@ describe('the demo on a dev broker', () => {
     }
   })
 
+  test('tells its story without a protocol name, an error code or a token', async () => {
+    const program = new Program(demo, undefined)
+    try {
+      await expectHeld(program)
+    } finally {
+      await program.end()
+    }
+  })
+
   test('ends its broker and its processes when it is interrupted', async () => {
     await expectEndedByInterruption()
   })
 
-  test('takes no other argument than --kafka', async () => {
+  test('takes no other argument than --kafka and --verbose', async () => {
     const program = new Program(demo, undefined, ['--kafak'])
     expect(await program.ended).toBe(1)
     expect(program.lines.at(-1)).toContain("FAILED: Unknown option '--kafak'")
@@ -168,7 +202,7 @@ describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion:
       const startedAt = performance.now()
       const program = new Program(demo, cluster().bootstrap)
       try {
-        const [, suffix = ''] = await program.line(/compete for 'controller-(\w+)'$/)
+        const [, suffix = ''] = await program.line(/compete for the role 'controller-(\w+)'/)
         await expectHeld(program)
         expect((await topicsOf(cluster().bootstrap)).filter((topic) => topic.includes(suffix))).toEqual([])
         tell(`round ${round} of the demo took ${Math.round(performance.now() - startedAt)} ms`)
@@ -179,7 +213,7 @@ describeWithKafka('the demo on a named cluster', { nodes: 1, transactionVersion:
   })
 
   test('leaves no process behind when it is killed', async () => {
-    const program = new Program(demo, cluster().bootstrap)
+    const program = new Program(demo, cluster().bootstrap, ['--verbose'])
     try {
       const pids = await memberPids(program)
       await program.line(/node-\d leads/)
