@@ -40,6 +40,14 @@ test.each([
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 
+test('the index of the examples has a row for every file and folder, with what it shows and how to run it', () => {
+  const examples = readdirSync(projectPath('examples'), { withFileTypes: true })
+    .filter(({ name }) => name !== 'README.md' && !name.startsWith('.'))
+    .map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name))
+  const rows = textOf('examples/README.md').matchAll(/^\| \[`([^`]+)`\]\(\1[^)]*\) \| [^|]+ \| [^|]+ \|$/gm)
+  expect([...rows].map(([, name = '']) => name).toSorted()).toEqual(examples.toSorted())
+})
+
 test('the list of the core has every suite, and no other', () => {
   const suites = readdirSync(projectPath('test/system/terms')).filter((name) => name.endsWith('.test.ts'))
   const listed = tableOf('test/system/terms/README.md', '## Suites').map(([name]) => unquoted(name))
