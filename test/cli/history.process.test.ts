@@ -45,8 +45,8 @@ test('history prints the terms oldest first, in each format', async () => {
   const began = expect.stringMatching(/^\d{4}-\S+$/)
   expect((await printed('history relay -o table')).split('\n').map((line) => line.split(/ {2,}/))).toEqual([
     ['TERM', 'HOLDER', 'BEGAN', 'LASTED', 'ENDING'],
-    [first, 'pod\\u{202e}', began, expect.stringMatching(/^\d+\.\d s$/), 'vacated'],
-    [second, 'pod\\u{202e}', began, '-', 'open'],
+    [first, 'pod\\u{202e}', began, expect.stringMatching(/^\d+\.\d s$/), 'resigned or deposed'],
+    [second, 'pod\\u{202e}', began, '-', 'not ended'],
   ])
 })
 

@@ -15,6 +15,7 @@ const names: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
   'console.css': 'text/css; charset=utf-8',
   'icon.svg': 'image/svg+xml',
+  'findings.js': javascript,
   'fleet-page.js': javascript,
   'fleet-tables.js': javascript,
   'fleets.js': javascript,

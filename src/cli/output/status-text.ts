@@ -34,6 +34,14 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
   })
 }
 
+/** The console's page is not compiled, so `console/page/text.js` has a copy. A test keeps the two equal. */
+const endingWords: Readonly<Record<PastTerm['ending'], string>> = {
+  open: 'not ended',
+  vacated: 'resigned or deposed',
+  succeeded: 'fell silent, then taken over',
+  unreadable: 'lease became unreadable',
+}
+
 export function termsTable(terms: readonly PastTerm[]): string {
   if (terms.length === 0) return `The coordination topic has no term of this role. ${checkTheName}`
   return tableText({
@@ -43,7 +51,7 @@ export function termsTable(terms: readonly PastTerm[]): string {
       term.holder,
       beganText(term) + (term.beganExact ? '' : ' or earlier'),
       term.endedAt === undefined ? nothing : `${(Number(term.endedAt - term.beganAt) / 1_000).toFixed(1)} s`,
-      term.ending === 'succeeded' ? 'taken over' : term.ending,
+      endingWords[term.ending],
     ]),
   })
 }

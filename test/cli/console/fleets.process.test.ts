@@ -103,7 +103,7 @@ describeWithChromium('the console', () => {
     onTestFinished(() => chromium.close())
     const page = await chromium.open(await consoleOf(client))
     await page.until(
-      `${texts('#fleet-findings .banner')}.join() === 'Fleets with a message that came back from a stale replica: accounts'`,
+      `${texts('#fleet-findings .banner')}.join().startsWith('Fleets with a message that came back from a stale replica: accounts')`,
     )
     await page.evaluate("document.querySelector('#fleet-findings a').click()")
     expect(await page.until(`${texts('#fleet-troubles .banner')}[0]`)).toMatch(/^Stopped messages: 1\./)
@@ -133,7 +133,7 @@ describeWithChromium('the console', () => {
       if (process.env.SCREENSHOTS) await shown.screenshot(`${process.env.SCREENSHOTS}/${name}.png`)
     }
     const [findings, troubles] = [texts('#fleet-findings .banner'), texts('#fleet-troubles .banner')]
-    await page.until(`${findings}.join() === 'Fleets with a stuck message: accounts'`)
+    await page.until(`${findings}.join().startsWith('Fleets with a stuck message: accounts')`)
     await picture('stuck-overview')
     await page.evaluate("document.querySelector('#fleet-findings a').click()")
     const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>Correct/
@@ -173,7 +173,7 @@ describeWithChromium('the console', () => {
 
     await page.evaluate("document.querySelector('#fleet-links a').click()")
     await fleet.leave()
-    const isUnserved = `${findings}.join() === 'Fleets with stored state and no member: accounts'`
+    const isUnserved = `${findings}.join().startsWith('Fleets with stored state and no member: accounts')`
     await page.until(isUnserved)
     const later = await chromium.open(await consoleOf(clientOf('later')))
     await later.until(isUnserved)
@@ -220,9 +220,9 @@ describeWithChromium('the console', () => {
     await page.until(`${texts('.fleet')}.length === 17 && ${texts('#rows a')}.length === 1`)
     await picture('overview')
     expect(await page.evaluate(texts('#overview .banner'))).toEqual([
-      'Fleets without a live member: old-10, old-11, old-12, old-13, old-14 and 10 more',
-      'Fleets with a member whose lease renewal is late: tenants',
-      'Lease expired, nobody took over: nightly',
+      expect.stringMatching(/^Fleets without a live member: old-10, old-11, old-12, old-13, old-14 and 10 more\s*Start/),
+      expect.stringMatching(/^Fleets with a member whose lease renewal is late: tenants\s*Check/),
+      expect.stringMatching(/^Lease expired, nobody took over: nightly\s*Start.*mandate forget nightly$/),
     ])
     expect(await page.evaluate(`${texts('summary strong')}.slice(-3)`)).toEqual(['old-24', 'tenants', 'devices'])
     expect(await page.evaluate(texts('.fleet[open]'))).toEqual([])

@@ -142,6 +142,34 @@ describeWithChromium('the page', () => {
     expect(page.complaints).toEqual([])
   })
 
+  test('names each role under one finding, and gives each banner a remedy', async () => {
+    const client = variety()
+    client.set('prod.pump', { state: 'expired', authority: 'superseded', roster: ['node-a'] })
+    const page = await open((await start(client)).url)
+    await page.until(`${text('#findings')}.includes('changes often')`)
+    const texts = (selector: string) =>
+      page.evaluate(`[...document.querySelectorAll('${selector}')].map((one) => one.textContent).sort()`)
+    const troubled = ['prod.billing', 'prod.lonely', 'prod.pump', 'prod.superseded', 'prod.unreadable']
+    expect(await texts('#findings a')).toEqual(troubled)
+    expect(await texts('#findings .advice')).toEqual(troubled.map(() => expect.stringMatching(/\w/)))
+    expect(await texts('#findings code')).toEqual(['mandate forget prod.pump'])
+    await page.evaluate(`${rowOf('prod.pump')}.querySelector('a').click()`)
+    await page.until(`${text('#role-findings code')} === 'mandate forget prod.pump'`)
+    expect(await texts('#role-findings li')).toHaveLength(1)
+  })
+
+  test("does not advise to forget the role of a fleet's dead member", async () => {
+    const client = new FakeClient()
+    client.set('tenants/pod', { state: 'expired', holder: 'pod', roster: [] })
+    const { url } = await start(client, async () => [
+      { memberId: 'pod', state: 'expired', weight: 1, owned: 7, load: 0, isStranded: false },
+    ])
+    const page = await open(`${url}?role=tenants/pod`)
+    expect(await page.until(`${text('#role-findings')}.includes('Live members') && ${text('#role')}`)).not.toContain(
+      'forget',
+    )
+  })
+
   test('lets no name hide or turn text around', async () => {
     const client = new FakeClient()
     for (const role of [' ', 'a\u202Eb', 'a\u0000b', 'größe 角色']) client.set(role, { holder: `x${role}` })
@@ -207,6 +235,7 @@ describeWithChromium('the page', () => {
     const page = await open(`${(await start(client)).url}?role=orders`)
     await page.until("document.querySelectorAll('#role-terms tr').length === 2")
     expect(await page.evaluate(text('#role-terms tr:last-child'))).toContain('14 s, then silent for 30 s')
+    expect(await page.evaluate(text('#role-terms tr:last-child td:last-child'))).toBe('fell silent, then taken over')
     expect(await page.evaluate(text('#role-terms tr'))).not.toContain('silent')
     const widthOf = (selector: string): string =>
       `document.querySelector('#role-strip ${selector}').width.baseVal.value`
@@ -237,7 +266,7 @@ describeWithChromium('the page', () => {
     const page = await open(`${url}?role=prod.billing`)
     await page.until(`${text('#role-findings')}.includes('normal for a lock')`)
     await page.until(`${rowOf('prod.lonely')}.cells[8].textContent === '10'`)
-    expect(await page.evaluate(text('#findings'))).toContain('Leader changes often: prod.billing. This is normal')
+    expect(await page.evaluate(text('#findings'))).toMatch(/Leader changes often: prod\.billing\s*This is normal/)
     expect(await page.evaluate(text('#cluster'))).toBe('staging:9092')
     expect(await page.evaluate('document.title')).toBe('prod.billing · staging:9092')
   })
@@ -260,7 +289,7 @@ describeWithChromium('the page', () => {
     client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310 })
     const shown = String(await page.until(`${text('#role-facts')}.includes('1310') && ${text('#role-terms')}`))
     expect(shown).toMatch(/^orders-21310/)
-    expect(shown.match(/nothing yet/g)).toHaveLength(1)
+    expect(shown.match(/not ended/g)).toHaveLength(1)
   })
 
   test('says so of a role that nobody knows', async () => {

@@ -1,4 +1,5 @@
 /** The fleets, each folded over a table of its members, and banners for their problems. Elements are made once, so an update takes no focus. */
+import { deadMemberRemedy } from './findings.js'
 import { lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText, versionOf } from './members.js'
 import { banner, byId, cell, make, setText } from './overview.js'
 import { setChildren, tablePart } from './table.js'
@@ -8,36 +9,70 @@ import { linkTo, linkToFleet, shownName } from './text.js'
 /** @typedef {import('./model.js').Member} Member */
 /** @typedef {{ readonly element: HTMLDetailsElement, readonly sums: HTMLElement, readonly body: HTMLElement, rank: number }} Group */
 /** @typedef {{ readonly element: HTMLTableRowElement, readonly fleet: string, readonly member: Member, readonly rank: number }} Row */
-/** @typedef {{ readonly title: string, readonly severity: string, applies(states: readonly string[], members: readonly Member[]): boolean }} Problem */
+/**
+ * @typedef {{
+ *   readonly title: string, readonly advice: string, readonly severity: string,
+ *   applies(states: readonly string[], members: readonly Member[]): boolean,
+ * }} Problem
+ */
 
 const columns = ['State', 'Last heard', 'Owns', 'Weight', 'Address', 'Version', 'Location']
 /** Worst first. A fleet is named under the first that applies. @type {readonly Problem[]} */
 const problems = [
-  { title: 'Fleets with stored state and no member', severity: 'error', applies: (states) => states.length === 0 },
+  {
+    title: 'Fleets with stored state and no member',
+    advice: 'Start a member. If the fleet is retired, delete its state topic.',
+    severity: 'error',
+    applies: (states) => states.length === 0,
+  },
   {
     title: 'Fleets without a live member',
+    advice: 'Start a member.',
     severity: 'error',
     applies: (states) => states.includes('expired') && states.every((state) => state === 'expired' || state === 'gone'),
   },
   {
     title: 'Fleets with work that nobody serves',
+    advice: 'Start a member.',
     severity: 'error',
     applies: (_, members) => unservedIn(members) !== undefined,
   },
-  { title: 'Fleets with a dead member', severity: 'error', applies: (states) => states.includes('expired') },
-  { title: 'Fleets with a stuck message', severity: 'error', applies: (_, members) => messagesIn(members).stuck > 0 },
+  {
+    title: 'Fleets with a dead member',
+    advice: deadMemberRemedy.advice,
+    severity: 'error',
+    applies: (states) => states.includes('expired'),
+  },
+  {
+    title: 'Fleets with a stuck message',
+    advice: "Correct the cause, or discard the message. The fleet's page has the error and the commands.",
+    severity: 'error',
+    applies: (_, members) => messagesIn(members).stuck > 0,
+  },
   {
     title: 'Fleets with a message that came back from a stale replica',
+    advice: 'List these messages with mandate fleet messages. They were already processed or discarded.',
     severity: 'error',
     applies: (_, members) => messagesIn(members).stopped > 0,
   },
-  { title: 'Fleets with an overloaded member', severity: 'error', applies: (states) => states.includes('stranded') },
+  {
+    title: 'Fleets with an overloaded member',
+    advice: 'Add members.',
+    severity: 'error',
+    applies: (states) => states.includes('stranded'),
+  },
   {
     title: 'Fleets with a member whose lease renewal is late',
+    advice: 'Check that the member runs, reaches Kafka, and does not block its event loop.',
     severity: 'warning',
     applies: (states) => states.includes('late'),
   },
-  { title: 'Fleets with a blocked drain', severity: 'warning', applies: (states) => states.includes('blocked') },
+  {
+    title: 'Fleets with a blocked drain',
+    advice: "Remove the cause, which the fleet's page names.",
+    severity: 'warning',
+    applies: (states) => states.includes('blocked'),
+  },
 ]
 
 export class Fleets {
@@ -67,9 +102,9 @@ export class Fleets {
     byId('fleets').hidden = this.#groups.size === 0
     byId('to-fleets').hidden = this.#groups.size === 0
     setText(byId('to-fleets'), `${this.#groups.size} ${this.#groups.size === 1 ? 'fleet' : 'fleets'} below`)
-    const banners = problems.flatMap(({ title, severity }, rank) => {
+    const banners = problems.flatMap((problem, rank) => {
       const names = [...this.#groups].flatMap(([fleet, group]) => (group.rank === rank ? [fleet] : []))
-      return names.length === 0 ? [] : [banner(title, severity, names.sort(), (fleet) => linkToFleet({ fleet }))]
+      return names.length === 0 ? [] : [banner(problem, names.sort(), (fleet) => linkToFleet({ fleet }))]
     })
     setChildren(byId('fleet-findings'), banners)
   }

@@ -1,12 +1,13 @@
 /**
  * Starts the page. Shows the part that the address names and the state of the connection, and announces errors to screen readers.
  */
+import { wordingOf } from './findings.js'
 import { FleetPage } from './fleet-page.js'
 import { Fleets } from './fleets.js'
 import { Model } from './model.js'
 import { byId, Overview, setText } from './overview.js'
 import { RolePage } from './role-page.js'
-import { clock, findingWords, shownName } from './text.js'
+import { clock, shownName } from './text.js'
 
 /** Errors are gathered for this long and announced together. */
 const announceAfterMs = 2_000
@@ -41,7 +42,7 @@ function showConnection() {
       ? [
           'lost',
           'Console unreachable',
-          `No connection to the console since ${clock(lostAt)}; trying again. Everything below is as it was then.`,
+          `No connection to the console since ${clock(lostAt)}; trying again. Everything below is as it was then. Check that mandate console still runs.`,
         ]
       : cluster === undefined || cluster.state === 'starting'
         ? ['connecting', 'Reading the cluster …', '']
@@ -49,7 +50,7 @@ function showConnection() {
           ? [
               'away',
               'Kafka unreachable',
-              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}).`,
+              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}). Check the brokers with mandate doctor.`,
             ]
           : ['live', 'Live', '']
   if (cluster?.name !== undefined) setText(byId('cluster'), cluster.name)
@@ -77,8 +78,8 @@ let saying
 function announce(roles) {
   for (const role of roles) {
     const findings = model.roles.get(role)?.status.findings ?? []
-    const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => findingWords[code] ?? code)
-    const words = errors.join(', ')
+    const error = findings.find(({ severity }) => severity === 'error')
+    const words = error === undefined ? '' : wordingOf(error.code).words
     if (words === (said.get(role) ?? '')) continue
     said.set(role, words)
     if (words === '') said.delete(role)

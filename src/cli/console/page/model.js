@@ -170,9 +170,20 @@ export function shownState({ state, authority }) {
   return authority === 'superseded' && (state === 'held' || state === 'unproven') ? 'fenced' : state
 }
 
-/** The role's findings, and the page's own warning of many terms. @param {RoleStatus} status @returns {readonly Finding[]} */
-export function shownFindings({ findings, recentTerms = 0 }) {
-  return recentTerms > maxCalmTerms ? [{ code: 'many-terms', severity: 'warning' }, ...findings] : findings
+/** @param {RoleStatus} status */
+export function hasManyTerms({ recentTerms = 0 }) {
+  return recentTerms > maxCalmTerms
+}
+
+/**
+ * The findings for people, worst first, with the page's own warning of many terms. An error stands alone, because the
+ * role then has no working leader, and the other findings only describe its last one.
+ * @param {RoleStatus} status @returns {readonly Finding[]}
+ */
+export function shownFindings(status) {
+  const error = status.findings.find(({ severity }) => severity === 'error')
+  if (error !== undefined) return [error]
+  return hasManyTerms(status) ? [{ code: 'many-terms', severity: 'warning' }, ...status.findings] : status.findings
 }
 
 /** The whole length of the lease, in ms. @param {RoleStatus} status */

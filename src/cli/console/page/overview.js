@@ -1,12 +1,14 @@
 /**
- * The table of roles, a banner for each kind of finding, and the filter.
+ * The table of roles, a banner for each kind of finding, and the filter. A role is named under its worst finding.
  *
  * A row is made once and updated when its role changes. The remaining lease is updated each second for the visible rows alone, so that a thousand
  * roles cost no more than one screen of them. Names are set as text and never as HTML.
  */
-import { leaseLeft, leaseLength, shownFindings, shownState } from './model.js'
-import { ago, clock, duration, findingTitles, linkTo, manyTermsAdvice, shownName } from './text.js'
+import { remedyFor, wordingOf } from './findings.js'
+import { hasManyTerms, leaseLeft, leaseLength, shownFindings, shownState } from './model.js'
+import { ago, clock, duration, linkTo, shownName } from './text.js'
 
+/** @typedef {import('./findings.js').Remedy} Remedy */
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Known} Known */
 
@@ -153,21 +155,20 @@ export class Overview {
     row.state.dataset.state = state
     setText(row.holder, holder === undefined ? '–' : shownName(holder))
     setText(row.term, term === undefined ? '–' : termExact ? term : `≤ ${term}`)
-    row.element.classList.toggle('restless', findings !== known.status.findings)
+    row.element.classList.toggle('restless', hasManyTerms(known.status))
     setText(row.recent, String(recentTerms ?? '–'))
     setText(row.token, token ?? '–')
     setText(row.queue, queueText(members))
     row.queue.title = roster.length > maxNamesInQueue ? `${roster.length} members wait` : ''
     this.#showTime(row, known)
-    const titles = findings.map(({ code }) => findingTitles[code] ?? code)
+    const titles = findings.map(({ code }) => wordingOf(code).title)
     row.words = [role, holder ?? '', state, ...members, ...titles].join('\n').toLowerCase()
     this.#hide(row)
-    for (const [code, those] of this.#findings) if (!findings.some((one) => one.code === code)) those.delete(role)
-    for (const { code, severity } of findings) {
-      const key = this.#findings.get(code) ?? new Set()
-      this.#findings.set(code, key.add(role))
-      severityOf.set(code, severity)
-    }
+    const [worst] = findings
+    for (const [code, those] of this.#findings) if (code !== worst?.code) those.delete(role)
+    if (worst === undefined) return
+    this.#findings.set(worst.code, (this.#findings.get(worst.code) ?? new Set()).add(role))
+    severityOf.set(worst.code, worst.severity)
   }
 
   /** @param {Row} row @param {Known} known */
@@ -203,10 +204,11 @@ export class Overview {
     const shown = JSON.stringify(found.map(([code, roles]) => [code, roles.size, ...[...roles].slice(0, 99)]))
     if (shown === this.#bannersShown) return
     this.#bannersShown = shown
-    const banners = found.map(([code, roles]) =>
-      banner(findingTitles[code] ?? code, severityOf.get(code) ?? 'info', [...roles].sort(), linkTo),
-    )
-    banners[found.findIndex(([code]) => code === 'many-terms')]?.append(`. ${manyTermsAdvice}`)
+    const banners = found.map(([code, roles]) => {
+      const names = [...roles].sort()
+      const severity = severityOf.get(code) ?? 'info'
+      return banner({ title: wordingOf(code).title, severity, ...remedyFor(code, names) }, names, linkTo)
+    })
     byId('findings').replaceChildren(...banners)
   }
 
@@ -230,8 +232,11 @@ function rankOf(code) {
   return severities.indexOf(severityOf.get(code) ?? '')
 }
 
-/** @param {string} title @param {string} severity @param {readonly string[]} names @param {(name: string) => string} linkOf */
-export function banner(title, severity, names, linkOf) {
+/**
+ * @param {{ readonly title: string, readonly severity: string } & Remedy} finding
+ * @param {readonly string[]} names @param {(name: string) => string} linkOf
+ */
+export function banner({ title, severity, ...remedy }, names, linkOf) {
   const element = make('p', '', 'banner')
   element.dataset.severity = severity
   element.append(make('strong', `${title}: `))
@@ -243,7 +248,13 @@ export function banner(title, severity, names, linkOf) {
   })
   const more = names.length - maxNamesInBanner
   if (more > 0) element.append(` and ${more} more`)
+  element.append(...remedyParts(remedy))
   return element
+}
+
+/** The end of a banner. @param {Remedy} remedy */
+export function remedyParts({ advice, command }) {
+  return [make('span', advice, 'advice'), ...(command === undefined ? [] : [make('code', command)])]
 }
 
 /** The lease as a bar and in words. @param {HTMLMeterElement} meter @param {HTMLElement} text @param {Known} known */

@@ -1,10 +1,12 @@
 /**
  * The page of one role: its state, who waits, and who led when. It requests the past terms when it is opened, and after each change of the role.
  */
+import { deadMemberRemedy, remedyFor, wordingOf } from './findings.js'
 import { shownFindings, shownState } from './model.js'
-import { byId, cell, make, setText, showLease } from './overview.js'
+import { byId, cell, make, remedyParts, setText, showLease } from './overview.js'
 import { showRuns } from './runs.js'
-import { clock, duration, endingWords, findingWords, shownName, stateMeanings } from './text.js'
+import { setChildren } from './table.js'
+import { clock, duration, endingText, shownName, stateMeanings } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Known} Known */
@@ -74,11 +76,13 @@ export class RolePage {
     const { holder, term, token, termExact, beganAt, authority, changedAt, roster, recentTerms, lease } = known.status
     const state = shownState(known.status)
     const notes = shownFindings(known.status).map(({ code, severity }) => {
-      const note = make('li', findingWords[code] ?? code, 'banner')
+      const note = make('li', `${wordingOf(code).words}.`, 'banner')
       note.dataset.severity = severity
+      const isDeadMember = known.status.fleet !== undefined && wordingOf(code).mayBeRetired
+      note.append(...remedyParts(isDeadMember ? deadMemberRemedy : remedyFor(code, [known.status.role])))
       return note
     })
-    byId('role-findings').replaceChildren(...notes)
+    setChildren(byId('role-findings'), notes)
     const members = roster.map(({ memberId }) => make('li', shownName(memberId)))
     byId('role-queue').replaceChildren(...members)
     byId('role-queue-empty').hidden = members.length > 0
@@ -211,7 +215,7 @@ function termRow(term, index) {
     ['Token', term.token],
     ['From', term.beganExact ? clock(Number(term.beganAt)) : `before ${clock(Number(term.beganAt))}`],
     ['Duration', lengthOf(term, index)],
-    ['Ended by', endingWords[term.ending] ?? term.ending],
+    ['Ending', endingText(term)],
   ].map(([label = '', text = '']) => {
     const element = cell(label)
     element.textContent = text

@@ -1,5 +1,5 @@
 /**
- * The words that the page uses for states, findings, times and names. It changes no element of the page.
+ * The words that the page uses for states, endings, times and names. It changes no element of the page.
  */
 
 /** What each state means, for the role's page. @type {Readonly<Record<string, string>>} */
@@ -13,42 +13,24 @@ export const stateMeanings = {
   unknown: 'the cluster has not said who holds it',
 }
 
-export const manyTermsAdvice = "This is normal for a lock. Otherwise the service's log has the cause."
-
-/** What each finding says of one role. @type {Readonly<Record<string, string>>} */
-export const findingWords = {
-  expired: 'the lease expired and nobody took over',
-  'nobody-leads': 'standbys are waiting, but there is no leader',
-  superseded: 'the holder is fenced: the broker has issued a newer token',
-  unreadable: 'the lease cannot be read',
-  'many-terms': `the leader changes often. ${manyTermsAdvice}`,
-  'no-standby': 'there is no standby to take over',
-  'authority-unknown': "the broker has not confirmed that the holder's token is the newest",
-  'holder-waits': "a standby has the holder's member id: the holder was restarted, or two processes share the id",
-  'epoch-near-exhaustion': 'the producer epoch is near its limit of 32767; later leaders get a new producer id',
-}
-
-/** What each finding says as the heading of a list of roles. @type {Readonly<Record<string, string>>} */
-export const findingTitles = {
-  expired: 'Lease expired, nobody took over',
-  'nobody-leads': 'Standbys waiting, but no leader',
-  superseded: 'Holder is fenced',
-  unreadable: 'Lease cannot be read',
-  'many-terms': 'Leader changes often',
-  'no-standby': 'No standby',
-  'authority-unknown': 'Token not confirmed by the broker',
-  'holder-waits': 'Holder and standby share a member id',
-  'epoch-near-exhaustion': 'Producer epoch near its limit',
-}
-
-/** @type {Readonly<Record<string, string>>} */
-export const endingWords = {
-  open: 'nothing yet',
+/**
+ * How a term ended. `termsTable` in `output/status-text.ts` has the same words for the endings that the log records.
+ * @type {Readonly<Record<string, string>>}
+ */
+const endingWords = {
+  open: 'not ended',
+  vacated: 'resigned or deposed',
+  succeeded: 'fell silent, then taken over',
+  unreadable: 'lease became unreadable',
+  expired: 'fell silent, lease expired',
   unread: 'reading …',
-  vacated: 'resignation or deposal',
-  succeeded: 'a successor',
-  expired: 'its lease expired',
-  unreadable: 'a lease that cannot be read',
+}
+
+/** @param {{ readonly ending: string, readonly silentSince?: string }} term */
+export function endingText({ ending, silentSince }) {
+  const words = endingWords[ending] ?? ending
+  const hidesSilence = silentSince !== undefined && (ending === 'vacated' || ending === 'unreadable')
+  return hidesSilence ? `fell silent, then ${words}` : words
 }
 
 /** @param {number} ms */

@@ -1,0 +1,90 @@
+/** What the page says of each finding, and what it advises. It changes no element of the page. */
+import { commandLine } from './text.js'
+
+/**
+ * @typedef {object} Wording
+ * @property {string} title The heading of a list of roles.
+ * @property {string} words What the finding says of one role.
+ * @property {string} remedy
+ * @property {true} [mayBeRetired] A role that nobody will lead again has this finding for good.
+ */
+
+/** @type {Readonly<Record<string, Wording>>} */
+const wordings = {
+  expired: {
+    title: 'Lease expired, nobody took over',
+    words: 'the lease expired and nobody took over',
+    remedy: 'Start the service. If it runs, see in its log why it does not take over.',
+    mayBeRetired: true,
+  },
+  'nobody-leads': {
+    title: 'Standbys waiting, but no leader',
+    words: 'standbys are waiting, but there is no leader',
+    remedy: 'Start the service if its standbys have died. If they run, see in their logs why none takes over.',
+    mayBeRetired: true,
+  },
+  superseded: {
+    title: 'Holder is fenced',
+    words: 'the holder is fenced: the broker has issued a newer token',
+    remedy:
+      "The next term ends this. If it recurs, find the producer that has the role's name as its transactional.id, and change that id.",
+  },
+  unreadable: {
+    title: 'Lease cannot be read',
+    words: 'the lease cannot be read',
+    remedy:
+      'A running member takes over after one lease. If it recurs, find the other program that writes to the coordination topic, and stop it.',
+  },
+  'many-terms': {
+    title: 'Leader changes often',
+    words: 'the leader changes often',
+    remedy: "This is normal for a lock. Otherwise the service's log has the cause.",
+  },
+  'no-standby': {
+    title: 'No standby',
+    words: 'there is no standby to take over',
+    remedy: 'Start a second replica, unless the work can wait for a restart.',
+  },
+  'authority-unknown': {
+    title: 'Token not confirmed by the broker',
+    words: "the broker has not confirmed that the holder's token is the newest",
+    remedy: "If this lasts, check the brokers and the console's permissions with mandate doctor.",
+  },
+  'holder-waits': {
+    title: 'Holder and standby share a member id',
+    words: "a standby has the holder's member id",
+    remedy: 'This is normal after a restart. Otherwise give each process its own member id.',
+  },
+  'epoch-near-exhaustion': {
+    title: 'Producer epoch near its limit',
+    words: 'the producer epoch is near its limit of 32767',
+    remedy: 'No action is needed: later leaders get a new producer id.',
+  },
+}
+
+/** @param {string} code @returns {Wording} */
+export function wordingOf(code) {
+  return wordings[code] ?? { title: code, words: code, remedy: '' }
+}
+
+/** @typedef {{ readonly advice: string, readonly command?: string }} Remedy */
+
+/** What to do about roles with this finding. @param {string} code @param {readonly string[]} roles @returns {Remedy} */
+export function remedyFor(code, roles) {
+  const { remedy, mayBeRetired } = wordingOf(code)
+  if (!mayBeRetired) return { advice: remedy }
+  if (roles.length > 1)
+    return { advice: `${remedy} If nobody will lead a role again, its page has the command that removes it.` }
+  // No argument can hold a NUL. Bash drops it, so the command would remove another role.
+  if (roles.some((role) => role.includes('\0'))) return { advice: remedy }
+  return {
+    advice: `${remedy} If nobody will lead the role again, remove it with its checkpoint and job runs. Add the console's flags for brokers, topic and log-in:`,
+    command: commandLine('mandate forget', roles),
+  }
+}
+
+/** Nobody takes over the role of a fleet's member: the other members remove it. @type {Remedy} */
+export const deadMemberRemedy = {
+  advice:
+    "Live members take over a dead member's work. Start one if there is none, or see in their logs why they fail.",
+}
