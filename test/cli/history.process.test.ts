@@ -46,7 +46,7 @@ test('history prints the terms oldest first, in each format', async () => {
   expect((await printed('history relay -o table')).split('\n').map((line) => line.split(/ {2,}/))).toEqual([
     ['TERM', 'HOLDER', 'BEGAN', 'LASTED', 'ENDING'],
     [first, 'pod\\u{202e}', began, expect.stringMatching(/^\d+\.\d s$/), 'resigned or deposed'],
-    [second, 'pod\\u{202e}', began, '-', 'not ended'],
+    [second, 'pod\\u{202e}', began, '-', 'no end recorded'],
   ])
 })
 

@@ -36,7 +36,7 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
 
 /** The console's page is not compiled, so `console/page/text.js` has a copy. A test keeps the two equal. */
 const endingWords: Readonly<Record<PastTerm['ending'], string>> = {
-  open: 'not ended',
+  open: 'no end recorded',
   vacated: 'resigned or deposed',
   succeeded: 'fell silent, then taken over',
   unreadable: 'lease became unreadable',

@@ -220,9 +220,11 @@ describeWithChromium('the console', () => {
     await page.until(`${texts('.fleet')}.length === 17 && ${texts('#rows a')}.length === 1`)
     await picture('overview')
     expect(await page.evaluate(texts('#overview .banner'))).toEqual([
-      expect.stringMatching(/^Fleets without a live member: old-10, old-11, old-12, old-13, old-14 and 10 more\s*Start/),
-      expect.stringMatching(/^Fleets with a member whose lease renewal is late: tenants\s*Check/),
-      expect.stringMatching(/^Lease expired, nobody took over: nightly\s*Start.*mandate forget nightly$/),
+      expect.stringMatching(
+        /^Fleets without a live member: old-10, old-11, old-12, old-13, old-14 and 10 more\. Start/,
+      ),
+      expect.stringMatching(/^Fleets with a member whose lease renewal is late: tenants\. Check/),
+      expect.stringMatching(/^Lease expired, nobody took over: nightly\. Start.*mandate forget nightly$/),
     ])
     expect(await page.evaluate(`${texts('summary strong')}.slice(-3)`)).toEqual(['old-24', 'tenants', 'devices'])
     expect(await page.evaluate(texts('.fleet[open]'))).toEqual([])

@@ -266,7 +266,7 @@ describeWithChromium('the page', () => {
     const page = await open(`${url}?role=prod.billing`)
     await page.until(`${text('#role-findings')}.includes('normal for a lock')`)
     await page.until(`${rowOf('prod.lonely')}.cells[8].textContent === '10'`)
-    expect(await page.evaluate(text('#findings'))).toMatch(/Leader changes often: prod\.billing\s*This is normal/)
+    expect(await page.evaluate(text('#findings'))).toContain('Leader changes often: prod.billing. This is normal')
     expect(await page.evaluate(text('#cluster'))).toBe('staging:9092')
     expect(await page.evaluate('document.title')).toBe('prod.billing · staging:9092')
   })
@@ -289,7 +289,7 @@ describeWithChromium('the page', () => {
     client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310 })
     const shown = String(await page.until(`${text('#role-facts')}.includes('1310') && ${text('#role-terms')}`))
     expect(shown).toMatch(/^orders-21310/)
-    expect(shown.match(/not ended/g)).toHaveLength(1)
+    expect(shown.match(/no end recorded/g)).toHaveLength(1)
   })
 
   test('says so of a role that nobody knows', async () => {

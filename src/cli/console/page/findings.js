@@ -78,7 +78,7 @@ export function remedyFor(code, roles) {
   // No argument can hold a NUL. Bash drops it, so the command would remove another role.
   if (roles.some((role) => role.includes('\0'))) return { advice: remedy }
   return {
-    advice: `${remedy} If nobody will lead the role again, remove it with its checkpoint and job runs. Add the console's flags for brokers, topic and log-in:`,
+    advice: `${remedy} If nobody will lead the role again, remove it with its checkpoint and job runs. Run this with the console's flags for brokers, topic and log-in:`,
     command: commandLine('mandate forget', roles),
   }
 }

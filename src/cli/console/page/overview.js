@@ -248,7 +248,7 @@ export function banner({ title, severity, ...remedy }, names, linkOf) {
   })
   const more = names.length - maxNamesInBanner
   if (more > 0) element.append(` and ${more} more`)
-  element.append(...remedyParts(remedy))
+  element.append('. ', ...remedyParts(remedy))
   return element
 }
 

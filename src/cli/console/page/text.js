@@ -18,7 +18,7 @@ export const stateMeanings = {
  * @type {Readonly<Record<string, string>>}
  */
 const endingWords = {
-  open: 'not ended',
+  open: 'no end recorded',
   vacated: 'resigned or deposed',
   succeeded: 'fell silent, then taken over',
   unreadable: 'lease became unreadable',
