@@ -163,9 +163,9 @@ export function programOf(
   })
 
   add<ClusterFlags>(program, 'forget', {
-    summary: 'remove the note (checkpoint) and run history of a role',
+    summary: 'remove the note (checkpoint), runs and dead members of a role',
     description:
-      'Removes the note (checkpoint) and run history of a role that is no longer used. Exits with 4 if a member holds it. To erase an entity, use `mandate fleet forget`.',
+      'Removes the note (checkpoint) and run history of a role that is no longer used, its expired lease and the queue entries of its dead members. Exits with 4 if a member holds it, unless there is no notes topic. To erase an entity, use `mandate fleet forget`.',
     operands: { '<role>': 'the role' },
     flags: clusterFlags,
     example: 'mandate forget nightly-report',

@@ -18,9 +18,38 @@ describeOnClusters('notes and jobs', (cluster) => {
     expect([code, stderr]).toEqual([0, expect.stringContaining('no notes topic')])
   })
 
+  /** Kills a role's only member, and forgets the role once its lease has expired. */
+  async function forgetAfterKill(): Promise<void> {
+    const role = freshName('role')
+    const member = start(
+      'run',
+      role,
+      '--member-id',
+      'a',
+      '--lease-ms',
+      '3000',
+      '--',
+      'sh',
+      '-c',
+      'echo; exec sleep 300',
+    )
+    await member.line(() => true)
+    member.process.kill('SIGKILL')
+    await using client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic })
+    for await (const { state } of client.watch(role)) if (state === 'expired') break
+    const { code, stderr } = await start('forget', role).finished
+    expect([code, stderr]).toEqual([0, expect.stringContaining(`the queue of "${role}", left by member a`)])
+    expect(stderr).not.toContain('nothing to remove')
+    expect((await client.roles()).map((one) => one.role)).not.toContain(role)
+  }
+
+  test('forget removes a killed member without the notes topic', forgetAfterKill)
+
   test('init makes the topic', async () => {
     expect(JSON.parse((await start('init', '--notes').finished).stdout)).toMatchObject({ notesTopic: `${topic}_notes` })
   })
+
+  test('forget removes a killed member with the notes topic', forgetAfterKill)
 
   test('the next leader has a note of 64 KiB, and the broker refuses that of a fenced one', async () => {
     const kafka = kafkaAt(cluster().bootstrap)
