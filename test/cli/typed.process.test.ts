@@ -104,6 +104,12 @@ describe('what was typed', () => {
 
   test.each([
     ['a wrong vector', ['--', 'sed', '-e', 's/4242/4243/'], 1, 'leases/given: producer_id: 4243'],
+    [
+      'one mistake in many vectors',
+      ['--', 'sed', '-e', '/^leases/s/$/0/'],
+      1,
+      'Vectors that differ, by field:\n  checksum (murmur2 of the line): 72\n672 vectors: 600 right, 72 differ\n',
+    ],
     ['an echo', ['--', 'cat'], 1, '672 vectors: 0 right, 672 differ'],
     ["an echo of the fleet's vectors", ['--fleet', '--', 'cat'], 1, 'vectors: 0 right'],
     ['a port that copies one kind', copying('leases'), 1, 'leases/given: bytes: in a second run with a wrong value'],

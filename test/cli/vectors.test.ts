@@ -1,7 +1,15 @@
 /** The report for each kind of difference between the vectors of a port and the published ones. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { compareVectors, folderOf, groupLines, summaryOf, type VectorsReport } from '../../src/cli/vectors/compare.js'
+import { alterVectors } from '../../src/cli/vectors/altered.js'
+import {
+  compareVectors,
+  fieldLines,
+  folderOf,
+  groupLines,
+  summaryOf,
+  type VectorsReport,
+} from '../../src/cli/vectors/compare.js'
 import { projectPath } from '../support/project-root.js'
 
 const published = readFileSync(projectPath('golden-vectors', 'v0', 'vectors.tsv'), 'utf8')
@@ -108,6 +116,45 @@ describe('a part of the vectors', () => {
   test('is never empty', () => {
     expect(outcomeOf([])).toContain('it is empty')
     for (const opening of [first, 'vectors\t0\t0\t0']) expect(outcomeOf([opening, ''])).toContain('no vector follows')
+  })
+})
+
+describe('the counts for each field', () => {
+  /** The published lines, with the columns of some groups changed. */
+  const countsOf = (groups: RegExp, change: (columns: string[]) => readonly string[]): readonly string[] => {
+    const printed = lines.map((line) => (groups.test(line) ? change(line.split('\t')).join('\t') : line))
+    return fieldLines(reportOf(printed.join('\n'))).slice(1)
+  }
+
+  test('are left out for one difference', () => {
+    expect(fieldLines(reportOf(changed('leases/given', '4242', '4243')))).toEqual([])
+  })
+
+  test('name a wrong hash function in each line, the most frequent first', () => {
+    const rehashed = (columns: string[]) => columns.with(columns[0]?.startsWith('partitions/') ? 2 : -1, '7')
+    expect(countsOf(/^\w+\//, rehashed)).toEqual([`  checksum (murmur2 of the line): ${total - 59}`, '  murmur2: 59'])
+  })
+
+  test("name the layout's field for wrong bytes", () => {
+    const lastByteWrong = (columns: string[]) =>
+      columns.with(
+        -2,
+        (columns.at(-2) ?? '').replace(/.$/, (digit) => (digit === '0' ? '1' : '0')),
+      )
+    expect(countsOf(/^leases\//, lastByteWrong)).toEqual(['  lease.deadline: 72'])
+  })
+
+  test('count a vector once, however many elements of its list differ', () => {
+    const withRoster = lines.filter((line) => line.startsWith('folds/') && line.split('\t').at(-2)?.includes(','))
+    const ranksWrong = (columns: string[]) =>
+      columns.with(-2, (columns.at(-2) ?? '').replace(/,[^,;]+(?=;|$)/g, ',999'))
+    expect(countsOf(/^folds\//, ranksWrong)).toEqual([`  roster.rank: ${withRoster.length}`])
+  })
+
+  test('cover every result that a port copies from its input', () => {
+    const { text, copiesIn } = alterVectors(published)
+    const counts = fieldLines({ ...reportOf(published), findings: copiesIn(bytesOf(text)) }).slice(1)
+    expect(counts.reduce((sum, line) => sum + Number(line.split(': ')[1]), 0)).toBe(total)
   })
 })
 

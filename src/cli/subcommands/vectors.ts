@@ -7,7 +7,7 @@ import { CommandError, exitCodes, usageError } from '../exit-codes.js'
 import { writeOutput } from '../output/standard-output.js'
 import { decodeText } from '../text-file.js'
 import { alterVectors } from '../vectors/altered.js'
-import { compareVectors, folderOf, groupLines, summaryOf, type VectorsReport } from '../vectors/compare.js'
+import { compareVectors, fieldLines, folderOf, groupLines, summaryOf, type VectorsReport } from '../vectors/compare.js'
 import { runPort } from '../vectors/run-port.js'
 
 export interface VectorsFlags {
@@ -89,7 +89,7 @@ function printReport(report: VectorsReport, { hasCrashed = false } = {}): number
   const faults = report.findings.filter(({ kind }) => kind !== 'missing').map(({ text }) => text)
   const isIncomplete = faults.length < report.findings.length && !hasCrashed
   const hint = isIncomplete ? ['To check only the vectors that were printed, add --partial.'] : []
-  writeOutput(`${[...faults, ...groupLines(report), ...hint, summaryOf(report)].join('\n')}\n`)
+  writeOutput(`${[...faults, ...groupLines(report), ...hint, ...fieldLines(report), summaryOf(report)].join('\n')}\n`)
   return report.findings.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 

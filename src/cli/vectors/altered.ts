@@ -6,7 +6,7 @@
 import { murmur2 } from '../../format/partition.js'
 import { decodeText } from '../text-file.js'
 import { columnsOf } from './columns.js'
-import type { VectorFinding } from './compare.js'
+import type { Difference, VectorFinding } from './compare.js'
 
 /** A line without its checksum. The name of the vector comes first. */
 type Row = readonly string[]
@@ -53,7 +53,9 @@ export function alterVectors(published: string): AlteredVectors {
       rowsOf(decodeText(printed)).flatMap((row) => {
         const [vector = '', given] = [row[0], altered.get(row[0])]
         const fault = given && faultOf(row, given.before, given.after)
-        return fault === undefined ? [] : [{ kind: 'differs', vector, text: `${vector}: ${fault}` }]
+        return fault === undefined
+          ? []
+          : [{ kind: 'differs', vector, field: fault.field, text: `${vector}: ${fault.text}` }]
       }),
   }
 }
@@ -68,15 +70,17 @@ function alteredRow(row: Row, all: readonly Row[]): Row {
   )
 }
 
-function faultOf(printed: Row, before: Row, after: Row): string | undefined {
+function faultOf(printed: Row, before: Row, after: Row): Difference | undefined {
   if (kindOf(before) in validKinds) {
-    return printed.join('\t') === after.join('\t')
-      ? 'in a second run with a valid input, the port still printed this vector as malformed. Decode the input, and print "accepted" if that works'
-      : undefined
+    const text =
+      'in a second run with a valid input, the port still printed this vector as malformed. Decode the input, and print "accepted" if that works'
+    return printed.join('\t') === after.join('\t') ? { field: 'refusal', text } : undefined
   }
   const at = after.findIndex((value, place) => value !== before[place] && value === printed[place])
   if (at < 0) return undefined
-  return `${columnsOf(fileOf(before), before[1] ?? '')[at - 1]?.name}: in a second run with a wrong value in this column, the port copied that value. Compute it from the other columns`
+  const field = columnsOf(fileOf(before), before[1] ?? '')[at - 1]?.name ?? `column ${at + 1}`
+  const text = `${field}: in a second run with a wrong value in this column, the port copied that value. Compute it from the other columns`
+  return { field, text }
 }
 
 function kindOf(row: Row): string {

@@ -14,7 +14,11 @@ export interface VectorFinding {
   readonly vector: string
   /** For people: the vector, the column, and the first byte that differs with its field. */
   readonly text: string
+  /** The column or the field of a layout that differs, without the index of a list's element. */
+  readonly field?: string
 }
+
+export type Difference = Required<Pick<VectorFinding, 'field' | 'text'>>
 
 /** The outcome of a comparison. No findings means that the vectors are the same. */
 export interface VectorsReport {
@@ -44,6 +48,9 @@ interface Line {
 
 /** Longer values are cut in messages. */
 const maxQuoted = 120
+
+/** The name tells that a wrong hash function is the cause of both the checksums and the column `murmur2`. */
+const checksumField = 'checksum (murmur2 of the line)'
 
 /** The folder of golden-vectors with the published vectors for these lines, which their first line identifies. */
 export function folderOf(printed: Uint8Array): 'v0' | 'fleet-v0' {
@@ -84,7 +91,8 @@ export function compareVectors(
       seen.add(vector)
       const differences = line === known ? [] : differencesOf(vector, known, line)
       if (differences.length === 0) right++
-      for (const difference of differences) findings.push({ kind: 'differs', vector, text: `${vector}: ${difference}` })
+      for (const { field, text } of differences)
+        findings.push({ kind: 'differs', vector, field, text: `${vector}: ${text}` })
     }
   }
   const missing = [...expected.keys()].filter((vector) => !seen.has(vector))
@@ -108,6 +116,17 @@ export function groupLines({ groups }: VectorsReport): readonly string[] {
     const gaps = missing.length > 0 && missing.length < size ? `; not printed: ${missing.join(', ')}` : ''
     return `${name}: ${size - missing.length} of ${size} printed${gaps}`
   })
+}
+
+/** How many vectors differ in each field, the most first, because one mistake fails many. Empty for one difference. */
+export function fieldLines({ findings }: VectorsReport): readonly string[] {
+  const differences = findings.flatMap(({ field, vector }) => (field === undefined ? [] : [{ field, vector }]))
+  if (differences.length < 2) return []
+  const vectorsOf = new Map<string, Set<string>>()
+  for (const { field, vector } of differences)
+    vectorsOf.set(field, (vectorsOf.get(field) ?? new Set<string>()).add(vector))
+  const counts = [...vectorsOf].sort(([, a], [, b]) => b.size - a.size)
+  return ['Vectors that differ, by field:', ...counts.map(([field, { size }]) => `  ${field}: ${size}`)]
 }
 
 /** One line with the number of vectors and of each kind of finding. */
@@ -155,41 +174,53 @@ function firstLineFindings(first: string, publishedFirst: string, printed: numbe
   return count === String(printed) ? [] : [{ kind: 'count', vector: 'vectors', text }]
 }
 
-/** One text for each column that differs. A wrong checksum is reported only if no column differs, because it follows from the columns. */
-function differencesOf(vector: string, published: string, printed: string): readonly string[] {
+/** One for each column that differs. A wrong checksum is reported only if no column differs, because it follows from the columns. */
+function differencesOf(vector: string, published: string, printed: string): readonly Difference[] {
   const [, ...expected] = published.split('\t')
   const [, ...given] = printed.split('\t')
-  if (given.length !== expected.length) return [`${given.length + 1} columns instead of ${expected.length + 1}`]
+  if (given.length !== expected.length)
+    return [{ field: 'number of columns', text: `${given.length + 1} columns instead of ${expected.length + 1}` }]
   const columns = columnsOf(groupOf(vector), expected[0] ?? '')
   const found = columns.flatMap((column, index) => columnDifferences(column, given[index] ?? '', expected[index] ?? ''))
   if (found.length > 0) return found
-  return [`checksum: ${difference('plain', given.at(-1) ?? '', expected.at(-1) ?? '')}; the other columns are right`]
+  const checksums = difference('plain', given.at(-1) ?? '', expected.at(-1) ?? '')
+  return [{ field: checksumField, text: `checksum: ${checksums}; the other columns are right` }]
 }
 
 /** The differences in one column. `prefix` names the list element that the column belongs to. */
-function columnDifferences(column: Column, given: string, expected: string, prefix = ''): readonly string[] {
+function columnDifferences(column: Column, given: string, expected: string, prefix = ''): readonly Difference[] {
   if (given === expected) return []
   const name = `${prefix}${column.name}`
   if (column.holds === 'bytes') {
     const label = name === 'bytes' ? '' : `${name}: `
-    return [`${label}${differingByte(given, expected, column.layout)}`]
+    const { field = fieldOf(name), text } = differingByte(given, expected, column.layout)
+    return [{ field, text: `${label}${text}` }]
   }
-  if (column.holds !== 'list') return [`${name}: ${difference(column.holds, given, expected)}`]
-  if (given === '-' || expected === '-') return [`${name}: ${difference('plain', given, expected)}`]
+  if (column.holds !== 'list') return [differenceAt(name, difference(column.holds, given, expected))]
+  if (given === '-' || expected === '-') return [differenceAt(name, difference('plain', given, expected))]
   const elements = elementsOf(given)
   const wanted = elementsOf(expected)
   if (elements.length !== wanted.length) {
-    return [`${name}: ${elements.length} elements instead of ${wanted.length}`]
+    return [differenceAt(name, `${elements.length} elements instead of ${wanted.length}`)]
   }
   const isOne = column.name === 'lease'
   return wanted.flatMap((element, index) => {
     const place = isOne ? name : `${name}[${index}]`
     const fields = elements[index] ?? []
-    if (fields.length !== element.length) return [`${place}: ${fields.length} fields instead of ${element.length}`]
+    if (fields.length !== element.length)
+      return [differenceAt(place, `${fields.length} fields instead of ${element.length}`)]
     return column
       .of(element)
       .flatMap((one, field) => columnDifferences(one, fields[field] ?? '', element[field] ?? '', `${place}.`))
   })
+}
+
+function differenceAt(place: string, text: string): Difference {
+  return { field: fieldOf(place), text: `${place}: ${text}` }
+}
+
+function fieldOf(place: string): string {
+  return place.replace(/\[\d+\]/g, '')
 }
 
 function elementsOf(value: string): readonly (readonly string[])[] {
@@ -205,16 +236,22 @@ function difference(holds: 'plain' | 'text', given: string, expected: string): s
 }
 
 /** The first byte that differs, with the field of the layout it belongs to. */
-function differingByte(given: string, expected: string, layout: VectorLayout | undefined): string {
-  if (isWord(given) || isWord(expected)) return difference('plain', given, expected)
+function differingByte(
+  given: string,
+  expected: string,
+  layout: VectorLayout | undefined,
+): { readonly field?: string; readonly text: string } {
+  if (isWord(given) || isWord(expected)) return { text: difference('plain', given, expected) }
   if (!/^(?:[0-9a-f]{2})*$/.test(given)) {
-    return given.toLowerCase() === expected ? 'hex must be in lower case' : `${quoted(given)} is not hex`
+    return { text: given.toLowerCase() === expected ? 'hex must be in lower case' : `${quoted(given)} is not hex` }
   }
   const size = expected.length / 2
   let at = 0
   while (at < size && byteAt(given, at) === byteAt(expected, at)) at++
-  const field = layout === undefined ? '' : ` (${fieldAt(layout, bytesOf(expected), at)})`
-  return `byte ${at}${field}: ${byteAt(given, at) || 'nothing'} instead of ${byteAt(expected, at) || 'nothing'}`
+  const bytes = `${byteAt(given, at) || 'nothing'} instead of ${byteAt(expected, at) || 'nothing'}`
+  if (layout === undefined) return { text: `byte ${at}: ${bytes}` }
+  const field = fieldAt(layout, bytesOf(expected), at)
+  return { field, text: `byte ${at} (${field}): ${bytes}` }
 }
 
 /** `-` stands for no value, `accepted` for malformed bytes that a decoder did not refuse. */
