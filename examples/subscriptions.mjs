@@ -45,7 +45,8 @@ const Customer = defineEntity({
   reads: { status: ({ invoices, next = null }) => ({ invoices, next }) },
 })
 
-const logger = { ...console, debug() {} } // It gets the errors of methods.
+// The logger gets the errors of methods.
+const logger = { debug() {}, log: console.log, warn: console.warn, error: console.error }
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
 gracefulShutdown({ client })
 await Customer.serve({ client })

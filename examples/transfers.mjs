@@ -37,7 +37,8 @@ function recordFor({ partition, offset, value }) {
   }
 }
 
-const logger = { ...console, debug() {} } // It gets the errors of methods.
+// The logger gets the errors of methods.
+const logger = { debug() {}, log: console.log, warn: console.warn, error: console.error }
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
 gracefulShutdown({ client })
 const accounts = await Account.serve({ client })

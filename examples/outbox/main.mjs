@@ -21,7 +21,7 @@ pool.on('error', (error) => console.error(`An idle connection to PostgreSQL has 
 const client = new CoordinationClient({
   kafka: { brokers: KAFKA_BROKERS },
   leaseMs: Number(LEASE_MS),
-  logger: { ...console, debug() {} },
+  logger: { debug() {}, log: console.log, warn: console.warn, error: console.error },
 })
 gracefulShutdown({ client, cleanup: () => pool.end() })
 

@@ -55,7 +55,8 @@ async function call(step, turn) {
   return response
 }
 
-const logger = { ...console, debug() {} } // It gets the errors of methods.
+// The logger gets the errors of methods.
+const logger = { debug() {}, log: console.log, warn: console.warn, error: console.error }
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME, logger })
 gracefulShutdown({ client })
 await Order.serve({ client })
