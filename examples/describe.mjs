@@ -16,10 +16,9 @@ const interrupted = new AbortController()
 process.once('SIGINT', () => interrupted.abort())
 
 try {
-  const { state, authority, holder, beganAt, roster } = await client.describe(role, { signal: interrupted.signal })
+  const { leader, state, authority, beganAt, roster } = await client.describe(role, { signal: interrupted.signal })
   const since = beganAt === undefined ? '' : ` since ${new Date(Number(beganAt)).toISOString()}`
-  // A lease stays held after the broker has fenced its holder.
-  if (state === 'held' && authority !== 'superseded') console.log(`${role} is led by ${holder}${since}`)
+  if (leader) console.log(`${role} is led by ${leader}${since}`)
   else console.log(`${role} has no known leader: ${state}, token ${authority}`)
   console.log(`waiting: ${roster.map(({ memberId }) => memberId).join(', ') || 'nobody'}`)
   for await (const status of client.watch(role, { signal: interrupted.signal })) {

@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { ReadRecord } from '../../src/election/record.js'
 import type { RoleState } from '../../src/election/role-state.js'
@@ -34,6 +35,7 @@ describe('leadershipStatus', () => {
     expect(status).toEqual({
       role: 'controller',
       state: 'held',
+      leader: 'a',
       holder: 'a',
       token: token('4242:7'),
       term: 10n,
@@ -127,6 +129,39 @@ describe('leadershipStatus', () => {
       current: false,
     })
   })
+})
+
+it('has a leader exactly while the lease is held and its token is not superseded, also in JSON', () => {
+  const instant = fc.integer({ min: 0, max: 60_000 })
+  const logs = instant.chain((at) =>
+    fc.constantFrom(
+      undefined,
+      [],
+      [leaseOfA(at)],
+      [lease(10, { member: 'b', token: '4242:8', at })],
+      [leaseOfA(at), leaseTombstone(11, { header: '4242:8' })],
+      [leaseOfA(at), unreadableLease(11, { header: '4242:7' })],
+    ),
+  )
+  const contexts = fc.record({
+    now: instant,
+    liveSince: fc.option(instant, { nil: undefined }),
+    authority: fc.constantFrom('current', 'superseded', 'unknown'),
+  })
+  const seen = new Set<string>()
+  fc.assert(
+    fc.property(logs, contexts, (records, more) => {
+      const status = leadershipStatus(records && folded([...members, ...records]), { ...context, ...more })
+      const kind = `${status.state} ${status.authority}`
+      seen.add(kind)
+      const expected = ['held current', 'held unknown'].includes(kind) ? [['leader', status.holder]] : []
+      for (const fields of [status, JSON.parse(JSON.stringify(status))])
+        expect(Object.entries(fields).filter(([key]) => key === 'leader')).toEqual(expected)
+    }),
+    { seed: 1, numRuns: 1000 },
+  )
+  // Three states with a lease have each authority, and three without one have `unknown`.
+  expect(seen.size).toBe(3 * 3 + 3)
 })
 
 // It is 20 s. A lease that was received at 1 s was found, and one at 10 s was seen live.

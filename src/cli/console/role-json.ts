@@ -1,6 +1,7 @@
 /**
  * Writes a role for the console's JSON: the fields of its status as the command line prints them, `changedAt`, `findings`, and its place in a fleet.
  */
+import { leaderField } from '../../election/status.js'
 import { findingsOf } from './findings.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleView } from './role-registry.js'
@@ -14,7 +15,7 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   const findings = isExpired
     ? findingsOf({ ...status, state: 'expired' }, { wasAsked: false, unchangedMs: 0 })
     : view.findings
-  const { lease, ...fields } = status.toJSON()
+  const { lease, leader: _, ...fields } = status.toJSON()
   const { expiresInMs, ...times } = lease ?? {}
   const left =
     expiresInMs === undefined || isOutdated ? {} : { expiresInMs: Math.max(0, Math.round(expiresInMs - (now - putAt))) }
@@ -22,10 +23,10 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   // Without a viewer nothing is listed, so the member's own `silentMs` may be hours old.
   const silentMs = place?.member && heardMember(place.member, status).silentMs
   const member = { ...place?.member, ...(silentMs !== undefined && { silentMs: Math.round(silentMs + now - putAt) }) }
-  return {
+  const shown = {
     ...fields,
     ...(lease === undefined ? {} : { lease: { ...times, ...left } }),
-    ...(isExpired ? { state: 'expired', lease: { ...times, expiresInMs: 0 } } : {}),
+    ...(isExpired ? { state: 'expired' as const, lease: { ...times, expiresInMs: 0 } } : {}),
     ...(changedAt === undefined ? {} : { changedAt }),
     ...(view.recent && { recentTerms: view.recent.starts.size }),
     ...place,
@@ -33,6 +34,7 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
     // Nobody waits for the role of a member: the other members take its entities.
     findings: place === undefined ? findings : findings.filter(({ code }) => code !== 'no-standby'),
     // The holder stays: it is the last one that was known.
-    ...(isOutdated ? { state: 'unknown', authority: 'unknown', current: false, findings: [] } : {}),
+    ...(isOutdated ? ({ state: 'unknown', authority: 'unknown', current: false, findings: [] } as const) : {}),
   }
+  return { ...shown, ...leaderField(shown) }
 }

@@ -8,7 +8,7 @@ import { coordinationError } from '../../../src/base/errors.js'
 import { whenAborted } from '../../../src/base/linked-signal.js'
 import type { ConsoleClient } from '../../../src/cli/console/observer.js'
 import type { PastTerm } from '../../../src/election/history.js'
-import type { LeadershipStatus } from '../../../src/election/status.js'
+import { type LeadershipStatus, leaderField } from '../../../src/election/status.js'
 import { withJson } from '../../../src/format/json.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
@@ -47,6 +47,7 @@ export function statusOf(name: string, fields: RoleFields = {}): LeadershipStatu
   const times = { grantedAt, deadline: grantedAt + BigInt(leaseMs) }
   return withJson({
     ...common,
+    ...leaderField({ state, authority, holder: parseMemberId(holder) }),
     holder: parseMemberId(holder),
     token: FencingToken.parse(token),
     term: BigInt(term),

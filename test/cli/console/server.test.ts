@@ -230,11 +230,12 @@ describe('the console answers', () => {
       return (roles as readonly { readonly state: string }[]).map(({ state }) => state)
     }
     expect(await states(), 'a vacant role may be led by now').toEqual(['unknown', 'held'])
-    expect(await json(url, '/api/roles/orders')).toMatchObject({ lease: { expiresInMs: 1_000 } })
+    expect(await json(url, '/api/roles/orders')).toMatchObject({ leader: 'node-a', lease: { expiresInMs: 1_000 } })
     await runtime.advance(1_000)
     expect(await states()).toEqual(['unknown', 'unknown'])
     const orders = await json(url, '/api/roles/orders')
     expect(orders).toMatchObject({ holder: 'node-a', authority: 'unknown', current: false, findings: [] })
+    expect(orders).not.toHaveProperty('leader')
     expect(orders.lease).not.toHaveProperty('expiresInMs')
     client.outage = undefined
     expect(await states()).toEqual(['vacant', 'held'])

@@ -76,16 +76,20 @@ describe('a leader', () => {
   })
 
   test.each([
-    ['README.md', '## Ask who leads'],
-    ['docs/guides/roles.md', '## Find out who leads'],
-  ])('is named by the sample of %s until the broker fences it', async (page, heading) => {
+    ['README.md', '## Ask who leads', () => ['a', 'no known leader']],
+    [
+      'docs/guides/roles.md',
+      '## Find out who leads',
+      () => [`a leads in term ${leadership.term}`, 'no known leader: held, token superseded'],
+    ],
+  ])('is named by the sample of %s until the broker fences it', async (page, heading, expected) => {
     const code = snippetsOf(page, sectionOf(page, heading))[0]?.code.replace('greeter', 'controller') ?? ''
     const ask = () => clock.settle(run(code, client, { console: { log: (line: string) => printed.push(line) } }))
     await ask()
     await clock.advance(15_000)
     await clock.settle(cluster.mint('controller'))
     await ask()
-    expect(printed).toEqual([`a leads in term ${leadership.term}`, 'no known leader: held, token superseded'])
+    expect(printed).toEqual(expected())
   })
 
   test('publishes an address, which is not given out once the broker has fenced it', async () => {

@@ -143,11 +143,6 @@ test.each([
 
   const readme = sectionOf('README.md', '## Ask who leads')
   const types = readFileSync(join(installed, 'dist/client/client.d.ts'), 'utf8').replace(/^ +\* /gm, '')
-  const samples = [
-    blockOf(readme, 'js'),
-    blockOf(sectionOf('docs/guides/roles.md', '## Find out who leads'), 'ts'),
-    blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'),
-  ]
   const nobody = `no (known|live) leader: ${state}, (token )?${authority}$`
   await inThreeTries(async () => {
     const { code, stdout, stderr } = await runIn(user, 'sh', [
@@ -155,13 +150,20 @@ test.each([
       blockOf(readme, 'sh').replace('localhost:9092', brokers),
     ])
     expect(code, `${stderr}`).toBe(isLive ? 0 : 3)
-    expect(JSON.parse(`${stdout}`).roles).toMatchObject([{ state, authority }])
+    const { roles } = JSON.parse(`${stdout}`)
+    expect(roles).toMatchObject([{ state, authority }])
+    expect(roles[0].leader).toBe(isLive ? 'pod-1' : undefined)
   })
   const told = expect.stringMatching(isLive ? `^pod-1 leads in term ${term}$` : `^${nobody}`)
-  for (const sample of samples) {
+  const samples: readonly (readonly [string, unknown])[] = [
+    [blockOf(readme, 'js'), isLive ? 'pod-1' : 'no known leader'],
+    [blockOf(sectionOf('docs/guides/roles.md', '## Find out who leads'), 'ts'), told],
+    [blockOf(types.slice(types.indexOf('Reports who leads')), 'ts'), told],
+  ]
+  for (const [sample, line] of samples) {
     await inThreeTries(async () => {
       const asker = withClient('asker', `${sample}await client.close()`)
-      expect([await asker.ended, asker.lines], asker.output).toEqual([0, [told]])
+      expect([await asker.ended, asker.lines], asker.output).toEqual([0, [line]])
     })
   }
   await inThreeTries(async () => {
