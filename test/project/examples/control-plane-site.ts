@@ -1,0 +1,95 @@
+/** The control plane in a project of its own, installed and started by the commands that its guide prints. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer, type IncomingMessage } from 'node:http'
+import { dirname } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { expect, onTestFinished } from 'vitest'
+import { deferred } from '../../../src/base/deferred.js'
+import { eventually } from '../../support/eventually.js'
+import { freePorts } from '../../support/free-ports.js'
+import { sectionOf } from '../docs/pages.js'
+
+type Variables = Readonly<Record<string, string>>
+
+export interface Started {
+  readonly process: ChildProcess
+  readonly ended: Promise<unknown>
+  readonly output: () => string
+}
+
+/** The guide's blocks of shell commands under this heading. */
+export function blocksOf(heading: string): readonly string[] {
+  return [...sectionOf('docs/guides/dispatching.md', heading).matchAll(/```sh\n(.*?)```/gs)].map(
+    ([, block = '']) => block,
+  )
+}
+
+const environmentWith = (more: Variables) => ({
+  ...process.env,
+  PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
+  ...more,
+})
+
+export async function runIn(project: string, script: string, variables: Variables = {}): Promise<string> {
+  const options = { cwd: project, env: environmentWith(variables) }
+  const { stdout } = await promisify(execFile)('sh', ['-ec', script], options).catch((error) => {
+    throw new Error(`${error.message}${error.stdout}`)
+  })
+  return stdout
+}
+
+export function startIn(project: string, line: string, variables: Variables = {}): Started {
+  const child = spawn('sh', ['-c', `exec env ${line}`], { cwd: project, env: environmentWith(variables) })
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', (chunk: string) => {
+      output += chunk
+    })
+  }
+  onTestFinished(() => void child.kill('SIGKILL'))
+  return { process: child, ended: once(child, 'exit').then(([code]) => code), output: () => output }
+}
+
+export async function untilReady({ output }: Started, port: number): Promise<void> {
+  await eventually(async () => expect((await fetch(`http://127.0.0.1:${port}/ready`)).status, output()).toBe(200))
+}
+
+/** Forwards `/SENDER/PORT` to the device on that port, and can delay a request for any time. */
+export async function startNetwork() {
+  let hold: ((sender: number, id: string) => Promise<void>) | undefined
+
+  async function forward(request: IncomingMessage): Promise<[status: number, body: string]> {
+    const [, sender, port] = String(request.url).split('/')
+    const names = ['mandate-term', 'command-offset', 'command-id']
+    const headers = Object.fromEntries(names.map((name) => [name, String(request.headers[name])]))
+    const body = await text(request)
+    await hold?.(Number(sender), String(headers['command-id']))
+    const response = await fetch(`http://127.0.0.1:${port}`, { method: 'POST', headers, body })
+    return [response.status, await response.text()]
+  }
+
+  const server = createServer((request, response) => {
+    forward(request).then(
+      ([status, body]) => response.writeHead(status).end(body),
+      () => response.destroy(),
+    )
+  })
+  const [port] = await freePorts(1)
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+
+  /** Resolves at the next request, which then waits for `release`. Only the leader sends any. */
+  function holdNext(): Promise<{ readonly sender: number; readonly id: string; release(): void }> {
+    const released = deferred<void>()
+    return new Promise((resolve) => {
+      hold = (sender, id) => {
+        hold = undefined
+        resolve({ sender, id, release: () => released.resolve() })
+        return released.promise
+      }
+    })
+  }
+  return { url: `http://127.0.0.1:${port}`, holdNext }
+}
