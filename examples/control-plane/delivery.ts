@@ -27,7 +27,7 @@ export function httpDelivery(urls: ReadonlyMap<string, string>, logger: Logger, 
       const outcome = status >= 200 && status < 300 ? 'delivered' : status === impossible ? 'rejected' : 'failed'
       attempts.inc({ device, outcome })
       if (outcome === 'delivered') return
-      const fields = { device, id: String(id), status, reason: text }
+      const fields = { device, id: String(id), status, reason: text.slice(0, 200) }
       if (outcome === 'rejected') return logger.error(fields, 'A device has rejected a command, which is skipped')
       logger.warn(fields, 'A command waits for its device')
       await delay(retryMs, undefined, { signal })

@@ -63,7 +63,7 @@ server.listen(port, () => logger.info({ port }, 'Listening'))
 gracefulShutdown({ client, server, cleanup: () => intake.close() })
 
 try {
-  // The first status waits for Kafka. A replica with wrong settings never gets it, and so stops a rolling deploy.
+  // The first status waits for Kafka. A replica that cannot reach it never gets it, and so stops a rolling deploy.
   for await (const _status of client.watch([role])) break
   hasReachedKafka = true
   await client.lead(role, (leadership) => lead(leadership, devices, deliver), { onError: 'retry' })

@@ -8,6 +8,10 @@ const { DEVICES = 'pump=http://127.0.0.1:8081,valve=http://127.0.0.1:8082' } = p
 export const port: number = Number(PORT)
 export const leaseMs: number = Number(LEASE_MS)
 export const deviceUrls: ReadonlyMap<string, string> = new Map(DEVICES.split(',').map(parseDevice))
+if (new Set(deviceUrls.values()).size < deviceUrls.size) {
+  // Each device has its own loop, so one receiver would see their offsets out of order, and take some for known ones.
+  throw new Error(`DEVICES has one URL twice: ${DEVICES}; give each device its own, such as a path on a gateway`)
+}
 export const logger: Logger = pino({ level: LOG_LEVEL })
 
 export const kafka: Kafka = new kafkajs.Kafka({
