@@ -5,7 +5,12 @@ import { kafka, logger } from './settings.js'
 const dayMs = 24 * 60 * 60 * 1_000
 
 function topicOf(topic: string, timestampType: string) {
-  const settings = { 'cleanup.policy': 'delete', 'retention.ms': 7 * dayMs, 'segment.ms': dayMs, 'message.timestamp.type': timestampType }
+  const settings = {
+    'cleanup.policy': 'delete',
+    'retention.ms': 7 * dayMs,
+    'segment.ms': dayMs,
+    'message.timestamp.type': timestampType,
+  }
   const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value: String(value) }))
   return { topic, numPartitions: 1, configEntries }
 }

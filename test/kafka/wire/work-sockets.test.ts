@@ -271,7 +271,13 @@ describe('under a limit on connections', () => {
     const world = await refusedBeside(3)
     const { connection, node, within, greeting, dialled, clock } = world
     const ping = async () => {
-      const request = { api: 'EndTxn', transactionalId: 'a', producerId: 1n, producerEpoch: 0, committed: true } as const
+      const request = {
+        api: 'EndTxn',
+        transactionalId: 'a',
+        producerId: 1n,
+        producerEpoch: 0,
+        committed: true,
+      } as const
       void world.broker.taken('EndTxn').then(({ answer }) => answer(endTxnAnswer(0)))
       await connection.request(node, 'exit', request, within(5_000))
     }

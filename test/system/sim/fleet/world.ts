@@ -28,7 +28,15 @@ import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
 import { Transactions } from './lifecycle/transactions.js'
-import { coordinationTopic, dataTopic, effectsTopic, fleetPartition, fleetTopic, isPollOfState, stateTopic } from './names.js'
+import {
+  coordinationTopic,
+  dataTopic,
+  effectsTopic,
+  fleetPartition,
+  fleetTopic,
+  isPollOfState,
+  stateTopic,
+} from './names.js'
 import type { Release } from './retries/history.js'
 import { DispatcherLife } from './retries/life.js'
 import type { Vice } from './vices.js'
