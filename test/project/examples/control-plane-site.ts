@@ -56,8 +56,14 @@ export async function untilReady({ output }: Started, port: number): Promise<voi
   await eventually(async () => expect((await fetch(`http://127.0.0.1:${port}/ready`)).status, output()).toBe(200))
 }
 
+interface HeldRequest {
+  readonly sender: number
+  readonly id: string
+  release(): void
+}
+
 /** Forwards `/SENDER/PORT` to the device on that port, and can delay a request for any time. */
-export async function startNetwork() {
+export async function startNetwork(): Promise<{ readonly url: string; holdNext(): Promise<HeldRequest> }> {
   let hold: ((sender: number, id: string) => Promise<void>) | undefined
 
   async function forward(request: IncomingMessage): Promise<[status: number, body: string]> {
@@ -81,7 +87,7 @@ export async function startNetwork() {
   onTestFinished(() => server.close().closeAllConnections())
 
   /** Resolves at the next request, which then waits for `release`. Only the leader sends any. */
-  function holdNext(): Promise<{ readonly sender: number; readonly id: string; release(): void }> {
+  function holdNext(): Promise<HeldRequest> {
     const released = deferred<void>()
     return new Promise((resolve) => {
       hold = (sender, id) => {
