@@ -100,7 +100,8 @@ describeOnClusters('notes and jobs', (cluster) => {
       { outcome: 'interrupted', memberId: 'a', dueAt: Date.parse(due) },
     ])
     expect((await start('describe', role, '-o', 'table').finished).stdout).toMatch(/ b +failed, attempt 2/)
-    expect(await start('forget', role).finished).toMatchObject({ code: 4 })
+    const refused = await start('forget', role).finished
+    expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining("or stop the role's members first")])
     second.process.kill('SIGTERM')
     await second.finished
   })

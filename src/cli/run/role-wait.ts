@@ -19,6 +19,8 @@ export interface RoleWait {
   readonly waitMs: number | undefined
   /** How long `whenFree` tries again while holders come and go. */
   readonly leaseMs: number
+  /** What the user can do if another member is in the way. The default advises `--wait-ms`. */
+  readonly remedy?: string
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal
   /** Says a sentence to the user. */
@@ -151,16 +153,16 @@ function healthOf(client: Pick<WaitingClient, 'health'>, role: string): Partial<
   return client.health().roles.find((one) => one.role === role) ?? {}
 }
 
-function refusalOf({ role, waitMs }: RoleWait, obstacle: WaitReason): CommandError {
+function refusalOf({ role, waitMs, remedy = 'raise --wait-ms' }: RoleWait, obstacle: WaitReason): CommandError {
   const name = `role ${JSON.stringify(role)}`
   switch (obstacle.kind) {
     case 'held': {
       const refusal = waitMs === 0 ? 'is not free' : 'was not free in time'
-      const message = `The ${name} ${refusal}: ${obstacle.holder} holds it; try again later, or raise --wait-ms`
+      const message = `The ${name} ${refusal}: ${obstacle.holder} holds it; try again later, or ${remedy}`
       return new CommandError(exitCodes.timedOut, message)
     }
     case 'free': {
-      const problem = obstacle.problem ?? 'it was still waiting for its turn; raise --wait-ms'
+      const problem = obstacle.problem ?? `it was still waiting for its turn; ${remedy}`
       const message = `Nobody holds the ${name}, but this member could not take it in time: ${problem}`
       return new CommandError(exitCodes.unreachable, message)
     }

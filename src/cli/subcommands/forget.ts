@@ -24,6 +24,7 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
     const wait = {
       role,
       waitMs: 0,
+      remedy: "stop the role's members first",
       leaseMs: leasePolicy({}).leaseMs,
       signal: new AbortController().signal,
       printMessage,
