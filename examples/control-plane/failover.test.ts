@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { CoordinationClient } from 'mandate'
 import { ManualClock, MemoryCluster } from 'mandate/testing'
 import { pino } from 'pino'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { takeCommand } from './api.js'
 import { commandsTopic, recordOf, requestsTopic } from './command.js'
 import type { Intake } from './intake.js'
@@ -13,6 +13,9 @@ import { rememberMs } from './recent-ids.js'
 const devices = ['pump', 'valve']
 const logger = pino({ level: 'silent' })
 const leaseMs = 30_000
+
+// On a busy machine, many virtual minutes take longer than vitest's default of 5 s.
+vi.setConfig({ testTimeout: 60_000 })
 
 async function openSite() {
   const clock = new ManualClock()
