@@ -114,7 +114,10 @@ export class DueBatch implements Delivery {
       this.#messages.forEach((message, index) => {
         const answer = handle.deliver(
           this,
-          (state, turn) => this.#mayReceive(index) && this.#receive(message, state, turn),
+          (state, turn) =>
+            (index > 0 || !wouldOvertake(message, turn)) &&
+            this.#mayReceive(index) &&
+            this.#receive(message, state, turn),
         )
         answer.then(settled, (error: unknown) => {
           if (index <= (this.#firstRejected?.index ?? index)) this.#firstRejected = { index, error }
@@ -195,4 +198,15 @@ export class DueBatch implements Delivery {
       : calls === 1 && this.#messages.length === 1 && isOfRecords(error, this.#context.store.ownTopics)
     return { received, failure: { error, isOfFirst, isCaused, hasNewIds: sequel?.hasNewIds } }
   }
+}
+
+/**
+ * Whether a turn has set an earlier timer that was not committed when the batch was loaded. The batch then receives
+ * nothing, and is loaded again. Only its first message asks, so that a stream of such turns cannot starve the others.
+ */
+function wouldOvertake({ ref, isNamed, id }: LoadedMessage, turn: EntityTurn): boolean {
+  if (!ref.isTimer) return false
+  const timers = UpdateTurn.timersOf(turn)
+  const dueAt = isNamed ? timers.find((timer) => timer.id === id)?.dueAt : ref.dueAt
+  return dueAt !== undefined && timers.some((timer) => timer.dueAt < dueAt)
 }

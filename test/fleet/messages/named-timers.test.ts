@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
+import { sleep } from '../../../src/base/runtime.js'
 import { MessageHeap } from '../../../src/fleet/durable/store/message-queue.js'
 import type { EntityChange, EntityTurn, TimerOptions } from '../../../src/fleet/index.js'
 import { Slots } from '../../../src/fleet/messages/slots.js'
@@ -31,6 +32,18 @@ const unlessBad: Receive = (state, body, turn) => {
   if (body === 'bad') throw new Error('Broken')
   note(state, body, turn)
 }
+
+test.each(['named timer', 'delayed message'])('a due %s waits for an earlier timer of a running turn', async (kind) => {
+  freshCluster(withOrders)
+  const pod = await receiving('first')
+  if (kind === 'named timer') await set(pod, 'later', 1_000)
+  else await update(pod, (_, turn) => turn.send(pod.fleet.message(name, 'later', { afterMs: 1_000 })))
+  await update(pod, async (_, turn) => {
+    turn.setTimer('earlier', 'earlier', { afterMs: 100 })
+    await sleep(clock, 2_000)
+  })
+  expect(await notesAfter(1_000)).toEqual([`${name}:earlier`, `${name}:later`])
+})
 
 test('any changes of timers leave those that a map would, across owners and caches', async () => {
   const step = fc.record({

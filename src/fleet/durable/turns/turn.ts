@@ -140,6 +140,11 @@ export class UpdateTurn implements ReceiveTurn {
     return timers.find((timer) => timer.id === id)
   }
 
+  /** The entity's named timers by their due times, also those of earlier turns whose commit is in flight. */
+  static timersOf(given: EntityTurn): readonly StoredTimer[] {
+    return (given as UpdateTurn).#timers
+  }
+
   get #timers(): readonly StoredTimer[] {
     return this.#update.timers ?? this.#timersBefore
   }
