@@ -1,16 +1,24 @@
 /** Which terms of one client renew together. Times are on the monotonic clock. Pure. */
+import { type LeasePolicy, renewsWithMargin } from './policy.js'
 
 export interface RenewalGroup {
   /** The group renews a whole number of intervals after this time. */
   readonly at: number
   readonly intervalMs: number
+  readonly capacity: number
   readonly clocks: Set<object>
 }
 
 /** The wall clock counts whole ms, so a renewal that is on time can seem a little early. */
 const roundingMs = 2
-/** At most. Renewals that begin together share wake-ups and Fetches, but a write may have to wait for all of them. */
-const groupSize = 8
+
+/**
+ * Renewals that begin together share wake-ups and Fetches, which saves CPU time. But the last of them waits for all
+ * others, and so may a write. So only a lease with seconds to spare gets a large group. Groups above 32 save no more.
+ */
+function capacityOf(policy: LeasePolicy): number {
+  return policy.renewIntervalMs >= 2_000 && renewsWithMargin(policy) ? 32 : 8
+}
 
 /** By how much `ms` lies behind a multiple of the interval. */
 export function behindMs(ms: number, intervalMs: number): number {
@@ -24,14 +32,15 @@ export function behindMs(ms: number, intervalMs: number): number {
 export function groupToJoin(
   groups: Iterable<RenewalGroup>,
   latest: number,
-  intervalMs: number,
+  policy: LeasePolicy,
   random: () => number,
 ): RenewalGroup {
+  const [intervalMs, capacity] = [policy.renewIntervalMs, capacityOf(policy)]
   const halfMs = intervalMs / 2
-  const alike = [...groups].filter((group) => group.intervalMs === intervalMs)
-  const open = alike.find(({ at, clocks }) => clocks.size < groupSize && behindMs(latest - at, intervalMs) < halfMs)
+  const alike = [...groups].filter((group) => group.intervalMs === intervalMs && group.capacity === capacity)
+  const open = alike.find(({ at, clocks }) => clocks.size < capacity && behindMs(latest - at, intervalMs) < halfMs)
   if (open !== undefined) return open
   // A random start keeps processes out of step. Steps of the golden ratio keep any number of groups evenly apart.
   const nextAt = (alike.at(-1)?.at ?? latest + random() * halfMs) + 0.618_033_988_7 * halfMs
-  return { at: latest - behindMs(latest - nextAt, halfMs), intervalMs, clocks: new Set() }
+  return { at: latest - behindMs(latest - nextAt, halfMs), intervalMs, capacity, clocks: new Set() }
 }

@@ -49,7 +49,7 @@ export class LeaseClock {
     this.#confirmedAt = runtime.monotonicNow()
     const latest = sentAt.monotonic + intervalMs
     for (const group of groups) if (group.clocks.size === 0) groups.delete(group)
-    this.#group = groupToJoin(groups, latest, intervalMs, () => runtime.random())
+    this.#group = groupToJoin(groups, latest, policy, () => runtime.random())
     this.#group.clocks.add(this)
     groups.add(this.#group)
     this.#renewAt = latest - behindMs(latest - this.#group.at, intervalMs)

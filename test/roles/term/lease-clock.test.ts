@@ -7,6 +7,7 @@ import type { ClientServices } from '../../../src/services/services.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 
 const largestGroup = 8
+const largestGroupOfLongLeases = 32
 const roundingMs = 2
 const floatMs = 1e-6
 const seeds = Array.from({ length: 20 }, (_, index) => index + 1)
@@ -200,12 +201,12 @@ test.each(seeds)('seed %d: no renewal is later or more frequent, and terms retur
   expect(process.groups.size, 'no group outlives its terms').toBe(1)
 })
 
-test.each([3_500, 13_500])('10,000 terms renew in full groups, also after a stall of %d ms', (stallMs) => {
+test.each([3_500, 13_500])('10,240 terms renew in full groups, also after a stall of %d ms', (stallMs) => {
   const process = new Process(stallMs)
-  process.win(10_000, 10_000, 1_000)
+  process.win(10_240, 10_000, 1_000)
   process.run(12_000)
   const before = process.points()
-  expect(new Set(before.values())).toEqual(new Set([largestGroup]))
+  expect(new Set(before.values())).toEqual(new Set([largestGroupOfLongLeases]))
   const dueAts = [...new Set([...process.terms].map(({ dueAt }) => dueAt))].sort((one, other) => one - other)
   const gaps = dueAts.slice(1).map((at, index) => at - Number(dueAts[index]))
   // Gaps between random times would differ by a factor of thousands.
@@ -225,10 +226,10 @@ test.each([
   const before = process.points()
   for (const term of process.terms) term.renewIn(process.random() * longestPauseMs)
   process.run(11_500)
-  expect(largestOf(process)).toBe(largestGroup)
+  expect(largestOf(process)).toBe(largestGroupOfLongLeases)
   // A term that was forced to renew within the rounding of its group's time stays there.
   const moved = [...process.points()].filter(([point]) => !before.has(point))
-  expect(moved.reduce((sum, [, terms]) => sum + terms, 0)).toBeLessThanOrEqual(largestGroup)
+  expect(moved.reduce((sum, [, terms]) => sum + terms, 0)).toBeLessThanOrEqual(largestGroupOfLongLeases)
 })
 
 test.each(seeds)('seed %d: terms that come and go one by one keep their groups nearly full', (seed) => {
