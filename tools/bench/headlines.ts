@@ -3,6 +3,8 @@
 export interface Headline {
   /** Its first row that begins with "mandate" is compared with the rivals. */
   readonly measure: string
+  /** Another row of mandate to compare, and the name of its chart. */
+  readonly variant?: { readonly subject: string; readonly chart: string }
   /** A chart has room for about 40 characters. */
   readonly title: string
   readonly better: 'lower' | 'higher'
@@ -23,6 +25,13 @@ const comparisons: readonly Headline[] = [
   { measure: 'held-roles', title: 'Leading 200 roles, 6 s leases', better: 'lower', rivals: stores },
   { measure: 'write-one', title: 'One fenced write', better: 'lower', rivals: writers },
   { measure: 'write-512-200b', title: 'Fenced writes, 512 in flight', better: 'higher', rivals: writers },
+  {
+    measure: 'write-512-200b',
+    variant: { subject: 'mandate, one send', chart: 'write-one-send' },
+    title: '512 messages in one send',
+    better: 'higher',
+    rivals: clients,
+  },
   { measure: 'read-backlog', title: 'Reading a backlog', better: 'higher', rivals: clients },
   { measure: 'shard-throughput', title: 'Read, transform and write', better: 'higher', rivals: clients },
   { measure: 'call-remote-one', title: 'One remote call', better: 'lower', rivals: callers },

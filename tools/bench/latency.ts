@@ -8,10 +8,9 @@ import { compactedTopic } from './place.js'
 import { freshRole } from './rivals/subjects.js'
 
 const roundMs = 500
-const maxSamplesPerRound = 20
-const warmUpSamples = 100
-/** Samples that wait for the end of a lease warm up side by side. */
-const failOversTogether = 10
+const turns = { warmUpRounds: 24, rounds: 8 }
+/** A round has only a few samples that wait for the end of a lease, so those warm up side by side. */
+const failOverWarmUps = 100
 const leaseMs = 10_000
 /** So short that a round does not take long, and so long that its holder can be replaced within it. */
 const lostLeaseMs = 200
@@ -19,19 +18,22 @@ const lostLeaseMs = 200
 /** Between two samples, so that the coordinator has finished the transaction before. */
 const restMs = 5
 
-/** Warms a subject up, and resolves with its round. `sample` gets a role that nobody has led, and answers ms. */
-async function warmRound(sample: (role: string) => Promise<number>, together: number): Promise<OpenSubject['round']> {
-  for (let left = warmUpSamples; left > 0; left -= together) {
-    await Promise.all(Array.from({ length: together }, () => sample(freshRole())))
+/** Repeats the sample for the time of a round. `sample` gets a role that nobody has led, and returns ms. */
+export async function timesOfRound(sample: (role: string) => Promise<number>, pauseMs = 0): Promise<readonly number[]> {
+  const times: number[] = []
+  for (const end = performance.now() + roundMs; performance.now() < end; ) {
+    if (pauseMs > 0) await delay(pauseMs)
+    times.push(await sample(freshRole()))
   }
-  return async () => {
-    const times: number[] = []
-    for (const end = performance.now() + roundMs; times.length < maxSamplesPerRound && performance.now() < end; ) {
-      await delay(restMs)
-      times.push(await sample(freshRole()))
-    }
-    return times
+  return times
+}
+
+/** Runs `warmUps` samples, ten at a time, and resolves with the subject's round. */
+async function warmRound(sample: (role: string) => Promise<number>, warmUps: number): Promise<OpenSubject['round']> {
+  for (let left = warmUps; left > 0; left -= 10) {
+    await Promise.all(Array.from({ length: 10 }, () => sample(freshRole())))
   }
+  return () => timesOfRound(sample, restMs)
 }
 
 async function timeOf(work: () => Promise<unknown>): Promise<number> {
@@ -44,7 +46,7 @@ async function timeOf(work: () => Promise<unknown>): Promise<number> {
 function bare(
   requests: string,
   sample: (role: string, first: BareMember, second: BareMember) => Promise<number>,
-  warmedUpTogether = 1,
+  warmUps = 0,
 ): Subject {
   return {
     name: `the requests alone: ${requests}`,
@@ -56,7 +58,7 @@ function bare(
         round: await warmRound(async (role) => {
           await Promise.all([first.meet(role), second.meet(role)])
           return await sample(role, first, second)
-        }, warmedUpTogether),
+        }, warmUps),
         async close() {
           first.close()
           second.close()
@@ -69,7 +71,7 @@ function bare(
 /** The library. `sample` is given two connected clients, and a member that leads by bare requests. */
 function library(
   sample: (role: string, first: CoordinationClient, second: CoordinationClient, other: BareMember) => Promise<number>,
-  warmedUpTogether = 1,
+  warmUps = 0,
 ): Subject {
   return {
     name: 'mandate',
@@ -83,7 +85,7 @@ function library(
       const [first, second] = [open('first'), open('second')]
       const other = await BareMember.open(bench.brokers, topic)
       return {
-        round: await warmRound((role) => sample(role, first, second, other), warmedUpTogether),
+        round: await warmRound((role) => sample(role, first, second, other), warmUps),
         async close() {
           other.close()
           await Promise.all([first.close(), second.close()])
@@ -98,7 +100,7 @@ const acquire: Measure = {
   title: 'Acquire a role that nobody leads',
   unit: 'ms',
   better: 'lower',
-  rounds: 10,
+  ...turns,
   subjects: [
     bare('register, lookup, epoch bump, lease', async (role, member) => {
       return await timeOf(async () => {
@@ -130,7 +132,7 @@ const renew: Measure = {
   title: 'Renew a lease',
   unit: 'ms',
   better: 'lower',
-  rounds: 10,
+  ...turns,
   subjects: [
     bare('lease', async (role, member) => {
       const term = await member.mint(role)
@@ -153,7 +155,7 @@ const handOver: Measure = {
   title: 'Resign, until the next member leads',
   unit: 'ms',
   better: 'lower',
-  rounds: 10,
+  ...turns,
   subjects: [
     bare('epoch bump, vacate; lookup, epoch bump, lease', async (role, leader, next) => {
       const term = await leader.mint(role)
@@ -199,7 +201,7 @@ const failOver: Measure = {
         await next.lease(await next.mint(role), leaseMs)
         return performance.now() - writtenAt - lostLeaseMs
       },
-      failOversTogether,
+      failOverWarmUps,
     ),
     library(async (role, client, _, dead) => {
       await dead.meet(role)
@@ -213,7 +215,7 @@ const failOver: Measure = {
       const took = performance.now() - writtenAt - lostLeaseMs
       await leadership.resign()
       return took
-    }, failOversTogether),
+    }, failOverWarmUps),
   ],
 }
 

@@ -14,7 +14,6 @@ import { cpuMsOf, inTurn } from './scale.js'
 export interface Leading {
   readonly roles: number
   readonly leaseMs: number
-  readonly writes: number
 }
 
 interface Figures {
@@ -24,12 +23,13 @@ interface Figures {
 
 /** A whole number of intervals with both leases, so each role is renewed equally often. */
 const spanMs = 10_000
-const settleMs = 1_000
+const settleMs = 2_000
+const writes = 500
 const warmUpWrites = 100
-const shortLeases: Leading = { roles: 200, leaseMs: 6_000, writes: 0 }
-const defaultLeases: Leading = { roles: 1_000, leaseMs: 30_000, writes: 500 }
+const shortLeases: Leading = { roles: 200, leaseMs: 6_000 }
+const defaultLeases: Leading = { roles: 1_000, leaseMs: 30_000 }
 
-export async function lead(bench: Bench, { roles, leaseMs, writes }: Leading): Promise<Figures> {
+export async function lead(bench: Bench, { roles, leaseMs }: Leading): Promise<Figures> {
   const { CoordinationClient } = await loadLibrary(bench.library)
   const place = await placeOn(bench.brokers)
   const client = new CoordinationClient({
@@ -40,7 +40,7 @@ export async function lead(bench: Bench, { roles, leaseMs, writes }: Leading): P
   try {
     const writer = await client.acquire(place.transactionalId)
     const write = (): Promise<unknown> => writer.send({ topic: place.topic, messages: [{ value: 'v'.repeat(200) }] })
-    for (let done = 0; done < Math.min(writes, warmUpWrites); done++) await write()
+    for (let done = 0; done < warmUpWrites; done++) await write()
     const led = await Promise.all(
       Array.from({ length: roles }, (_, index) => client.acquire(`${place.transactionalId}-${index}`)),
     )
@@ -55,7 +55,7 @@ export async function lead(bench: Bench, { roles, leaseMs, writes }: Leading): P
     })
     const lost = led.filter(({ signal }) => signal.aborted).length
     if (lost > 0) throw new Error(`${lost} of ${roles} terms ended`)
-    return { cpuPercent, writeP99Ms: writes === 0 ? 0 : percentile(times, 0.99) }
+    return { cpuPercent, writeP99Ms: percentile(times, 0.99) }
   } finally {
     await client.close()
   }
@@ -72,7 +72,7 @@ function leading(setup: Leading, figure: keyof Figures): Subject {
   }
 }
 
-const lower = { better: 'lower', rounds: 5 } as const
+const lower = { better: 'lower', warmUpRounds: 1, rounds: 5 } as const
 
 export const leadingMeasures: readonly Measure[] = [
   {
@@ -81,6 +81,14 @@ export const leadingMeasures: readonly Measure[] = [
     title: 'CPU time of leading 200 roles, leases of 6 s',
     unit: '% of a core',
     subjects: [leading(shortLeases, 'cpuPercent')],
+  },
+  {
+    ...lower,
+    name: 'leading-200-write',
+    partOf: 'leading-200',
+    title: 'p99 of one fenced write every 20 ms beside those roles',
+    unit: 'ms',
+    subjects: [leading(shortLeases, 'writeP99Ms')],
   },
   {
     ...lower,

@@ -17,6 +17,8 @@ export interface Measure {
   readonly better: 'lower' | 'higher'
   /** How many rounds each subject runs by default. */
   readonly rounds: number
+  /** Rounds before those, whose samples are dropped. They warm up each subject and its server alike. Default 0. */
+  readonly warmUpRounds?: number
   /** Whether all subjects run at the same time. Only for figures that they cannot change for each other, such as counts. Default false. */
   readonly isConcurrent?: boolean
   /** Whether each row also has its median less that of the baseline. Default false. */
@@ -40,7 +42,7 @@ export interface Subject {
   readonly isOptional?: boolean
   /** Says why the subject cannot run here, such as which program to install; undefined if it can. */
   readonly missing?: (bench: Bench) => string | undefined
-  /** Resolves when the subject is warm: connected, its topics made, its code run often enough. */
+  /** Resolves when the subject is connected and has its topics. Without `warmUpRounds`, it must be warm too. */
   readonly open: (bench: Bench) => Promise<OpenSubject>
 }
 

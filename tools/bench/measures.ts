@@ -1,5 +1,6 @@
 /** The measures of the benchmark, in the order in which they run. */
 import { ageMeasures } from './age.js'
+import { burstMeasures } from './burst/measures.js'
 import { callMeasures } from './calls/measures.js'
 import { compressionMeasures } from './compression.js'
 import { backupMeasures } from './durable/backup.js'
@@ -28,6 +29,7 @@ export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
   ...leadingMeasures,
+  ...burstMeasures,
   loadingMeasure,
   ...entityMeasures,
   longestTurn,

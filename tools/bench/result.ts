@@ -24,7 +24,7 @@ export type Row = { readonly subject: string } & (
 
 /** A measure's figures. */
 export interface Result
-  extends Omit<Measure, 'subjects' | 'rounds' | 'isConcurrent' | 'showsDifference' | 'ownCluster'> {
+  extends Omit<Measure, 'subjects' | 'rounds' | 'warmUpRounds' | 'isConcurrent' | 'showsDifference' | 'ownCluster'> {
   readonly rows: readonly Row[]
 }
 

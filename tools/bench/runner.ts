@@ -28,7 +28,7 @@ interface Entry {
 const killAfterMs = 5_000
 
 /**
- * Runs `rounds` rounds of each contestant, and resolves with their outcomes in the same order. Each round begins with another subject, so that a
+ * Runs the measure's warm-up and `rounds` rounds of each contestant, and resolves with their outcomes in the same order. Each round begins with another subject, so that a
  * disturbance of the machine meets all of them. A subject that fails takes no further part. Rejects with the signal's reason when it aborts.
  * Afterwards no process of a subject is left.
  */
@@ -55,11 +55,12 @@ export async function runSubjects(
       entries.push(entry)
       await ask(entry, { do: 'open', bench }, signal)
     })
-    for (let round = 0; round < rounds; round++) {
+    const warmUpRounds = Math.floor((measure.warmUpRounds ?? 0) / (contestants[0]?.bench.shrink ?? 1))
+    for (let round = 0; round < warmUpRounds + rounds; round++) {
       const first = round % entries.length
       await forAll([...entries.slice(first), ...entries.slice(0, first)], async (entry) => {
         const samples = await ask(entry, { do: 'round' }, signal)
-        if (Array.isArray(samples)) entry.samples.push(...samples)
+        if (round >= warmUpRounds && Array.isArray(samples)) entry.samples.push(...samples)
       })
     }
     await Promise.all(entries.map((entry) => ask(entry, { do: 'close' }, signal)))

@@ -61,14 +61,14 @@ ${standings.map((standing) => `![${standing.title}](${fileOf(standing)})`).join(
 
 /** Throws if a row of the headline has no figures. */
 export function standingOf(headline: Headline, figures: readonly Figures[]): Standing {
-  const { measure, better, rivals } = headline
+  const { measure, variant, better, rivals } = headline
   const { unit = '', rows = [] } = figures.find(({ name }) => name === measure) ?? {}
   const rowOf = (start: string): Samples => {
     const row = rows.find(({ subject }) => subject.startsWith(start))
     if (row !== undefined) return row
     throw new Error(`The results have no row "${start}" for ${measure}. Renew its table, or change headlines.ts`)
   }
-  const ours = rowOf('mandate')
+  const ours = rowOf(variant?.subject ?? 'mandate')
   const placeOf = (value: number): Rival['place'] => {
     if (Math.abs(value - ours.median) <= noise * ours.median) return 'level with'
     return (better === 'lower' ? ours.median < value : ours.median > value) ? 'ahead of' : 'behind'
@@ -92,8 +92,8 @@ function lineOf({ title, unit, ours: { min, median, p99, max, runs }, others }: 
   return `|${title}|**${readable(median)} ${unit}** (${spread})|${cells.join('|')}|`
 }
 
-function fileOf({ measure }: Standing): string {
-  return `charts/${measure}.svg`
+function fileOf({ measure, variant }: Standing): string {
+  return `charts/${variant?.chart ?? measure}.svg`
 }
 
 function pictureOf({ title, unit, better, ours, others }: Standing): string {

@@ -28,6 +28,8 @@ type Writer = (ms: number) => Promise<readonly number[]>
 
 const warmUpMs = 1_500
 const roundMs = 300
+/** V8 and the JVM go on compiling for the first thousands of transactions. */
+const turns = { warmUpRounds: 30, rounds: 11 }
 /** Below the 1 MiB that brokers and clients take by default. */
 const batchBytes = 900_000
 const keyedPartitions = 12
@@ -157,8 +159,6 @@ function javaClient(load: Load): Subject {
         if (Array.isArray(value)) return value
         throw new Error(`TransactionalWriter answered ${JSON.stringify(value)}`)
       }
-      // The JVM compiles later than V8.
-      await write(warmUpMs)
       return await inTransactions(load, write, async () => {
         child.endInput()
         await child.ended
@@ -203,12 +203,13 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
     title: `Fenced writes of ${bytes.toLocaleString('en')} bytes, ${inFlight.toLocaleString('en')} in flight`,
     unit: 'records/s',
     better: 'higher',
-    rounds: 7,
+    ...turns,
     subjects: [
       ...clients(load),
       // Only mandate writes headers by default.
       javaClient({ ...load, hasHeaders: true }),
-      ...(bytes < 1_000 ? [] : [mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')]),
+      ...(bytes < 1_000 ? [] : [mandate(load, 'stampRecords: false')]),
+      mandate(load, 'one send with all records'),
     ],
   }
 }
@@ -228,7 +229,7 @@ export const writeMeasures: readonly Measure[] = [
     title: 'Fenced writes of 200 bytes, one at a time',
     unit: 'ms',
     better: 'lower',
-    rounds: 7,
+    ...turns,
     subjects: [requestsAlone(single), ...clients(single)],
   },
   manyInFlight(512, 200),

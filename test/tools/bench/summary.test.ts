@@ -74,7 +74,7 @@ test('the page shows each chart, and says what "level" means', () => {
 
 test.each(Object.values(headlines).flat())('the benchmark still measures each row of $measure', (headline) => {
   const measure = measures.find(({ name }) => name === headline.measure)
-  for (const [start] of [['mandate'], ...headline.rivals]) {
+  for (const [start] of [[headline.variant?.subject ?? 'mandate'], ...headline.rivals]) {
     expect(
       measure?.subjects.filter(({ name }) => name.startsWith(start)),
       start,

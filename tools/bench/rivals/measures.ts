@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Measure, Subject } from '../measure.js'
 import type { Ending, Rival, Term } from './rival.js'
-import type { RivalName } from './rivals.js'
+import { type RivalName, rivals } from './rivals.js'
 import { freshRole, leaseMs, type Members, subjectsOf, type Timeouts } from './subjects.js'
 
 /** Long enough for all rivals to enter their queue. */
@@ -13,6 +13,8 @@ const heldRoles = 200
 const wonTogether = 20
 /** Each rival renews at least once in this time. */
 const heldMs = leaseMs
+/** First renewals come early, and V8 still compiles what the acquiring has run. */
+const settleMs = leaseMs / 3
 
 /** Subjects whose rounds need the `next` leader in their own process, and may start the one before it in another. */
 function subjectsWith(
@@ -80,6 +82,7 @@ async function cpuOfHeldRoles(member: Rival): Promise<number> {
   while (terms.length < heldRoles) {
     terms.push(...(await Promise.all(Array.from({ length: wonTogether }, () => member.campaign(freshRole())))))
   }
+  await delay(settleMs)
   const [before, startedAt] = [process.cpuUsage(), performance.now()]
   await delay(heldMs)
   const { user, system } = process.cpuUsage(before)
@@ -173,7 +176,12 @@ export const rivalMeasures: readonly Measure[] = [
     title: `CPU time of a process that leads ${heldRoles} roles, ${leases}`,
     unit: '% of a core',
     better: 'lower',
-    rounds: 1,
-    subjects: subjectsWith(names, async (member) => [await cpuOfHeldRoles(member)]),
+    warmUpRounds: 5,
+    rounds: 5,
+    subjects: subjectsWith(names, async (member) => [await cpuOfHeldRoles(member)]).map((subject) => ({
+      ...subject,
+      // Each row takes a minute and a half, and the page of performance shows neither of these.
+      isOptional: [rivals.redisSemaphore.name, rivals.transactionalGroup.name].includes(subject.name),
+    })),
   },
 ]

@@ -1,35 +1,24 @@
 /** The rivals' rows in the measures of acquiring, handing over and writing. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import { timesOfRound } from '../latency.js'
 import type { Measure, Subject } from '../measure.js'
 import { inSingleWrites, type Load } from '../writes.js'
 import type { RivalName } from './rivals.js'
 import { freshRole, subjectsOf } from './subjects.js'
 
-const warmUpMs = 1_000
-const roundMs = 100
-
-/** Repeats the sample for about `ms`. */
-async function samplesOf(ms: number, sample: () => Promise<number>): Promise<readonly number[]> {
-  const samples: number[] = []
-  for (const end = performance.now() + ms; performance.now() < end; ) samples.push(await sample())
-  return samples
-}
-
 const acquire = subjectsOf(
   ['etcd', 'zookeeper', 'postgresql', 'redlock', 'redisSemaphore', 'transactionalGroup'],
   async (members) => {
     const member = await members.open('first')
-    const sample = async (): Promise<number> => {
-      const role = freshRole()
+    const sample = async (role: string): Promise<number> => {
       const startedAt = performance.now()
       const term = await member.campaign(role)
       const took = performance.now() - startedAt
       await term.resign()
       return took
     }
-    await samplesOf(warmUpMs, sample)
-    return { round: () => samplesOf(roundMs, sample), close: () => member.close() }
+    return { round: () => timesOfRound(sample), close: () => member.close() }
   },
 )
 
@@ -38,8 +27,7 @@ const waitMs = (): number => 20 + Math.random() * 300
 
 const handOver = subjectsOf(['etcd', 'zookeeper', 'postgresql', 'redlock', 'redisSemaphore'], async (members) => {
   const [first, second] = [await members.open('first'), await members.open('second')]
-  const sample = async (): Promise<number> => {
-    const role = freshRole()
+  const sample = async (role: string): Promise<number> => {
     const term = await first.campaign(role)
     const next = second.campaign(role)
     await delay(waitMs())
@@ -51,9 +39,8 @@ const handOver = subjectsOf(['etcd', 'zookeeper', 'postgresql', 'redlock', 'redi
     await nextTerm.resign()
     return took
   }
-  await samplesOf(warmUpMs, sample)
   return {
-    round: () => samplesOf(roundMs, sample),
+    round: () => timesOfRound(sample),
     async close() {
       await Promise.all([first.close(), second.close()])
     },

@@ -31,6 +31,7 @@ export function subjectsOf(
     const timeout = timeouts[key]
     return {
       name: timeout === undefined ? name : `${name}, ${timeout / 1_000} s`,
+      usesLibrary: key === 'mandate',
       missing: () => (kind === undefined ? undefined : (missingServer(kind) ?? missingPackages())),
       async open(bench) {
         const server = kind === undefined ? undefined : await startServer(kind)
