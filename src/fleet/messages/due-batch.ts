@@ -114,10 +114,7 @@ export class DueBatch implements Delivery {
       this.#messages.forEach((message, index) => {
         const answer = handle.deliver(
           this,
-          (state, turn) =>
-            (index > 0 || !wouldOvertake(message, turn)) &&
-            this.#mayReceive(index) &&
-            this.#receive(message, state, turn),
+          (state, turn) => this.#mayReceive(index, message, turn) && this.#receive(message, state, turn),
         )
         answer.then(settled, (error: unknown) => {
           if (index <= (this.#firstRejected?.index ?? index)) this.#firstRejected = { index, error }
@@ -133,7 +130,9 @@ export class DueBatch implements Delivery {
       this.#context.slots.noteWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
   }
 
-  #mayReceive(index: number): boolean {
+  #mayReceive(index: number, message: LoadedMessage, turn: EntityTurn): boolean {
+    // A suspect must run, because its attempt is announced, and a later death would count against it.
+    if (index === 0 && this.#owner.trial === undefined && wouldOvertake(message, turn)) return false
     if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
     if (this.#last?.holdsMessages === true) return false
     this.#beganAt = this.#context.runtime.monotonicNow()
