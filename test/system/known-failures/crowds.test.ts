@@ -10,7 +10,8 @@ useProcesses()
 
 test('leases that were won in one instant are renewed at different ones', async () => {
   const { client } = startProcess('leader')
-  const roles = Array.from({ length: 20 }, (_, index) => `role-${index}`)
+  // Up to 32 terms renew together, so these are two and a half groups.
+  const roles = Array.from({ length: 80 }, (_, index) => `role-${index}`)
   await clock.settle(Promise.all(roles.map((name) => client.acquire(name))))
   await clock.advance(20_000)
   const renewals = cluster.rule({ api: 'EndTxn', times: 1_000 }, { do: 'delay', ms: 0 })
