@@ -19,7 +19,7 @@ export interface RoleWait {
   readonly waitMs: number | undefined
   /** How long `whenFree` tries again while holders come and go. */
   readonly leaseMs: number
-  /** What the user can do if another member is in the way. The default advises `--wait-ms`. */
+  /** The advice in the error when another member is in the way. The default names `--wait-ms`. */
   readonly remedy?: string
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal

@@ -1,4 +1,4 @@
-/** What it costs a new process to acquire many roles at once, with the default options. The measures share their rounds. */
+/** Measures a new process that acquires many roles at once, with the default options. All figures share their rounds. */
 import type { Measure, Subject } from '../measure.js'
 import { sharedRounds } from '../once-per-run.js'
 import { Remote } from '../remote.js'
