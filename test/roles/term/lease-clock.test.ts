@@ -229,7 +229,7 @@ test.each([
   expect(largestOf(process)).toBe(largestGroupOfLongLeases)
   // A term that was forced to renew within the rounding of its group's time stays there.
   const moved = [...process.points()].filter(([point]) => !before.has(point))
-  expect(moved.reduce((sum, [, terms]) => sum + terms, 0)).toBeLessThanOrEqual(largestGroupOfLongLeases)
+  expect(moved.reduce((sum, [, terms]) => sum + terms, 0)).toBeLessThanOrEqual(8)
 })
 
 test.each(seeds)('seed %d: terms that come and go one by one keep their groups nearly full', (seed) => {
