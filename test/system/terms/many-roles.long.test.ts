@@ -29,6 +29,11 @@ import type { Cost, ManyRolesSetup } from './programs/many-roles.js'
 
 /** The channels `poll`, `work` and `mint`, the seed's, and `probe`, which opens once a step has taken a second. */
 const maxSockets = 5
+/** By default, `work` has up to 16 connections for roles that renew at the same time. */
+const connectionLimits = [
+  ['one write connection', { maxWriteConnections: 1 }, maxSockets],
+  ['the default connections', {}, maxSockets + 15],
+] as const
 const partitions = 16
 /** Renewed every second, and long enough that a busy machine ends no term: what starves shows by `longestUnrenewedMs`. */
 const oftenRenewed = { leaseMs: 12_000, renewIntervalMs: 1_000, requestTimeoutMs: 12_000 }
@@ -101,7 +106,7 @@ async function largestShare(bootstrap: readonly string[], topic: string, interva
 
 describe.each(kinds())('$name', ({ name, kind }) => {
   describeWithKafka('one client', kind, (cluster) => {
-    test('leads very many roles, and when it is killed another leads all of them', async () => {
+    test.each(connectionLimits)('leads very many roles on %s, and so does its successor', async (_, limit, sockets) => {
       const { bootstrap } = cluster()
       const count = rounds(100, 1_000)
       // A request may take as long as a lease: on a busy machine one of the usual 5 s ends terms that nothing else is wrong with.
@@ -111,7 +116,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       const topic = freshName('coordination')
       const prefix = freshName('many')
       const roles = Array.from({ length: count }, (_, index) => `${prefix}.${index}`)
-      const setup = { brokers: bootstrap, topic, roles, ...timing }
+      const setup = { brokers: bootstrap, topic, roles, ...timing, ...limit }
       const first = start({ ...setup, memberId: 'first' })
       const acquired = (await first.next('all')).cost as Cost
       const second = start({ ...setup, memberId: 'second' })
@@ -128,7 +133,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       expect(leading.lost).toEqual({})
       expect(leading).toMatchObject({ led: count, isHealthy: true })
       expect(leading.longestConfirmedMsAgo).toBeLessThan(timing.leaseMs / 2)
-      expect(leading.sockets).toBeLessThanOrEqual(maxSockets)
+      expect(leading.sockets).toBeLessThanOrEqual(sockets)
       // By chance a hundred come together more often than a thousand.
       expect(share, 'in no tenth of a second').toBeLessThan(isLongForm ? 0.1 : 0.25)
       expect(await transactionalIds(bootstrap[0] ?? '', prefix)).toHaveLength(count)

@@ -16,6 +16,7 @@ export interface ManyRolesSetup extends LeaseOptions {
   readonly topic: string
   readonly memberId: string
   readonly roles: readonly string[]
+  readonly maxWriteConnections?: number
 }
 
 /** What the process cost since it was asked last, or since it began. */
