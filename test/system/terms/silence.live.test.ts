@@ -147,7 +147,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           requestTimeoutMs: 5_000,
         })
         const askedAt = performance.now()
-        const led = await newcomer.acquire(freshName('slow'))
+        const led = await newcomer.acquire(freshName('slow'), { signal: AbortSignal.timeout(300_000) })
         tell(`2 s a request: a free role led after ${(performance.now() - askedAt).toFixed(0)} ms`)
         expect(led.remainingMs()).toBeGreaterThan(0)
       }
