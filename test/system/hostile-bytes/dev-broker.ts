@@ -50,7 +50,8 @@ export const decoders: readonly Decoder[] = servedApis.map(({ name, apiKey, minV
       Array.from({ length: maxVersion - minVersion + 1 }, (_, index) => requestOf(apiKey, minVersion + index, request)),
     ),
   decode: answersTo,
-  isOwnError: (error) => /closed: malformed: | is not served/.test(String(error)),
+  // A Produce with acks 0 gets no response, so Kafka too reports its refusal by closing the connection.
+  isOwnError: (error) => /closed: malformed: | is not served|acks 0 was refused with code/.test(String(error)),
   seal: (bytes) => framed(bytes.subarray(4)),
   // A cluster may have 100,000 partitions.
   limitBytes: name.startsWith('Create') ? 256 * 2 ** 20 : 0,
