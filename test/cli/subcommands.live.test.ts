@@ -11,6 +11,7 @@ import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient, type Leadership } from '../../src/index.js'
 import { freshName } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
+import { lookWhenFinished } from '../support/lookup.js'
 import { makeTopics } from '../support/topics.js'
 import { describeOnClusters } from './clusters.js'
 import {
@@ -139,6 +140,7 @@ describeOnClusters('the verbs', (cluster) => {
     const deposed = await mandate(['depose', role, '--yes', ...flags()])
     expect(deposed.code).toBe(0)
     expect(documentOf(deposed)).toMatchObject({ deposed: true, before: { token: `${leadership.token}` } })
+    await lookWhenFinished(cluster().bootstrap, role)
     await expect(leadership.renew()).rejects.toMatchObject({
       code: 'FENCED',
       reason: 'takeover',

@@ -13,7 +13,7 @@ import {
   oneRecord,
   valuesOf,
 } from '../../support/live-member.js'
-import { describeRoles, mintByHand } from '../../support/lookup.js'
+import { describeRoles, lookWhenFinished, mintByHand } from '../../support/lookup.js'
 import type { Command } from '../../support/programs/member.js'
 
 /** A lease that outlives every test here, so that its holder is alive and well when it is deposed. */
@@ -71,6 +71,13 @@ describeOnBothVersions('a deposed leader', (cluster) => {
     return { role, proxy, leader, rival, deposed: await leader.acquire(role) }
   }
 
+  /** Waits for the marker of the rival's first lease too. Until then, the leader's reason is 'external-mint'. */
+  async function takeOver(rival: Member, role: string): Promise<TermText> {
+    const successor = await rival.acquire(role)
+    await lookWhenFinished(cluster().bootstrap, role)
+    return successor
+  }
+
   async function expectStillLeading(successor: TermText): Promise<void> {
     const { producerId, producerEpoch } = await describeRoles(cluster().bootstrap, successor.role)
     expect(`${producerId}:${producerEpoch}`).toBe(successor.token)
@@ -125,7 +132,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
     const { role, proxy, leader, rival, deposed } = await stage()
     await leader.call({ do: 'send', role, record: oneRecord(topic, 'of the leader') })
     const blind = blindfold(proxy)
-    const successor = await rival.acquire(role)
+    const successor = await takeOver(rival, role)
 
     const refused = proxy.seen('AddPartitionsToTxn')
     const failing = leader.failureOf(call(role, topic))
@@ -160,7 +167,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
         ],
       })
       await leader.child.next('holding')
-      const successor = await rival.acquire(role)
+      const successor = await takeOver(rival, role)
       // A commit enlists the lease first where a renewal is nearly due.
       const next = (['Produce', 'EndTxn', 'AddPartitionsToTxn'] as const).map((api) => proxy.seen(api))
       await leader.call({ do: 'go', name: 'until deposed' })

@@ -193,15 +193,18 @@ describe.each(kinds())('$name', ({ kind }) => {
         const described = await client.describe(role)
         expect(described.holder).toBe('java')
         expect(described.authority).not.toBe('superseded')
+        // Java starts before our term, so that no renewal is due between its mint and its lease.
+        const successor = await JavaMember.start({ bootstrap, role, memberId: 'java' })
+        running.add(successor)
         const leadership = await client.acquire(role)
         expect(await client.checkToken(role, leadership.token)).toBe('current')
         // It mints again, as one that was told of nothing does: ours is fenced, at once and with the reason.
-        const successor = await JavaMember.start({ bootstrap, role, memberId: 'java' })
-        running.add(successor)
         await successor.call({ do: 'init' })
         await successor.call({ do: 'begin' })
         await successor.call({ do: 'lease', topic, leaseMs })
         await successor.call({ do: 'commit' })
+        // The reason is 'external-mint' until the marker of this commit is in the log.
+        await lookWhenFinished(bootstrap, role)
         await expect(leadership.send(oneRecord(guarded, 'stale'))).rejects.toMatchObject({
           code: 'FENCED',
           reason: 'takeover',

@@ -12,7 +12,7 @@ import { describeWithKafka, describeWithOwnKafka, freshName } from '../../suppor
 import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { guardedTopic, Member, oneRecord } from '../../support/live-member.js'
-import { describeRoles } from '../../support/lookup.js'
+import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import type { MintedPair } from '../../support/mints.js'
 import { lastEpoch, mintOnce, mintUntil } from '../../support/mints.js'
 import {
@@ -107,6 +107,7 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
       const refused = leadership.transact(async (transaction) => {
         await transaction.send(oneRecord(commands, 'open when deposed'))
         await successor.acquire(role)
+        await lookWhenFinished(bootstrap, role)
         await transaction.send(oneRecord(commands, 'after it was deposed'))
       })
       await expect(refused).rejects.toMatchObject({ code: 'FENCED', reason: 'takeover' })
