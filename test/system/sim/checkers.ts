@@ -204,8 +204,10 @@ export function leasesOf(world: World): readonly CommittedLease[] {
   const { setting, history, logs } = world
   const isMinted = (role: string, token: string): boolean =>
     history.minted.some((one) => one.role === role && one.token === token)
+  const hasHadId = (role: string, id: bigint): boolean =>
+    history.producerIds.some((one) => one.role === role && one.id === id)
   const leases = Array.from({ length: setting.coordinationPartitions }, (_, partition) =>
-    committedLeases(logs.of(coordinationTopic, partition), isMinted),
+    committedLeases(logs.of(coordinationTopic, partition), isMinted, hasHadId),
   ).flat()
   return setting.hasExits ? withExits(world, leases) : leases
 }

@@ -39,10 +39,16 @@ export function* decided(
   }
 }
 
-/** The leases of one partition in log order; forged ones, whose batch no holder of the claimed pair can have written, are left out. */
+/**
+ * The leases of one partition in log order; forged ones, whose batch no holder of the claimed pair can have written, are left out.
+ *
+ * After a rotation, a port renews its old pair under a new producer id (I7, proven lease). Such a renewal counts if `hasHadId`
+ * knows the new id as the role's.
+ */
 export function committedLeases(
   batches: readonly StoredBatch[],
   isMinted: (role: string, token: string) => boolean,
+  hasHadId: (role: string, producerId: bigint) => boolean = () => false,
 ): readonly CommittedLease[] {
   const leases: CommittedLease[] = []
   for (const { batch, marker } of decided(batches)) {
@@ -53,7 +59,11 @@ export function committedLeases(
       const written = `${batch.producerId}:${batch.producerEpoch}`
       const token = lease.token ?? written
       const [producerId, epoch] = token.split(':')
-      const fits = producerId === String(batch.producerId) && Number(epoch) <= batch.producerEpoch
+      const fits =
+        producerId === String(batch.producerId)
+          ? Number(epoch) <= batch.producerEpoch
+          : hasHadId(lease.role, batch.producerId) &&
+            leases.findLast(({ role }) => role === lease.role)?.token === token
       if (!fits || (lease.token !== undefined && !isMinted(lease.role, token))) continue
       leases.push({
         ...lease,
