@@ -3,6 +3,7 @@ import type { Command, Option } from 'commander'
 import { exitCodeOf, exitCodes } from '../../../src/cli/exit-codes.js'
 import { programOf } from '../../../src/cli/program.js'
 import { kafkaSettingsOf } from '../../../src/cli/settings/configuration.js'
+import { modulePathOf } from '../../../src/cli/settings/kafka-module.js'
 import type { ErrorCode } from '../../../src/index.js'
 import { coordinationError } from '../../../src/testing/index.js'
 import { given, type PromiseLine } from './promise-line.js'
@@ -72,5 +73,6 @@ function environmentPromises(): readonly PromiseLine[] {
     },
   )
   kafkaSettingsOf({ brokers: 'localhost:9092' }, environment)
+  modulePathOf({}, environment)
   return [...read].map((name) => ({ name: `environment ${name}`, way: 'takes', type: 'string | undefined' }))
 }
