@@ -67,7 +67,9 @@ const removals = [
 ]
 
 /** Whether these appear depends on timing, or on the findings. The types of the library promise them. */
-const unsteady = /^json .*\.expiresInMs$|^json doctor .*\.topic$/
+const unsteady = /^json .*\.(expiresInMs|leader)$|^json doctor .*\.topic$/
+/** A role lacks this field until the console has read its partition. So it is optional even if a sample has it for every role. */
+const countedLate = given('console /api/roles.roles[].recentTerms', 'number | undefined')
 
 export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
   const showcase = new Showcase()
@@ -99,7 +101,9 @@ export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
     lines.push(...variables, ...(await promisesOfConsole(url)))
     await Promise.all(changes.map((command) => sample(command)))
     for (const command of removals) await sample(command)
-    return lines.filter(({ name }) => !unsteady.test(name))
+    return lines
+      .filter(({ name }) => !unsteady.test(name))
+      .map((line) => (line.name === countedLate.name && line.type === 'number' ? countedLate : line))
   } finally {
     await showcase.close()
   }
