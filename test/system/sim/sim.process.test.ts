@@ -44,6 +44,10 @@ describe('the simulation', () => {
     expect((await runFleetSeed(1139, 'messages')).violations).toEqual([])
   })
 
+  test('accepts a message that is async only in the run after a denied commit', async () => {
+    expect((await runFleetSeed(1129, 'retries')).violations).toEqual([])
+  })
+
   test('gives up a frozen broker that is removed while the coordinator is busy', async () => {
     expect((await runOutageSeed(2574)).violations).toEqual([])
   })

@@ -14,7 +14,7 @@ export function violationsOfRetries(world: FleetWorld): readonly string[] {
   const committed = committedRuns(world)
   const sent = sentBy(committed)
   const ofOwners = runs.filter((run) => !isOfFormerOwner(run, runs))
-  const outsideCalls = ofOwners.filter(({ isAsync }) => isAsync)
+  const outsideCalls = ofOwners.filter((run) => run.isAsync && !repeatsSyncRun(run, runs))
   for (const { kind } of committed) world.counts.note(`${kind}: committed`)
   return [
     ...sent.flatMap((parcel) => notOnce(parcel, committed)),
@@ -30,6 +30,12 @@ export function violationsOfRetries(world: FleetWorld): readonly string[] {
 
 function isOfFormerOwner({ entity, number, term }: Run, runs: readonly Run[]): boolean {
   return runs.some((other) => other.entity === entity && other.number < number && other.term > term)
+}
+
+/** A message that hangs by chance is async in only some runs. Later messages need not wait for the commit of its other runs. */
+function repeatsSyncRun({ parcels: [parcel], number }: Run, runs: readonly Run[]): boolean {
+  const last = parcel && runsFor(parcel, runs.slice(0, number)).at(-1)
+  return last?.isAsync === false && last.hasThrown !== true && last.postponedMs === undefined
 }
 
 function notOnce(parcel: Parcel, committed: readonly Run[]): readonly string[] {
