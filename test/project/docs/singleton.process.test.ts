@@ -66,7 +66,7 @@ async function machine() {
 
 /** The lines of the page's programs without repeats, and with each term as its rank. */
 function story(lines: readonly string[]): readonly string[] {
-  const told = lines.filter((line, index) => /^(backup|work)/.test(line) && line !== lines[index - 1])
+  const told = lines.filter((line) => /^(backup|work)/.test(line)).filter((line, index, all) => line !== all[index - 1])
   const terms = [...new Set(told.flatMap((line) => /\d+$/.exec(line)?.[0] ?? []))].sort((a, b) => Number(a) - Number(b))
   return told.map((line) => line.replace(/\d+$/, (term) => String(terms.indexOf(term) + 1)))
 }
