@@ -13,7 +13,7 @@ import { eventually } from '../support/eventually.js'
 import { freshName } from '../support/kafka-suites.js'
 import { monotonicNow } from '../support/live-member.js'
 import { isAlive, mandate, program } from './mandate.js'
-import { nextOf, startWrapped, storyOf, untilGone, type WrappedOptions } from './wrapped.js'
+import { nextOf, python, startWrapped, storyOf, untilGone, type WrappedOptions } from './wrapped.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-descendants-'))
 let broker: DevBroker
@@ -306,6 +306,22 @@ test('ps and /proc agree on a process whose name looks like the fields after it'
   expect(processRow(pid)).toEqual(row)
   expect(rowsOfPs(pid)).toEqual([row])
   expect(rowsOfPs()).toContainEqual(rowsOfPs(pid)[0])
+})
+
+test('a process runs until its last thread has ended', async () => {
+  const lines = [
+    'import ctypes, os, sys, threading',
+    'threading.Thread(target=lambda: (sys.stdin.read(), os._exit(0))).start()',
+    'ctypes.CDLL(None).pthread_exit(None)',
+  ]
+  const child = spawn(python, ['-c', lines.join('\n')])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const { pid = 0 } = child
+  await eventually(() => readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z '))
+  expect([isAlive(pid), processRow(pid)?.pid]).toEqual([true, pid])
+  child.stdin.end()
+  await untilGone(pid)
+  expect(processRow(pid)).toBeUndefined()
 })
 
 test('ps lists the processes of other users too', () => {

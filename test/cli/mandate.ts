@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { afterEach } from 'vitest'
+import { orUndefined } from '../../src/base/thrown.js'
 import { Child, inheritedEnvironment } from '../support/child.js'
 import { projectPath } from '../support/project-root.js'
 
@@ -115,14 +116,14 @@ export function startRun(brokers: readonly string[], role: string, words: readon
   })
 }
 
-/** Whether the process runs. A zombie does not. */
+/**
+ * Whether any thread of the process runs. Its state is that of its first thread, so an ending Node.js looks like a
+ * zombie before its other threads have gone. This judges the product's `processRow`, and so does not call it.
+ */
 export function isAlive(pid: unknown): boolean {
-  try {
-    const stat = readFileSync(`/proc/${Number(pid)}/stat`, 'utf8')
-    return stat[stat.lastIndexOf(')') + 2] !== 'Z'
-  } catch {
-    return false
-  }
+  const status = orUndefined(() => readFileSync(`/proc/${Number(pid)}/status`, 'utf8'))
+  if (!status) return false
+  return !/^State:\s+[ZX]/m.test(status) || Number(/^Threads:\s+(\d+)/m.exec(status)?.[1]) > 1
 }
 
 /** Kills the command lines that a failed test left running. Call it once in each block of tests that starts some. */

@@ -1,12 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from 'vitest'
+import { passes } from '../../src/base/passes.js'
+import { orUndefined } from '../../src/base/thrown.js'
 import { CoordinationClient } from '../../src/index.js'
 import type { Child } from '../support/child.js'
 import { registeredMembers, roleInLog } from '../support/coordination-topic.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import type { Cluster } from './clusters.js'
-import { endRunningAfterEach, isAlive, startRun, worker } from './mandate.js'
+import { endRunningAfterEach, startRun, worker } from './mandate.js'
 
 export const coordinationTopic = '__coordination_state'
 
@@ -33,7 +35,7 @@ export function useRuns(cluster: () => Cluster): Runs {
     for (const child of started) {
       // A command that a failed test has left keeps the pipe open whose end `child.kill` waits for.
       for (const { event, pid } of child.events)
-        if (event === 'started' && isWorker(pid)) process.kill(Number(pid), 'SIGKILL')
+        if (event === 'started' && isWorker(pid)) passes(() => process.kill(Number(pid), 'SIGKILL'))
       await child.kill()
     }
   })
@@ -46,7 +48,7 @@ export function useRuns(cluster: () => Cluster): Runs {
 
   /** Whether `pid` is still the process of a command. The system reuses the ids of ended processes. */
   function isWorker(pid: unknown): boolean {
-    return isAlive(pid) && readFileSync(`/proc/${Number(pid)}/cmdline`, 'utf8').includes(worker)
+    return orUndefined(() => readFileSync(`/proc/${Number(pid)}/cmdline`, 'utf8'))?.includes(worker) === true
   }
 
   async function expectNothingLeft(role: string): Promise<void> {

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { passes } from '../../src/base/passes.js'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import type { Child } from '../support/child.js'
@@ -101,7 +102,7 @@ describe('standard error that nobody empties', () => {
   let blocked: ChildProcess | undefined
   let command = 0
   afterEach(() => {
-    for (const pid of [blocked?.pid, command]) if (isAlive(pid)) process.kill(Number(pid), 'SIGKILL')
+    for (const pid of [blocked?.pid, command]) if (isAlive(pid)) passes(() => process.kill(Number(pid), 'SIGKILL'))
   })
 
   test('keeps no command alive beyond the lease', async () => {

@@ -41,7 +41,7 @@ export function startWrapped(
     // The pids of a namespace name other processes here.
     if (before.includes('--pid')) return
     for (const { event, pid } of run.events) {
-      if (event === 'started' && !done.has(pid) && isAlive(pid)) process.kill(Number(pid), 'SIGKILL')
+      if (event === 'started' && !done.has(pid) && isAlive(pid)) passes(() => process.kill(Number(pid), 'SIGKILL'))
     }
   })
   return run
