@@ -31,6 +31,8 @@ export class Program extends EventEmitter {
   readonly group = 7
   readonly session = 8
   readonly stdin: PassThrough = new PassThrough()
+  /** Every program echoes its input, as `cat` does. */
+  readonly stdout: PassThrough = this.stdin
   /** Such as `SIGTERM at 200`. */
   readonly got: string[] = []
   readonly spawnfile: string

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream'
 import { describe, expect, test, vi } from 'vitest'
 import type { ExitStatus } from '../../src/cli/exit-codes.js'
 import { Command } from '../../src/cli/run/command.js'
+import { processTable } from '../../src/cli/run/process-table.js'
 import { supervise } from '../../src/cli/run/supervise.js'
 import { fakeLeadership } from '../../src/testing/index.js'
 import { watched } from '../kafka/requests/support.js'
@@ -43,6 +44,35 @@ test('a command that ends by itself keeps its workers, and leaves no helper, tim
   await clock.advance(0)
   expect([end(), running, clock.pendingTimers]).toEqual([{ status: 3 }, [worker], 0])
   expect(process.listenerCount('exit')).toBe(handlers)
+})
+
+describe.each(['SIGTERM', 'SIGINT'] as const)('a %s to the group that run learns of last', (signal) => {
+  test.each([0, 20])('stops the workers, if the end of cat is reported %i ms after that of the command', async (ms) => {
+    const { command, raise, end } = start('any signal')
+    const worker = command.fork()
+    // A worker in a group of its own has not had the signal. It is found as an orphan, by its variables.
+    Object.assign(worker, { group: 9 })
+    const isMarked = (pid: number): boolean => pid === worker.pid
+    vi.mocked(processTable).mockImplementation(() => ({ rows: running, ownPid: process.pid, isMarked }))
+    const cat = programNamed('cat')
+    cat.stdout.pause()
+    await exit(command, signal)
+    await clock.advance(ms)
+    cat.kill(signal)
+    await clock.advance(50)
+    raise(signal)
+    await clock.advance(grace.onRequestMs)
+    expect([worker.got, end()]).toEqual([[`SIGTERM at ${ms + 50 + grace.onRequestMs / 2}`], { status: signal }])
+  })
+})
+
+test('a signal that only the children get leaves the workers alone, and delays the end by 200 ms', async () => {
+  const { command, end } = start('any signal')
+  const worker = command.fork()
+  programNamed('cat').kill('SIGTERM')
+  await exit(command, 'SIGTERM')
+  await clock.advance(200)
+  expect([worker.got, end()]).toEqual([[], { status: 'SIGTERM' }])
 })
 
 test('the command has the variables of its term and its run, by which the watchdog knows it before its start', () => {

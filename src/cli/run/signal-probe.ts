@@ -10,12 +10,13 @@ import { Notifier } from '../../base/notifier.js'
 import { systemRuntime, waitAtMost } from '../../base/runtime.js'
 
 /** A signal reaches all processes within much less time, also on a busy machine. */
-const sameTimeMs = 200
+export const sameTimeMs = 200
 
 export class SignalProbe {
   #child: ChildProcess | undefined
   #death: { readonly signal: NodeJS.Signals; readonly at: number } | undefined
   readonly #died = new Notifier()
+  readonly #echoed = new Notifier()
   #isStopped = false
 
   constructor() {
@@ -30,20 +31,39 @@ export class SignalProbe {
     return this.#hasSeen(signal)
   }
 
+  /**
+   * Whether the children have had any signal just now. The child's death may not be reported yet, so the child is asked
+   * for an echo, which it cannot give after a fatal signal.
+   */
+  async sawAny(): Promise<boolean> {
+    if (this.#child !== undefined && this.#recentSignal() === undefined) {
+      const response = Promise.race([this.#echoed.wait(), this.#died.wait()])
+      this.#child.stdin?.write('\n')
+      await waitAtMost(systemRuntime, sameTimeMs, response)
+    }
+    return this.#recentSignal() !== undefined
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#child?.kill('SIGKILL')
   }
 
   #hasSeen(signal: NodeJS.Signals): boolean {
-    return this.#death?.signal === signal && systemRuntime.monotonicNow() - this.#death.at <= sameTimeMs
+    return this.#recentSignal() === signal
+  }
+
+  #recentSignal(): NodeJS.Signals | undefined {
+    const death = this.#death
+    return death !== undefined && systemRuntime.monotonicNow() - death.at <= sameTimeMs ? death.signal : undefined
   }
 
   #start(): void {
     // It ends by itself when this process is gone, because its input ends.
-    const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'] })
+    const child = spawn('cat', { stdio: ['pipe', 'pipe', 'ignore'] })
     this.#child = child
     child.stdin.on('error', () => undefined)
+    child.stdout.on('data', () => this.#echoed.notify())
     child.once('error', () => {
       this.#child = undefined
     })

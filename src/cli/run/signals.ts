@@ -4,9 +4,10 @@
  * A signal that went to the command too, as Ctrl-C does, is not sent to it again: some programs give up their work at
  * the second one.
  */
-import { nextTurnOf, systemRuntime } from '../../base/runtime.js'
+import { Notifier } from '../../base/notifier.js'
+import { nextTurnOf, systemRuntime, waitAtMost } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
-import { SignalProbe } from './signal-probe.js'
+import { SignalProbe, sameTimeMs } from './signal-probe.js'
 
 /** Signals that ask this process to end. */
 const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
@@ -37,7 +38,11 @@ export class EndedBySignal extends Error {
 export class Signals {
   readonly #endRequested = new AbortController()
   #receiver: ((signal: NodeJS.Signals) => void) | undefined
+  #probe: SignalProbe | undefined
   #passing: Promise<unknown> = Promise.resolve()
+  readonly #arrived = new Notifier()
+  /** Monotonic ms of the last signal. */
+  #arrivedAt = Number.NEGATIVE_INFINITY
   /** Monotonic ms at which this process, asked to end, had no command any more and began to close its client. */
   #closesSince = Number.POSITIVE_INFINITY
 
@@ -59,20 +64,30 @@ export class Signals {
    */
   passTo(take: (signal: NodeJS.Signals, hadIt: boolean) => void): () => void {
     const probe = new SignalProbe()
+    this.#probe = probe
     this.#receiver = (signal) => {
       const taken = probe.saw(signal).then((hadIt) => take(signal, hadIt))
       this.#passing = this.#passing.then(() => taken)
     }
     return () => {
       probe.stop()
+      this.#probe = undefined
       this.#receiver = undefined
       if (this.#endRequested.signal.aborted) this.#closesSince = systemRuntime.monotonicNow()
     }
   }
 
-  /** Resolves when `take` has had all signals so far. A signal to the group can end the command before that. */
+  /**
+   * Resolves when `take` has had all signals so far. A signal to the group can end the command before that.
+   *
+   * Any thread of Node.js may catch a signal, so on a busy machine the command's exit can even be reported first. If
+   * the children have had a signal that this process still lacks, the call waits for it.
+   */
   async passedOn(): Promise<void> {
     await nextTurnOf(systemRuntime)
+    const childrenHadOne = await this.#probe?.sawAny()
+    if (childrenHadOne && systemRuntime.monotonicNow() - this.#arrivedAt > sameTimeMs)
+      await waitAtMost(systemRuntime, sameTimeMs, this.#arrived.wait())
     await this.#passing
   }
 
@@ -89,5 +104,7 @@ export class Signals {
       void endProcess(signal)
     }
     this.#receiver?.(signal)
+    this.#arrivedAt = now
+    this.#arrived.notify()
   }
 }
