@@ -1,5 +1,6 @@
 /** Which signals the command of `run` and its workers get, and when. A signal to `run` alone is passed on after 200 ms. */
-import { once } from 'node:events'
+import childProcess, { type ChildProcess } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
 import { Readable } from 'node:stream'
 import { describe, expect, test, vi } from 'vitest'
 import type { ExitStatus } from '../../src/cli/exit-codes.js'
@@ -47,23 +48,78 @@ test('a command that ends by itself keeps its workers, and leaves no helper, tim
 })
 
 describe.each(['SIGTERM', 'SIGINT'] as const)('a %s to the group that run learns of last', (signal) => {
-  test.each([0, 20])('stops the workers, if the end of cat is reported %i ms after that of the command', async (ms) => {
-    const { command, raise, end } = start('any signal')
-    const worker = command.fork()
-    // A worker in a group of its own has not had the signal. It is found as an orphan, by its variables.
-    Object.assign(worker, { group: 9 })
+  /** A worker in a group of its own has not had the signal. It is found as an orphan, by its variables. */
+  function forkApart(command: Program): Program {
+    const worker = Object.assign(command.fork('SIGKILL'), { group: 9 })
     const isMarked = (pid: number): boolean => pid === worker.pid
     vi.mocked(processTable).mockImplementation(() => ({ rows: running, ownPid: process.pid, isMarked }))
+    return worker
+  }
+
+  /** The end of `cat` is reported `ms` after that of the command. */
+  async function endChildren(command: Program, ms: number): Promise<void> {
     const cat = programNamed('cat')
     cat.stdout.pause()
     await exit(command, signal)
     await clock.advance(ms)
     cat.kill(signal)
+  }
+
+  test.each([0, 20])('stops the workers, if the end of cat is reported %i ms after that of the command', async (ms) => {
+    const { command, raise, end } = start('any signal')
+    const worker = forkApart(command)
+    await endChildren(command, ms)
     await clock.advance(50)
     raise(signal)
-    await clock.advance(grace.onRequestMs)
-    expect([worker.got, end()]).toEqual([[`SIGTERM at ${ms + 50 + grace.onRequestMs / 2}`], { status: signal }])
+    await clock.advance(5_000)
+    expect([worker.got, end()]).toEqual([[`SIGTERM at ${ms + 1_550}`, `SIGKILL at ${ms + 3_050}`], { status: signal }])
   })
+
+  test('stops the workers, although another signal came just before', async () => {
+    const { command, raise, end } = start('SIGKILL')
+    const worker = forkApart(command)
+    programNamed('cat').kill('SIGUSR1')
+    raise('SIGUSR1')
+    await clock.advance(50)
+    await endChildren(command, 20)
+    await clock.advance(30)
+    raise(signal)
+    await clock.advance(5_000)
+    expect([worker.got, end()]).toEqual([['SIGTERM at 1600', 'SIGKILL at 3100'], { status: signal }])
+  })
+
+  test('stops the workers within the grace of a loss that came meanwhile', async () => {
+    const { command, raise, leadership, end } = start('any signal')
+    const worker = forkApart(command)
+    await endChildren(command, 0)
+    leadership.lose()
+    await clock.advance(50)
+    raise(signal)
+    await clock.advance(5_000)
+    expect(worker.got.at(-1)).toBe(`SIGKILL at ${grace.onLossMs}`)
+    expect(end()).toMatchObject({ status: signal, ending: { error: { code: 'FENCED' } } })
+  })
+})
+
+test('a loss of the role just after the own end of the command does not count as its cause', async () => {
+  const { command, leadership, end } = start('any signal')
+  const worker = command.fork()
+  programNamed('cat').stdout.pause()
+  await exit(command, 0)
+  leadership.lose()
+  await clock.advance(5_000)
+  expect([worker.got, end()]).toEqual([[], { status: 0 }])
+})
+
+test('without a free file descriptor for cat, the command runs to its end', async () => {
+  const { command, signalGroup, end } = start('SIGKILL')
+  const failed = new EventEmitter()
+  vi.mocked(childProcess.spawn).mockReturnValueOnce(failed as ChildProcess)
+  signalGroup('SIGUSR1')
+  failed.emit('error', new Error('spawn cat EMFILE'))
+  await exit(command, 0)
+  await clock.advance(0)
+  expect(end()).toEqual({ status: 0 })
 })
 
 test('a signal that only the children get leaves the workers alone, and delays the end by 200 ms', async () => {

@@ -10,13 +10,16 @@ import { Notifier } from '../../base/notifier.js'
 import { systemRuntime, waitAtMost } from '../../base/runtime.js'
 
 /** A signal reaches all processes within much less time, also on a busy machine. */
-export const sameTimeMs = 200
+const sameTimeMs = 200
 
 export class SignalProbe {
   #child: ChildProcess | undefined
   #death: { readonly signal: NodeJS.Signals; readonly at: number } | undefined
+  /** Monotonic ms at which this process last had each signal. */
+  readonly #receivedAt = new Map<NodeJS.Signals, number>()
   readonly #died = new Notifier()
   readonly #echoed = new Notifier()
+  readonly #caughtUp = new Notifier()
   #isStopped = false
 
   constructor() {
@@ -25,23 +28,27 @@ export class SignalProbe {
 
   /** Whether the children got `signal` too. To be called when this process gets it. */
   async saw(signal: NodeJS.Signals): Promise<boolean> {
+    this.#receivedAt.set(signal, systemRuntime.monotonicNow())
+    if (this.#childrensSignal === signal) this.#caughtUp.notify()
     // Without `cat`, as in an image that has Node.js alone, this process is signalled alone as a rule.
-    if (this.#hasSeen(signal) || this.#child === undefined) return this.#hasSeen(signal)
-    await waitAtMost(systemRuntime, sameTimeMs, this.#died.wait())
-    return this.#hasSeen(signal)
+    else if (this.#child !== undefined) await waitAtMost(systemRuntime, sameTimeMs, this.#died.wait())
+    return this.#childrensSignal === signal
   }
 
   /**
-   * Whether the children have had any signal just now. The child's death may not be reported yet, so the child is asked
-   * for an echo, which it cannot give after a fatal signal.
+   * Waits until this process gets a signal that the children have just had. Any thread of Node.js may catch a signal,
+   * so on a busy machine the exit of a child can be reported before the signal that caused it.
    */
-  async sawAny(): Promise<boolean> {
-    if (this.#child !== undefined && this.#recentSignal() === undefined) {
+  async caughtUp(): Promise<void> {
+    if (this.#child !== undefined) {
+      // The child's death may not be reported yet, but it cannot echo after a fatal signal.
       const response = Promise.race([this.#echoed.wait(), this.#died.wait()])
       this.#child.stdin?.write('\n')
       await waitAtMost(systemRuntime, sameTimeMs, response)
     }
-    return this.#recentSignal() !== undefined
+    const signal = this.#childrensSignal
+    if (signal !== undefined && !isRecent(this.#receivedAt.get(signal)))
+      await waitAtMost(systemRuntime, sameTimeMs, this.#caughtUp.wait())
   }
 
   stop(): void {
@@ -49,21 +56,18 @@ export class SignalProbe {
     this.#child?.kill('SIGKILL')
   }
 
-  #hasSeen(signal: NodeJS.Signals): boolean {
-    return this.#recentSignal() === signal
-  }
-
-  #recentSignal(): NodeJS.Signals | undefined {
-    const death = this.#death
-    return death !== undefined && systemRuntime.monotonicNow() - death.at <= sameTimeMs ? death.signal : undefined
+  /** The signal that the children have just had, if any. */
+  get #childrensSignal(): NodeJS.Signals | undefined {
+    return isRecent(this.#death?.at) ? this.#death?.signal : undefined
   }
 
   #start(): void {
     // It ends by itself when this process is gone, because its input ends.
-    const child = spawn('cat', { stdio: ['pipe', 'pipe', 'ignore'] })
+    const child: ChildProcess = spawn('cat', { stdio: ['pipe', 'pipe', 'ignore'] })
     this.#child = child
-    child.stdin.on('error', () => undefined)
-    child.stdout.on('data', () => this.#echoed.notify())
+    // The streams are missing if this process has no free file descriptor.
+    child.stdin?.on('error', () => undefined)
+    child.stdout?.on('data', () => this.#echoed.notify())
     child.once('error', () => {
       this.#child = undefined
     })
@@ -75,4 +79,8 @@ export class SignalProbe {
       this.#start()
     })
   }
+}
+
+function isRecent(at: number | undefined): boolean {
+  return at !== undefined && systemRuntime.monotonicNow() - at <= sameTimeMs
 }

@@ -4,10 +4,9 @@
  * A signal that went to the command too, as Ctrl-C does, is not sent to it again: some programs give up their work at
  * the second one.
  */
-import { Notifier } from '../../base/notifier.js'
-import { nextTurnOf, systemRuntime, waitAtMost } from '../../base/runtime.js'
+import { nextTurnOf, systemRuntime } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
-import { SignalProbe, sameTimeMs } from './signal-probe.js'
+import { SignalProbe } from './signal-probe.js'
 
 /** Signals that ask this process to end. */
 const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
@@ -34,15 +33,17 @@ export class EndedBySignal extends Error {
   }
 }
 
+/** Where signals go while a command runs. */
+interface Receiver {
+  readonly probe: SignalProbe
+  take(signal: NodeJS.Signals, hadIt: boolean): void
+}
+
 /** The signals of this process. They stay handled until its end, so that a late one cannot replace the exit code. */
 export class Signals {
   readonly #endRequested = new AbortController()
-  #receiver: ((signal: NodeJS.Signals) => void) | undefined
-  #probe: SignalProbe | undefined
+  #receiver: Receiver | undefined
   #passing: Promise<unknown> = Promise.resolve()
-  readonly #arrived = new Notifier()
-  /** Monotonic ms of the last signal. */
-  #arrivedAt = Number.NEGATIVE_INFINITY
   /** Monotonic ms at which this process, asked to end, had no command any more and began to close its client. */
   #closesSince = Number.POSITIVE_INFINITY
 
@@ -62,32 +63,20 @@ export class Signals {
    * Calls `take` for each signal to this process, until the returned function is called. `hadIt`: the children of this
    * process had the signal too.
    */
-  passTo(take: (signal: NodeJS.Signals, hadIt: boolean) => void): () => void {
+  passTo(take: Receiver['take']): () => void {
     const probe = new SignalProbe()
-    this.#probe = probe
-    this.#receiver = (signal) => {
-      const taken = probe.saw(signal).then((hadIt) => take(signal, hadIt))
-      this.#passing = this.#passing.then(() => taken)
-    }
+    this.#receiver = { probe, take }
     return () => {
       probe.stop()
-      this.#probe = undefined
       this.#receiver = undefined
       if (this.#endRequested.signal.aborted) this.#closesSince = systemRuntime.monotonicNow()
     }
   }
 
-  /**
-   * Resolves when `take` has had all signals so far. A signal to the group can end the command before that.
-   *
-   * Any thread of Node.js may catch a signal, so on a busy machine the command's exit can even be reported first. If
-   * the children have had a signal that this process still lacks, the call waits for it.
-   */
+  /** Resolves when `take` has had all signals so far. A signal to the group can end the command before that. */
   async passedOn(): Promise<void> {
     await nextTurnOf(systemRuntime)
-    const childrenHadOne = await this.#probe?.sawAny()
-    if (childrenHadOne && systemRuntime.monotonicNow() - this.#arrivedAt > sameTimeMs)
-      await waitAtMost(systemRuntime, sameTimeMs, this.#arrived.wait())
+    await this.#receiver?.probe.caughtUp()
     await this.#passing
   }
 
@@ -103,8 +92,11 @@ export class Signals {
     else if (asksToEnd && this.#receiver === undefined && now - this.#closesSince >= secondRequestAfterMs) {
       void endProcess(signal)
     }
-    this.#receiver?.(signal)
-    this.#arrivedAt = now
-    this.#arrived.notify()
+    if (this.#receiver !== undefined) this.#pass(signal, this.#receiver)
+  }
+
+  #pass(signal: NodeJS.Signals, { probe, take }: Receiver): void {
+    const taken = probe.saw(signal).then((hadIt) => take(signal, hadIt))
+    this.#passing = this.#passing.then(() => taken)
   }
 }

@@ -93,6 +93,18 @@ async function untilEnded(
     descendants.stopWithin(graceMs)
   }
 
+  /** Stops the descendants of the ended command, unless it has ended by itself. Resolves with whether it does. */
+  async function stopLeftovers(status: ExitStatus): Promise<boolean> {
+    await signals.passedOn()
+    if (!isAskedToEnd) {
+      const fatalReload = [...reloads.values()].find((reload) => hasEnded(reload, status, grace))
+      if (fatalReload === undefined) return false
+      descendants.keep(fatalReload.family)
+    }
+    descendants.stopWithin(grace.onRequestMs)
+    return true
+  }
+
   const release = signals.passTo((signal, hadIt) => {
     if (stopSignals.includes(signal)) askToEnd(signal, hadIt)
     // A process that outlives the HUP of a closed terminal means to, as under `nohup`.
@@ -106,20 +118,21 @@ async function untilEnded(
   })
   const over = new AbortController()
   let ending: CommandStop | undefined
+  let stopsLeftovers: Promise<boolean> | undefined
   const guard = { graceMs: grace.onLossMs, marginMs: Math.min(longestMarginMs, leaseMs / 20) }
-  void untilEnding(systemRuntime, leadership, guard, over.signal).then((found) => {
-    if (found === undefined || over.signal.aborted) return
+  void untilEnding(systemRuntime, leadership, guard, over.signal).then(async (found) => {
+    if (found === undefined) return
+    // A loss after the command's own end must not stop its leftovers, or let `--restart` start it again.
+    const hasEndedByItself = !isAskedToEnd && (await stopsLeftovers) === false
+    if (hasEndedByItself || over.signal.aborted) return
     ending = found
     askToEnd('SIGTERM', false)
     killWithin(found.killAt - systemRuntime.monotonicNow())
   })
   try {
     const status = await command.ended
-    await signals.passedOn()
-    const fatalReload = [...reloads.values()].find((reload) => hasEnded(reload, status, grace))
-    if (fatalReload !== undefined && !isAskedToEnd) descendants.keep(fatalReload.family)
-    // A command that ends by itself keeps its leftovers.
-    if (fatalReload !== undefined || isAskedToEnd) descendants.stopWithin(grace.onRequestMs)
+    stopsLeftovers = stopLeftovers(status)
+    await stopsLeftovers
     await descendants.stopped
     return { status, ending }
   } finally {
