@@ -35,7 +35,8 @@ const freshMs = 15_000
  * Longer than the pauses of a message that is retried, so that its limit is confirmed and never has to be found again.
  */
 const memoryMs = 60_000
-const missingPartition = 2 ** 31 - 1
+/** A trial writes to this partition, which no topic has. */
+export const missingPartition: number = 2 ** 31 - 1
 /** Stands for the transactional id, which a trial lacks. */
 const headerBytes = 256
 

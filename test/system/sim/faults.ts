@@ -7,6 +7,7 @@ import { encodeKey } from '../../../src/format/key.js'
 import { encodeLease } from '../../../src/format/lease.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
+import { missingPartition } from '../../../src/kafka/requests/request-limits.js'
 import { code } from '../../../src/testing/memory/codes.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { ServedRequest } from '../../../src/testing/memory/served.js'
@@ -327,9 +328,6 @@ const moveLeader: Fault = (world) => {
   return nothing
 }
 
-/** A client tries a broker's limit on requests with a Produce to this partition, which no topic has. */
-const trialPartition = 2 ** 31 - 1
-
 /** The leader is lost with the next Produce to it, which only it has got. */
 const leaderLostAtProduce: Fault = (world) => {
   if (world.setting.brokers === 1) return undefined
@@ -337,7 +335,7 @@ const leaderLostAtProduce: Fault = (world) => {
   void rule.hit().then(({ request }) => {
     const named = request.api === 'Produce' ? request.topics[0] : undefined
     const partition = named?.partitions[0]?.partition
-    if (named === undefined || partition === undefined || partition === trialPartition) return
+    if (named === undefined || partition === undefined || partition === missingPartition) return
     const { leaderId, endOffset, highWatermark } = world.cluster.position(named.topic, partition)
     const next = world.cluster.nodes.find(({ id }) => id !== leaderId && world.cluster.isAlive(id))
     if (next === undefined || endOffset === highWatermark) return
