@@ -90,7 +90,11 @@ export const exitNoticeRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-export const lastRelease: Release = exitNoticeRelease
+export const lastRelease: Release = {
+  version: '1.1.0',
+  commit: 'b900c8ee123ae289c5ac88733857b055be7332f0',
+  memberProgram: 'test/support/programs/member',
+}
 
 const releases = [
   firstRelease,
@@ -103,6 +107,7 @@ const releases = [
   reasonsRelease,
   termStartRelease,
   exitNoticeRelease,
+  lastRelease,
 ]
 
 /** This release and all later ones. */
