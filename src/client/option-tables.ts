@@ -52,12 +52,17 @@ const runTable = { interrupted: runOrSkip, clockSetBack: oneOf('wait', 'run') }
 export const checkOptionsOf: OptionChecks<ClientCalls> = {
   acquire: optionChecker('client.acquire', acquireTable),
   tryAcquire: optionChecker('client.tryAcquire', acquireTable),
-  lead: optionChecker('client.lead', { ...acquireTable, onError: oneOf('reject', 'retry') }),
+  lead: optionChecker('client.lead', {
+    ...acquireTable,
+    onError: oneOf('reject', 'retry'),
+    progressTimeoutMs: aTimeout,
+  }),
   schedule: optionChecker('client.schedule', {
     ...acquireTable,
     timeZone: unchecked,
     maxAttempts: wholeNumber(1),
     missed: runOrSkip,
+    progressTimeoutMs: aTimeout,
     ...runTable,
   }),
   runOncePer: optionChecker('client.runOncePer', {

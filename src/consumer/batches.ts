@@ -15,20 +15,32 @@ type NextBatch<Batch> = (loop: Loop, plan: ReadPlan) => Promise<Batch[] | undefi
 
 export function batchesOf<T>(owner: ReadOwner, plan: ReadPlan, next: NextBatch<T>): AsyncIterableIterator<T> {
   const loop = new Loop(owner, plan)
-  return leavable(iterate(loop, plan, next), () => loop.end(left))
+  return leavable(iterate(owner, loop, plan, next), () => loop.end(left))
 }
 
-async function* iterate<Batch>(loop: Loop, plan: ReadPlan, next: NextBatch<Batch>): AsyncGenerator<Batch> {
+async function* iterate<Batch>(
+  owner: ReadOwner,
+  loop: Loop,
+  plan: ReadPlan,
+  next: NextBatch<Batch>,
+): AsyncGenerator<Batch> {
+  const watch = owner.watchLoop?.()
   try {
     await loop.open()
     // The list is emptied, because a variable of the generator would keep the last batch while the loop waits.
     for (let held = await next(loop, plan); held !== undefined; held = await next(loop, plan)) {
-      if (held.length > 0) yield held.pop() as Batch
+      if (held.length > 0) {
+        watch?.holds()
+        yield held.pop() as Batch
+        watch?.waits()
+      }
       loop.noteHeld(0)
     }
+    watch?.reachedEnd()
   } catch (error) {
     if (error !== left) throw error
   } finally {
+    watch?.closed()
     loop.noteHeld(0)
     loop.end()
   }

@@ -7,6 +7,17 @@ import type { Services } from '../services/services.js'
 import type { Commits } from './commits.js'
 import { Stalls, type Subject } from './stalls.js'
 
+/** Hears what one loop of `read` does. The loop begins by waiting for records. */
+export interface LoopWatch {
+  /** The user's handler gets a batch. */
+  holds(): void
+  /** The handler has asked for the next batch. */
+  waits(): void
+  /** The loop has read all partitions to their ends. */
+  reachedEnd(): void
+  closed(): void
+}
+
 export interface ReadOwner {
   readonly services: Services
   /** Names the owner in the log. */
@@ -21,6 +32,8 @@ export interface ReadOwner {
    * Resolves when the owner's sends, which may change offsets and tables, have settled. It may throw to end the loop.
    */
   sendsSettled(): Promise<unknown>
+  /** Called when the user asks a loop for its first batch. */
+  watchLoop?(): LoopWatch | undefined
   /** How many shards share each topic, if that number is fixed. */
   readonly shards?: number | undefined
   /**

@@ -8,11 +8,14 @@ import { WarningLimit } from '../base/warning-limit.js'
 import type { Role } from '../format/names.js'
 import type { RunRow } from '../format/notes/rows.js'
 import type { AcquireOptions } from '../options/call-options.js'
+import { handOver } from '../roles/campaign/lead.js'
 import { type Leadership, onlyReportsStop, termOf } from '../roles/term/leadership.js'
+import type { Term } from '../roles/term/term.js'
 import type { ClientServices } from '../services/services.js'
 import { clockProblem } from './clock-set-back.js'
 import { parseCron, previewOf } from './cron.js'
 import { dialectHint } from './dialects.js'
+import { type FailedRuns, isWorthOffering, keepsFailing, type Offer, withFailure } from './handover.js'
 import { Journal } from './journal.js'
 import { watchRun } from './overdue.js'
 import { firstDueAt, planFrom, scheduleChange } from './plan.js'
@@ -43,6 +46,11 @@ export interface ScheduleOptions extends AcquireOptions {
    * passed that run, and `run` continues the schedule. Default `wait`.
    */
   readonly clockSetBack?: 'wait' | 'run' | undefined
+  /**
+   * How long a run may go without progress, in ms, as for `lead`. At the timeout, the run is recorded as `failed` and is
+   * not repeated. The member resigns without waiting for the run, and the schedule continues. Default: no limit.
+   */
+  readonly progressTimeoutMs?: number | undefined
 }
 
 /**
@@ -59,7 +67,7 @@ export async function scheduledWork(
   cron: string,
   job: (leadership: Leadership, run: DueRun) => Promise<void>,
   options: ScheduleOptions,
-): Promise<(leadership: Leadership) => Promise<never>> {
+): Promise<(leadership: Leadership) => Promise<typeof handOver>> {
   const { missed = 'run', interrupted = 'run', clockSetBack = 'wait', timeZone = 'UTC' } = options
   const { maxAttempts = Number.POSITIVE_INFINITY } = options
   const nextDue = await parseCron(cron, timeZone)
@@ -72,12 +80,16 @@ export async function scheduledWork(
   diagnostics.emit('scheduled', { role, cron, timeZone, next: previewOf(nextDue, runtime.wallNow(), timeZone) })
   /** The term may end while this row is written. If this process leads next, the run is then not repeated. */
   let lastEnd: RunRow | undefined
+  let failed: FailedRuns | undefined
+  let offer: Offer | undefined
   const repeatWarnings = new WarningLimit({ runtime, everyMs: 60_000 })
   const nameOf = ({ dueAt }: RunRow): string => `The run of '${role}' that was due at ${dateOf(dueAt).toISOString()}`
 
   /** Runs the job of a row that is recorded as running. Returns when the job ended. */
   async function run(leadership: Leadership, journal: Journal, row: RunRow): Promise<number> {
     const { signal } = leadership
+    const term = termOf(leadership)
+    const began = runtime.monotonicNow()
     let outcome: RunRow['outcome'] = 'done'
     try {
       // A job that sees the signal may return at once, and would count as done. With `skip` this call is its only
@@ -86,25 +98,57 @@ export async function scheduledWork(
       const given = { dueAt: row.dueAt, attempt: row.attempt }
       await watchRun(services, leadership, journal.now(), nextDue, job(leadership, given))
     } catch (error) {
-      outcome = signal.aborted ? 'interrupted' : 'failed'
+      outcome = signal.aborted && term.hang === undefined ? 'interrupted' : 'failed'
       const fields = { role, err: error }
       const subject = nameOf(row)
       // After a block the lease can be over, although no timer has aborted the signal yet.
-      const mayRepeat = termOf(leadership).leaseRestMs <= 0 && interrupted === 'run' && row.attempt < maxAttempts
+      const mayRepeat =
+        (term.leaseRestMs <= 0 || term.ended !== undefined) && interrupted === 'run' && row.attempt < maxAttempts
       const next = mayRepeat
-        ? 'Its lease had expired, so another leader may run it again'
+        ? `${term.leaseRestMs <= 0 ? 'Its lease had expired' : 'Its term had ended'}, so another leader may run it again`
         : 'It is not retried; the schedule continues. Fix the cause, and run the job by hand if it cannot wait'
       if (outcome === 'failed') diagnostics.alert(fields, `${subject} failed: ${thrownText(error)}. ${next}`)
       else if (!onlyReportsStop(error, leadership))
         diagnostics.warn(fields, `${subject} threw after its signal had aborted; the error is only logged`)
     }
-    const { ended: endOfTerm } = termOf(leadership)
-    if (endOfTerm !== undefined) throw endOfTerm
     const ended = runtime.monotonicNow()
-    lastEnd = { ...row, outcome, endedAt: journal.now() }
-    await journal.record([lastEnd])
+    const end = { ...row, outcome, endedAt: journal.now() }
+    if (term.ended === undefined || term.hang !== undefined) lastEnd = end
+    failed = outcome === 'failed' ? withFailure(failed, began, ended) : undefined
+    if (term.ended !== undefined) throw term.ended
+    await journal.record([end])
     // The record may have corrected the clock.
     return journal.now() - (runtime.monotonicNow() - ended)
+  }
+
+  /** The offer that is due, if the job keeps failing in this process and a standby may take it. */
+  function dueOffer({ leaseMs, lastStandby }: Term): Offer | undefined {
+    if (!keepsFailing(failed, leaseMs) || lastStandby === undefined) return undefined
+    return isWorthOffering(failed, lastStandby, offer) ? { at: runtime.monotonicNow(), lastStandby } : undefined
+  }
+
+  /** Whether the leader resigns before the next run. It does after a hung run, because its signal has aborted. */
+  function resigns(term: Term): boolean {
+    if (term.hang !== undefined) {
+      offer = { at: runtime.monotonicNow(), lastStandby: term.lastStandby ?? -1n }
+      return true
+    }
+    term.signal.throwIfAborted()
+    const due = dueOffer(term)
+    if (due === undefined) return false
+    offer = due
+    const message = `The last ${failed?.count} runs of '${role}' have failed in this process, so it hands the job to a standby, and waits at the end of the queue. Look for the cause on this machine`
+    diagnostics.alert({ role }, message)
+    return true
+  }
+
+  /** Sleeps for `ms`. While the job keeps failing, a standby that joins ends the sleep within a lease. */
+  async function idle(term: Term, ms: number): Promise<void> {
+    const stepMs = keepsFailing(failed, term.leaseMs) ? term.leaseMs : ms
+    for (let restMs = ms, until = runtime.monotonicNow() + ms; ; restMs = until - runtime.monotonicNow()) {
+      await sleep(runtime, Math.max(0, Math.min(restMs, stepMs)), term.signal)
+      if (restMs <= stepMs || dueOffer(term) !== undefined) return
+    }
   }
 
   let wasSetBack = false
@@ -130,9 +174,12 @@ export async function scheduledWork(
     return passed === undefined ? [] : [journal.newRow('skipped', { dueAt: passed, lastDueAt: passed })]
   }
 
-  async function runAll(leadership: Leadership, journal: Journal): Promise<never> {
+  async function runAll(leadership: Leadership, journal: Journal): Promise<typeof handOver> {
     const { signal } = leadership
+    const term = termOf(leadership)
     const { last } = journal
+    // The failures of an earlier term still count if no run was recorded since.
+    if (last?.number !== lastEnd?.number || last?.term !== lastEnd?.term) failed = undefined
     let leadsSince = journal.now()
     let idleSince = leadsSince
     let dueAt = openDueAt(journal)
@@ -154,8 +201,7 @@ export async function scheduledWork(
       await journal.record([...dropped, again], dueAt)
       idleSince = await run(leadership, journal, again)
     }
-    for (;;) {
-      signal.throwIfAborted()
+    while (!resigns(term)) {
       const now = journal.now()
       if (now < dueAt) {
         // These three may stem from a time at which the broker's clock was ahead.
@@ -167,7 +213,7 @@ export async function scheduledWork(
           await journal.record([], dueAt)
           continue
         }
-        await sleep(runtime, Math.min(dueAt - now, longestWaitMs), signal)
+        await idle(term, Math.min(dueAt - now, longestWaitMs))
         if (dueAt - now > longestWaitMs) await journal.record([])
         continue
       }
@@ -181,6 +227,7 @@ export async function scheduledWork(
       )
       if (running !== undefined) idleSince = await run(leadership, journal, running)
     }
+    return handOver
   }
 
   return async (leadership) => {

@@ -38,6 +38,14 @@ export interface LeadOptions extends AcquireOptions {
    * for up to 5 s and joins the election again.
    */
   readonly onError?: 'reject' | 'retry'
+  /**
+   * How long `work` may go without progress, in ms. A call of `leadership.progress()` is progress, and so is each batch
+   * of `leadership.read`. A write is not. The time does not count while `work` only waits for records.
+   *
+   * At the timeout, `leadership.signal` aborts with a `TimeoutError`, and the member resigns without waiting for `work`.
+   * `lead` then acts as if `work` had thrown that error. Default: no limit.
+   */
+  readonly progressTimeoutMs?: number | undefined
 }
 
 /** Options of the calls that query the cluster. */

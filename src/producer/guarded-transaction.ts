@@ -61,11 +61,13 @@ export class GuardedTransaction implements TransactionScope {
   }
 
   /**
-   * Runs the callback and settles its sends. A callback that hangs is not waited for once the term has ended.
+   * Runs the callback and settles its sends. A callback that hangs is not waited for once the term has ended, or
+   * `aborted` has aborted.
    *
-   * @throws what the callback threw, the error of the first send that failed, or the reason of the term's end.
+   * @throws what the callback threw, the error of the first send that failed, or the reason of either end.
    */
-  async run<T>(work: (scope: TransactionScope) => Promise<T>): Promise<T> {
+  async run<T>(work: (scope: TransactionScope) => Promise<T>, aborted: AbortSignal): Promise<T> {
+    aborted.throwIfAborted()
     const { runtime, diagnostics } = this.#parts.services
     const { signal, state } = this.#parts.term
     const cutShort = deferred<never>()
@@ -85,6 +87,7 @@ export class GuardedTransaction implements TransactionScope {
       ),
     )
     const unlisten = whenAborted(signal, () => overrun(signal.reason))
+    const unlistenAbort = whenAborted(aborted, () => overrun(aborted.reason))
     try {
       const result = await Promise.race([work(this), cutShort.promise])
       await this.#pumping
@@ -94,6 +97,7 @@ export class GuardedTransaction implements TransactionScope {
       timer.cancel()
       halfway.cancel()
       unlisten()
+      unlistenAbort()
       this.#closed ??= this.#aborted('it was used after its callback had ended; await each send inside it', {
         retriable: false,
       })

@@ -48,6 +48,7 @@ export class Producer {
   readonly #queue: SendQueue
   readonly #failures: FailingCalls
   readonly #userCaller: Caller
+  readonly #transactsAborted = new AbortController()
   #lastSendWithNote: Promise<unknown> | undefined
   #refusal: (() => CoordinationError) | undefined
 
@@ -147,7 +148,9 @@ export class Producer {
     const { services, term } = this.#parts
     const until = Math.min(term.clock.budgetDeadline, services.runtime.monotonicNow() + timeoutMs)
     return this.transactions
-      .run(until, (transaction, deadline) => new GuardedTransaction(this.#parts, transaction, deadline).run(work))
+      .run(until, (transaction, deadline) =>
+        new GuardedTransaction(this.#parts, transaction, deadline).run(work, this.#transactsAborted.signal),
+      )
       .catch(async (error: unknown) => {
         throw await this.transactions.explain(error)
       })
@@ -223,6 +226,11 @@ export class Producer {
   /** Refuses later calls with the error of `refusal`. The earlier ones go on. */
   refuseNewCalls(refusal: () => CoordinationError): void {
     this.#refusal = refusal
+  }
+
+  /** Aborts the `transact` whose callback runs, and those that wait for their turn. They reject with `reason`. */
+  abortTransacts(reason: Error): void {
+    this.#transactsAborted.abort(reason)
   }
 
   /** Resolves when all sends have settled, also those that wait for a topic. */

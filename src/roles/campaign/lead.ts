@@ -2,7 +2,7 @@
  * Leads a role again and again: acquires it, runs the work while the term lasts, waits until the work has settled, and
  * acquires it again.
  *
- * Two works of a role never run at the same time.
+ * Two works of a role run at the same time only if the first was given up, because it hangs.
  */
 
 import { isPermanent } from '../../base/errors.js'
@@ -21,6 +21,9 @@ export interface LeadTools {
   /** The work threw after it was told to stop. `lead` does not reject with that error. */
   workThrewLate(error: unknown): void
 }
+
+/** A work that returns this lets the next member lead, and `lead` competes again at the end of the queue. */
+export const handOver: unique symbol = Symbol('handOver')
 
 export interface LeadRules {
   /** Aborts when the caller, or the client that closes, wants the work to stop. */
@@ -53,7 +56,8 @@ export async function leadForEver<T>(
     // Only terms that end early, one after the other, make the pause longer.
     if (tools.runtime.monotonicNow() - ledSince > term.leaseMs) earlyEnds = 0
     const { ended } = term
-    const threwOwnError = settled.kind === 'threw' && !onlyReportsStop(settled.error, leadership)
+    const threwOwnError =
+      settled.kind === 'threw' && (settled.error === term.hang || !onlyReportsStop(settled.error, leadership))
     if (signal.aborted) {
       if (threwOwnError) tools.workThrewLate(settled.error)
       await leadership.resign()
@@ -61,6 +65,7 @@ export async function leadForEver<T>(
     }
     if (ended === undefined || ended.code === 'RESIGNED') {
       await leadership.resign()
+      if (settled.kind === 'returned' && settled.value === handOver) continue
       if (settled.kind === 'returned') return settled.value
       tools.workThrew(settled.error, term.leaseMs)
       if (!retriesWork) throw settled.error

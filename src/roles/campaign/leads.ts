@@ -7,7 +7,7 @@ import { withCallerLines } from '../../base/caller-lines.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { Role } from '../../format/names.js'
-import type { LeadOptions } from '../../options/call-options.js'
+import { type LeadOptions, leaseOptionsOf } from '../../options/call-options.js'
 import type { ClientServices } from '../../services/services.js'
 import { type Leadership, termOf } from '../term/leadership.js'
 import type { Campaigns } from './campaigns.js'
@@ -41,19 +41,24 @@ export class Leads {
     this.#closing = closing
   }
 
-  async run<T>(
-    role: Role,
-    work: (leadership: Leadership) => Promise<T>,
-    { onError, signal: asked, ...leaseOptions }: LeadOptions,
-  ): Promise<T | undefined> {
+  async run<T>(role: Role, work: (leadership: Leadership) => Promise<T>, options: LeadOptions): Promise<T | undefined> {
     const { runtime, diagnostics } = this.#services
     const lead: Lead = { role, settled: Promise.resolve(), abandoned: new AbortController() }
     const health = this.#services.health.lead(role)
-    const { signal, unlink } = linkedSignal([asked, this.#closing])
-    const { run, end } = trackCallback(lead, work)
-    const retriesWork = onError === 'retry'
+    const { signal, unlink } = linkedSignal([options.signal, this.#closing])
+    const leaseOptions = leaseOptionsOf(options)
+    let tracked = trackCallback(lead, work)
+    const run = (one: Leadership): Promise<T> =>
+      tracked.run(one).finally(() => {
+        if (termOf(one).hang === undefined) return
+        // If the hung function wakes and calls `close`, that must still wait for the function of a later term.
+        tracked.end()
+        tracked = trackCallback(lead, work)
+      })
+    const retriesWork = options.onError === 'retry'
     let leadership: Leadership | undefined
     let thrown: unknown
+    const isHang = (error: unknown): boolean => error !== undefined && error === (leadership && termOf(leadership).hang)
     const leading = leadForEver(
       {
         runtime,
@@ -65,10 +70,15 @@ export class Leads {
           thrown = error
           health.workThrew(error, leaseMs)
           if (!retriesWork) return
-          const message = `The leader's function for role '${role}' threw; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
+          const message = `The leader's function for role '${role}' ${isHang(error) ? 'made no progress within progressTimeoutMs' : 'threw'}; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
           diagnostics.alert({ role, err: error }, message)
         },
         workThrewLate: (error) => {
+          if (isHang(error)) {
+            const message = `The leader's function for role '${role}' has neither stopped nor made progress within progressTimeoutMs, although its signal has aborted; this process no longer waits for it`
+            diagnostics.alert({ role, err: error }, message)
+            return
+          }
           const message = `The leader's function for role '${role}' threw after its signal had aborted; the error is only logged`
           diagnostics.warn({ role, err: error }, message)
         },
@@ -83,7 +93,7 @@ export class Leads {
     } catch (error) {
       throw error === thrown ? error : withCallerLines(error, leadership && termOf(leadership).ended)
     } finally {
-      end()
+      tracked.end()
       this.#leads.delete(lead)
       health.settled(signal.aborted)
       unlink()

@@ -69,7 +69,10 @@ export class Leadership implements AsyncDisposable {
     terms.set(this, term)
   }
 
-  /** Aborts when the term has ended, or when the option `signal` of `lead` aborts. `signal.reason` says why. */
+  /**
+   * Aborts when the term has ended, when the option `signal` of `lead` aborts, or when `progressTimeoutMs` has passed.
+   * `signal.reason` says why.
+   */
   get signal(): AbortSignal {
     return this.#term.signal
   }
@@ -80,6 +83,20 @@ export class Leadership implements AsyncDisposable {
    */
   remainingMs(): number {
     return this.#term.remainingMs()
+  }
+
+  /**
+   * Reports that the work goes on, which restarts the clock of the option `progressTimeoutMs`. It is cheap enough for
+   * each record. Without that option, it does nothing.
+   *
+   * @example
+   * ```ts
+   * await fetch('http://valves.internal/3/open', { method: 'POST', signal: leadership.signal })
+   * leadership.progress()
+   * ```
+   */
+  progress(): void {
+    this.#term.progressClock?.progress()
   }
 
   /**
@@ -103,6 +120,8 @@ export class Leadership implements AsyncDisposable {
    * committed, for example above `maxBacklogBytes`; `COMMIT_UNKNOWN` if the commit may or may not have happened.
    */
   send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
+    const refusal = this.#term.refusalOfWork
+    if (refusal !== undefined) return Promise.reject(refusal)
     const commits = this.#reader?.writer.commits
     if (commits !== undefined && options?.offsets !== undefined) {
       return commits.during((track) => this.#watch(options, this.#term.producer.send(records, track(options))))
@@ -136,6 +155,8 @@ export class Leadership implements AsyncDisposable {
       timeoutMs?: number | undefined
     } = {},
   ): Promise<T> {
+    const refusal = this.#term.refusalOfWork
+    if (refusal !== undefined) return Promise.reject(refusal)
     if (this.#reader === undefined || typeof work !== 'function') return this.#term.producer.transact(work, options)
     return this.#reader.writer.commits.during((track) => {
       const tracked = (scope: TransactionScope): TransactionScope => ({
@@ -207,7 +228,8 @@ export class Leadership implements AsyncDisposable {
    */
   async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
     this.#reader ??= termReader(this.#term)
-    return await tableOf(this.#reader, readPlanOf('table', topic, options))
+    const loading = tableOf(this.#reader, readPlanOf('table', topic, options))
+    return await (this.#term.progressClock?.whileTableLoads(loading) ?? loading)
   }
 
   /**
@@ -222,7 +244,8 @@ export class Leadership implements AsyncDisposable {
    * @throws the errors of `send`.
    */
   renew(): Promise<void> {
-    return this.#term.renew()
+    const refusal = this.#term.refusalOfWork
+    return refusal === undefined ? this.#term.renew() : Promise.reject(refusal)
   }
 
   /**
@@ -239,6 +262,8 @@ export class Leadership implements AsyncDisposable {
    * @throws the errors of `send`; `TOPIC` or `UNAUTHORIZED` for the notes topic.
    */
   async note(text: string): Promise<void> {
+    const refusal = this.#term.refusalOfWork
+    if (refusal !== undefined) throw refusal
     this.#term.producer.throwIfClosed('note')
     if (typeof text !== 'string') throw badValueError('text', text, 'a string, such as JSON.stringify gives')
     const { role, memberId, term } = this

@@ -13,6 +13,7 @@ export function termReader(term: Term): TermReader {
   let positionsTopic: Promise<string | undefined> | undefined
   return {
     ...plainOwner(services, { role }, term.signal, term.stalls),
+    watchLoop: () => term.progressClock?.watchLoop(),
     async sendsSettled() {
       // Inside `transact` a loop would wait for the transaction that waits for it.
       term.producer.throwIfClosed('read')

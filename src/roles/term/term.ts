@@ -10,6 +10,7 @@ import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { longestSince } from '../../base/runtime.js'
 import { Stalls } from '../../consumer/stalls.js'
 import type { Receipt } from '../../election/receipt.js'
+import { roster } from '../../election/succession.js'
 import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import type { ProducerPair } from '../../kafka/requests/mint.js'
@@ -21,6 +22,7 @@ import { traced } from '../../telemetry/tracing.js'
 import { resignedError } from '../term-errors.js'
 import { lossError } from './fence-inquiry.js'
 import { LeaseClock } from './lease-clock.js'
+import type { ProgressClock } from './progress-clock.js'
 import { Renewals } from './renewals.js'
 import { seal, vacateSealed } from './resignation.js'
 import { type TermNotes, termNotes } from './term-notes.js'
@@ -42,6 +44,8 @@ export class Term {
   /** The waits of the term's read loops. */
   readonly stalls: Stalls
   readonly producer: Producer
+  /** Set only with the option `progressTimeoutMs`. */
+  progressClock: ProgressClock | undefined
 
   readonly #services: ClientServices
   readonly #won: WonTerm
@@ -56,6 +60,7 @@ export class Term {
   readonly #onEnd: () => void
   #isLookupInFlight = false
   #resigning: Promise<ResignOutcome> | undefined
+  #hang: Error | undefined
 
   /** Made by the client from a term that was won. `onEnd` is called once, when the term has ended. */
   constructor(services: ClientServices, won: WonTerm, onEnd: () => void) {
@@ -108,6 +113,12 @@ export class Term {
   /** The role's newest lease record that this process has read. */
   get newestLease(): Receipt | undefined {
     return this.#won.log.stateOf(this.role)?.lease
+  }
+
+  /** The offset at which the last member of the role's queue has registered, if there is one. It may be dead. */
+  get lastStandby(): bigint | undefined {
+    const state = this.#won.log.stateOf(this.role)
+    return state && roster(state).findLast(({ memberId }) => memberId !== this.memberId)?.offset
   }
 
   /**
@@ -168,6 +179,26 @@ export class Term {
   /** Aborts `signal` while the term goes on, because the caller of `lead` wants the work to stop. */
   abortWork(reason: unknown): void {
     this.#work.abort(reason)
+  }
+
+  /**
+   * Gives up the leader's function, which hangs: its transactions are aborted, and its new writes are refused. The term
+   * goes on until the caller resigns, so queued sends finish, and a job can record its run.
+   */
+  giveUpWork(hang: Error): void {
+    this.#hang = hang
+    this.producer.abortTransacts(hang)
+    this.#work.abort(hang)
+  }
+
+  /** The `TimeoutError` with which the leader's function was given up, if it was. */
+  get hang(): Error | undefined {
+    return this.#hang
+  }
+
+  /** The error for a write of a function that was given up. Undefined for any other function. */
+  get refusalOfWork(): CoordinationError | undefined {
+    return this.#hang && (this.ended ?? resignedError(this.#state.details))
   }
 
   throwIfEnded(): void {

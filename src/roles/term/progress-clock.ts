@@ -1,0 +1,131 @@
+/**
+ * Measures for how long a leader's function has made no progress. `progress-timeout.ts` acts on the timeout.
+ *
+ * The clock stands still while the function only waits for records. All its times leave those waits out.
+ */
+import { inNoCallersContext } from '../../base/reentrancy.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
+import type { LoopWatch } from '../../consumer/owner.js'
+
+/** After the event loop has stood still, the function gets at most this time to handle the I/O that has piled up. */
+const longestGraceMs = 500
+
+export class ProgressClock {
+  readonly #runtime: Runtime
+  readonly #timeoutMs: number
+  readonly #waitingLoops = new Set<LoopWatch>()
+  /** The loops whose handlers hold a batch, and since when. The oldest batch comes first. */
+  readonly #heldSince = new Map<LoopWatch, number>()
+  #loadingTables = 0
+  #lastProgress = 0
+  /** For how long the clock has stood still in all, without the present wait. */
+  #stoodMs = 0
+  /** The time that the clock shows while it stands still. */
+  #standsAt: number | undefined
+  #onTimeout: (() => void) | undefined
+  #timer: Timer | undefined
+
+  constructor(runtime: Runtime, timeoutMs: number) {
+    this.#runtime = runtime
+    this.#timeoutMs = timeoutMs
+  }
+
+  start(onTimeout: () => void): void {
+    this.#onTimeout = onTimeout
+    // A job's earlier run may have left a loop with a batch, and never return to it.
+    this.#heldSince.clear()
+    this.progress()
+    this.#standOrRun()
+  }
+
+  stop(): void {
+    this.#onTimeout = undefined
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  /** Leaves the timer alone, so that a call for each record is cheap. The timer sets itself again if it is early. */
+  progress(): void {
+    this.#lastProgress = this.#now
+  }
+
+  watchLoop(): LoopWatch {
+    const loop: LoopWatch = {
+      waits: () => {
+        this.#release(loop)
+        this.#waitingLoops.add(loop)
+        this.#standOrRun()
+      },
+      holds: () => {
+        this.#waitingLoops.delete(loop)
+        this.#heldSince.set(loop, this.#now)
+        this.#countFromOldestBatch()
+        this.#standOrRun()
+      },
+      reachedEnd: () => this.#countFromOldestBatch(),
+      closed: () => {
+        this.#release(loop)
+        this.#waitingLoops.delete(loop)
+        this.#standOrRun()
+      },
+    }
+    this.#waitingLoops.add(loop)
+    this.#standOrRun()
+    return loop
+  }
+
+  async whileTableLoads<T>(loading: Promise<T>): Promise<T> {
+    this.#loadingTables += 1
+    this.#standOrRun()
+    try {
+      return await loading
+    } finally {
+      this.#loadingTables -= 1
+      this.#standOrRun()
+    }
+  }
+
+  get #now(): number {
+    return this.#standsAt ?? this.#runtime.monotonicNow() - this.#stoodMs
+  }
+
+  get #restMs(): number {
+    return this.#lastProgress + this.#timeoutMs - this.#now
+  }
+
+  #release(loop: LoopWatch): void {
+    if (this.#heldSince.delete(loop)) this.#countFromOldestBatch()
+  }
+
+  /** A loop's step is progress only up to the oldest batch that is still held, so a busy loop hides no hung one. */
+  #countFromOldestBatch(): void {
+    const [oldest = this.#now] = this.#heldSince.values()
+    this.#lastProgress = Math.max(this.#lastProgress, oldest)
+  }
+
+  #standOrRun(): void {
+    if (this.#loadingTables > 0 || (this.#waitingLoops.size > 0 && this.#heldSince.size === 0)) {
+      this.#standsAt = this.#now
+      return
+    }
+    if (this.#standsAt !== undefined) this.#stoodMs = this.#runtime.monotonicNow() - this.#standsAt
+    this.#standsAt = undefined
+    if (this.#onTimeout !== undefined && this.#timer === undefined) this.#checkIn(this.#restMs, false)
+  }
+
+  #checkIn(delayMs: number, isGrace: boolean): void {
+    const dueAt = this.#runtime.monotonicNow() + delayMs
+    const check = (): void => {
+      this.#timer = undefined
+      if (this.#standsAt !== undefined) return
+      const restMs = this.#restMs
+      const lateMs = this.#runtime.monotonicNow() - dueAt
+      if (restMs > 0) this.#checkIn(restMs, false)
+      // There is only one grace, because an event loop that is always late must not hide a hang.
+      else if (lateMs > 0 && !isGrace) this.#checkIn(Math.min(lateMs, longestGraceMs), true)
+      else this.#onTimeout?.()
+    }
+    // The caller may run inside `transact`, where the listeners of the signal could not resign.
+    this.#timer = inNoCallersContext(() => this.#runtime.setTimer(Math.ceil(Math.max(0, delayMs)), check))
+  }
+}
