@@ -110,20 +110,22 @@ export class ProgressClock {
     }
     if (this.#standsAt !== undefined) this.#stoodMs = this.#runtime.monotonicNow() - this.#standsAt
     this.#standsAt = undefined
-    if (this.#onTimeout !== undefined && this.#timer === undefined) this.#checkIn(this.#restMs, false)
+    if (this.#onTimeout !== undefined && this.#timer === undefined) this.#checkIn(this.#restMs)
   }
 
-  #checkIn(delayMs: number, isGrace: boolean): void {
+  /** `gracedAfter` is the last progress, if the check ends a grace. */
+  #checkIn(delayMs: number, gracedAfter?: number): void {
     const dueAt = this.#runtime.monotonicNow() + delayMs
     const check = (): void => {
       this.#timer = undefined
       if (this.#standsAt !== undefined) return
       const restMs = this.#restMs
       const lateMs = this.#runtime.monotonicNow() - dueAt
-      if (restMs > 0) this.#checkIn(restMs, false)
-      // There is only one grace, because an event loop that is always late must not hide a hang.
-      else if (lateMs > 0 && !isGrace) this.#checkIn(Math.min(lateMs, longestGraceMs), true)
-      else this.#onTimeout?.()
+      if (restMs > 0) this.#checkIn(restMs)
+      // Each progress earns one grace, because an event loop that is always late must not hide a hang.
+      else if (lateMs > 0 && gracedAfter !== this.#lastProgress) {
+        this.#checkIn(Math.min(lateMs, longestGraceMs), this.#lastProgress)
+      } else this.#onTimeout?.()
     }
     // The caller may run inside `transact`, where the listeners of the signal could not resign.
     this.#timer = inNoCallersContext(() => this.#runtime.setTimer(Math.ceil(Math.max(0, delayMs)), check))
