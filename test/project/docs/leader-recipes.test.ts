@@ -124,7 +124,27 @@ describe('a leader', () => {
   })
 })
 
+test('a leader that polls keeps its term, and gives it up when a request hangs', async () => {
+  cluster.createTopic('prices')
+  const signals: AbortSignal[] = []
+  const fetch = (_: string, { signal }: { signal: AbortSignal }) =>
+    signals.push(signal) === 100 ? new Promise(() => {}) : { text: () => '7' }
+  const running = example('roles.md', 'Give up the role when the work hangs', { fetch, delay: pause })
+  await until(() => signals.length === 101, 170_000)
+  expect(new Set(signals.slice(0, 100)).size).toBe(1)
+  expect(signals[0]?.reason).toMatchObject({ name: 'TimeoutError' })
+  await stop(running)
+})
+
 describe('a job', () => {
+  test('fails the run whose request hangs', async () => {
+    clock.stepWall(Date.parse('2027-03-26T02:59:50Z') - clock.wallNow())
+    const running = example('jobs.md', 'Notice a run that hangs', { fetch: () => new Promise(() => {}) })
+    await clock.advance(75_000)
+    expect(await clock.settle(client.runs('refresh'))).toMatchObject([{ outcome: 'due' }, { outcome: 'failed' }])
+    await stop(running)
+  })
+
   test('counts its runs in its note', async () => {
     const eachMinute = (code: string) => code.replace("'0 * ", "'* * ")
     const running = example('jobs.md', 'Keep data between runs', {}, eachMinute)
