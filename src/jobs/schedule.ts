@@ -128,13 +128,13 @@ export async function scheduledWork(
   }
 
   /** Whether the leader resigns before the next run. It does after a hung run, because its signal has aborted. */
-  function resigns(term: Term): boolean {
+  function resigns(term: Term, mayOffer: boolean): boolean {
     if (term.hang !== undefined) {
       offer = { at: runtime.monotonicNow(), lastStandby: term.lastStandby ?? -1n }
       return true
     }
     term.signal.throwIfAborted()
-    const due = dueOffer(term)
+    const due = mayOffer ? dueOffer(term) : undefined
     if (due === undefined) return false
     offer = due
     const message = `The last ${failed?.count} runs of '${role}' have failed in this process, so it hands the job to a standby, and waits at the end of the queue. Look for the cause on this machine`
@@ -201,7 +201,8 @@ export async function scheduledWork(
       await journal.record([...dropped, again], dueAt)
       idleSince = await run(leadership, journal, again)
     }
-    while (!resigns(term)) {
+    for (let mayOffer = true; !resigns(term, mayOffer); ) {
+      mayOffer = true
       const now = journal.now()
       if (now < dueAt) {
         // These three may stem from a time at which the broker's clock was ahead.
@@ -215,6 +216,8 @@ export async function scheduledWork(
         }
         await idle(term, Math.min(dueAt - now, longestWaitMs))
         if (dueAt - now > longestWaitMs) await journal.record([])
+        // With `skip`, nobody would run a due time that passes during the handover.
+        mayOffer = missed === 'run' || dueAt - journal.now() >= term.leaseMs
         continue
       }
       const plan = planFrom(nextDue, dueAt, { now, leadsSince, idleSince }, missed)

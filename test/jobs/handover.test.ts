@@ -103,6 +103,33 @@ describe('a run that hangs', () => {
     expect(await failure(scheduled)).toMatchObject({ code: 'RESIGNED' })
   })
 
+  test('is failed, and the schedule goes on, if it resigns after the timeout', async () => {
+    let resigned: Promise<unknown> = never()
+    const resignsAtAbort = (leadership: Leadership) => {
+      leadership.signal.onabort = () => {
+        resigned = leadership.resign()
+      }
+      return never()
+    }
+    const { client } = await replica('a', everyFive, resignsAtAbort, options)
+    await replica('b', everyFive, succeed, options)
+    await clock.advance(6 * second)
+    expect([await clock.settle(resigned), await outcomes()]).toEqual(['resigned', ['due', 'failed']])
+    expect(client.health().roles).toMatchObject([{ activity: 'standing-by', isHealthy: true }])
+  })
+
+  test('is failed if it closes the client after the timeout', async () => {
+    const closes = async ({ signal }: Leadership): Promise<void> => {
+      await new Promise((resolve) => signal.addEventListener('abort', resolve))
+      await client.close()
+    }
+    const { client, scheduled } = await replica('a', everyFive, closes, options)
+    await replica('b', everyFive, succeed, options)
+    await clock.advance(6 * second)
+    await clock.settle(scheduled)
+    expect(await outcomes()).toEqual(['due', 'failed'])
+  })
+
   test('is not the time between runs, or a long run with progress', async () => {
     const long = async (leadership: Leadership) => {
       for (let step = 0; step < 10; step++) await pause(1_500).then(() => leadership.progress())
@@ -142,6 +169,17 @@ describe('a job that keeps failing', () => {
     await until(() => standby.client.isLeading('job'), 31 * second)
     expect([runs.length, terms.size]).toEqual([3, 1])
   })
+
+  test.each(['run', 'skip'] as const)(
+    "loses no due time with missed '%s' if a standby joins just before it",
+    async (missed) => {
+      await replica('a', '*/2 * * * *', fail, { missed })
+      await clock.advance(5.9 * minute)
+      await replica('b', '*/2 * * * *', succeed, { missed })
+      await clock.advance(2.5 * minute)
+      expect(runs.map(({ by }) => by).join('')).toBe(missed === 'run' ? 'aaabb' : 'aaaab')
+    },
+  )
 
   test('is offered to a dead standby every 10 minutes, and to a new one at once', async () => {
     const broken = await replica('a', everyFive, fail)

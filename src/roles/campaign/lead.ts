@@ -60,11 +60,11 @@ export async function leadForEver<T>(
       settled.kind === 'threw' && (settled.error === term.hang || !onlyReportsStop(settled.error, leadership))
     if (signal.aborted) {
       if (threwOwnError) tools.workThrewLate(settled.error)
-      await leadership.resign()
+      await term.resign()
       return settled.kind === 'returned' ? settled.value : undefined
     }
     if (ended === undefined || ended.code === 'RESIGNED') {
-      await leadership.resign()
+      await term.resign()
       if (settled.kind === 'returned' && settled.value === handOver) continue
       if (settled.kind === 'returned') return settled.value
       tools.workThrew(settled.error, term.leaseMs)

@@ -20,6 +20,8 @@ interface Lead {
   settled: Promise<unknown>
   /** Aborts when `close` no longer waits for its work. */
   readonly abandoned: AbortController
+  /** Whether the work of its newest term was given up. */
+  isGivenUp(): boolean
 }
 
 export interface AwaitedWorks {
@@ -43,7 +45,10 @@ export class Leads {
 
   async run<T>(role: Role, work: (leadership: Leadership) => Promise<T>, options: LeadOptions): Promise<T | undefined> {
     const { runtime, diagnostics } = this.#services
-    const lead: Lead = { role, settled: Promise.resolve(), abandoned: new AbortController() }
+    let leadership: Leadership | undefined
+    const hang = (): Error | undefined => leadership && termOf(leadership).hang
+    const isGivenUp = (): boolean => hang() !== undefined
+    const lead: Lead = { role, settled: Promise.resolve(), abandoned: new AbortController(), isGivenUp }
     const health = this.#services.health.lead(role)
     const { signal, unlink } = linkedSignal([options.signal, this.#closing])
     const leaseOptions = leaseOptionsOf(options)
@@ -56,9 +61,8 @@ export class Leads {
         tracked = trackCallback(lead, work)
       })
     const retriesWork = options.onError === 'retry'
-    let leadership: Leadership | undefined
     let thrown: unknown
-    const isHang = (error: unknown): boolean => error !== undefined && error === (leadership && termOf(leadership).hang)
+    const isHang = (error: unknown): boolean => isGivenUp() && error === hang()
     const leading = leadForEver(
       {
         runtime,
@@ -100,9 +104,12 @@ export class Leads {
     }
   }
 
-  /** The works that go on, without those from which this is called: they wait for `close` themselves. */
+  /**
+   * The works that go on, without those from which this is called: they wait for `close` themselves. A call of `lead`
+   * does not wait for a function that was given up, so that function may wait for it.
+   */
   awaited(): AwaitedWorks {
-    const awaited = [...this.#leads].filter((lead) => !isCalledWithin(lead))
+    const awaited = [...this.#leads].filter((lead) => lead.isGivenUp() || !isCalledWithin(lead))
     return {
       roles: new Set(awaited.map(({ role }) => role)),
       settled: Promise.all(awaited.map(({ settled }) => settled)),

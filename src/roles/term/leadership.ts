@@ -299,7 +299,7 @@ export class Leadership implements AsyncDisposable {
    * ```
    */
   resign(): Promise<ResignOutcome> {
-    return this.#term.resign()
+    return this.#term.resignForWork()
   }
 
   /** Resigns. */

@@ -7,6 +7,7 @@
 
 import { withCallerLines } from '../../base/caller-lines.js'
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
 import { longestSince } from '../../base/runtime.js'
 import { Stalls } from '../../consumer/stalls.js'
 import type { Receipt } from '../../election/receipt.js'
@@ -174,6 +175,12 @@ export class Term {
     }
     this.#resigning ??= traced(this.#services.diagnostics, 'resign', this.#state.fields, () => this.#resign())
     return this.#resigning
+  }
+
+  /** As `resign`. A function that was given up only waits for the resignation, because a job must first record its run. */
+  resignForWork(): Promise<ResignOutcome> {
+    if (this.#hang === undefined || this.ended !== undefined) return this.resign()
+    return new Promise((resolve) => whenAborted(this.#over.signal, () => resolve(this.resign())))
   }
 
   /** Aborts `signal` while the term goes on, because the caller of `lead` wants the work to stop. */
