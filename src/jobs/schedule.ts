@@ -47,8 +47,8 @@ export interface ScheduleOptions extends AcquireOptions {
    */
   readonly clockSetBack?: 'wait' | 'run' | undefined
   /**
-   * How long a run may go without progress, in ms, as for `lead`. At the timeout, the run is recorded as `failed` and is
-   * not repeated. The member resigns without waiting for the run, and the schedule continues. Default: no limit.
+   * How long a run may go without progress, in ms, as for `lead`. At the timeout, the run is recorded as `failed` and
+   * is not repeated. The member resigns without waiting for the run, and the schedule continues. Default: no limit.
    */
   readonly progressTimeoutMs?: number | undefined
 }

@@ -42,8 +42,8 @@ export interface LeadOptions extends AcquireOptions {
    * How long `work` may go without progress, in ms. A call of `leadership.progress()` is progress, and so is each batch
    * of `leadership.read`. A write is not. The time does not count while `work` only waits for records.
    *
-   * At the timeout, `leadership.signal` aborts with a `TimeoutError`, and the member resigns without waiting for `work`.
-   * `lead` then acts as if `work` had thrown that error. Default: no limit.
+   * At the timeout, `leadership.signal` aborts with a `TimeoutError`, and the member resigns without waiting for
+   * `work`. `lead` then acts as if `work` had thrown that error. Default: no limit.
    */
   readonly progressTimeoutMs?: number | undefined
 }

@@ -177,7 +177,7 @@ export class Term {
     return this.#resigning
   }
 
-  /** As `resign`. A function that was given up only waits for the resignation, because a job must first record its run. */
+  /** As `resign`. A function that was given up only waits for it, because a job must first record its run. */
   resignForWork(): Promise<ResignOutcome> {
     if (this.#hang === undefined || this.ended !== undefined) return this.resign()
     return new Promise((resolve) => whenAborted(this.#over.signal, () => resolve(this.resign())))
