@@ -4,6 +4,7 @@ import type { Role } from '../format/names.js'
 import type { DueRow, MissReason, RunOutcome, RunRow } from '../format/notes/rows.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { describeRole } from '../roles/observe/describe.js'
+import type { LeaseAges } from '../roles/observe/lease-ages.js'
 import type { Services } from '../services/services.js'
 import { newestRunsFirst } from '../topics/notes-view.js'
 
@@ -35,12 +36,17 @@ export interface PastRun extends DueRun {
 }
 
 /** Newest first. A due time and a running run are believed only while the term that wrote them lasts. */
-export async function runsOf(services: Services, role: Role, deadline: Deadline): Promise<readonly PastRun[]> {
+export async function runsOf(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+  ages: LeaseAges,
+): Promise<readonly PastRun[]> {
   const { notes } = services
   await notes.readIfPresent([role], deadline)
   const before = notes.rowsOf(role)
   if (before.due === undefined && before.runs.length === 0) return []
-  const { state, term, authority } = await describeRole(services, role, deadline)
+  const { state, term, authority } = await describeRole(services, role, deadline, ages)
   // A run may have ended, or a term begun, while the role was described.
   await notes.readIfPresent([role], deadline)
   const rows = notes.rowsOf(role)

@@ -93,6 +93,20 @@ test.each(['expired', 'deposed'])(
   },
 )
 
+test('a client that starts after a crash lists the run as interrupted once the lease has expired', async () => {
+  killProcess(await start('a', untilStopped))
+  await clock.advance(10_000)
+  expect(await outcomes()).toEqual(['due', 'running'])
+  await clock.advance(25_000)
+  expect(await outcomes()).toEqual(['interrupted'])
+})
+
+test('a client that starts after a crash lists no due run once the lease has expired', async () => {
+  killProcess(await start('a', nothing))
+  await clock.advance(35_000)
+  expect(await outcomes()).toEqual(['done'])
+})
+
 test('a run that begins while the list is read is listed as running', async () => {
   await start('a', untilStopped, { cron: '6 0 10 * * *' })
   cluster.rule({ api: 'DescribeTransactions' }, { do: 'delayAnswer', ms: 2_000 })
