@@ -21,7 +21,8 @@ import type { ReadProgress } from '../topics/read/first-reads.js'
  *
  * - `leading`: it holds the role.
  * - `standing-by`: it waits in the role's queue.
- * - `between-terms`: `lead` has lost a term. It joins the election again after `work` has settled and a short pause.
+ * - `between-terms`: `lead` has lost or resigned a term, and waits for `work` to settle, or pauses before it joins the
+ *   election again.
  * - `stopped`: it lost a term or failed in the election, and does not take part any more.
  */
 export type RoleActivity = 'leading' | 'standing-by' | 'between-terms' | 'stopped'
@@ -128,7 +129,9 @@ export interface CampaignHealth {
   led(term: () => TermHealth): void
   /** The campaign, or the term that it won, came to an end that nobody asked for. */
   stopped(error: unknown): void
-  /** The campaign, or the term that it won, came to an end that was asked for. */
+  /** The term was resigned. The role stays listed while a call of `lead` lasts, because its work may still run. */
+  resigned(): void
+  /** The campaign was aborted or given up. */
   gone(): void
 }
 
@@ -136,7 +139,7 @@ interface TrackedRole {
   readonly leaseMs: number
   readonly heard: Heard
   readonly beganAt: number
-  activity: 'leading' | 'standing-by' | 'stopped'
+  activity: 'leading' | 'standing-by' | 'resigned' | 'stopped'
   changedAt: number
   failingSince: number | undefined
   /** The last term's lease expired, and no step has succeeded since. So the trouble has lasted for a lease. */
@@ -193,6 +196,10 @@ export class HealthRegistry {
       entry.failingSince = undefined
       entry.isCutOff = false
     }
+    const gone = (): void => {
+      if (this.#entries.get(role) === entry) this.#entries.delete(role)
+      this.#dropFailuresIfUnused(role)
+    }
     return {
       failed: (error) => {
         const at = this.#runtime.monotonicNow()
@@ -213,10 +220,8 @@ export class HealthRegistry {
         entry.isCutOff = isCoordinationError(error, 'LEASE_EXPIRED')
         entry.lastError = { error, at: entry.changedAt }
       },
-      gone: () => {
-        if (this.#entries.get(role) === entry) this.#entries.delete(role)
-        this.#dropFailuresIfUnused(role)
-      },
+      resigned: () => (this.#leads.has(role) ? change('resigned') : gone()),
+      gone,
     }
   }
 
@@ -231,7 +236,7 @@ export class HealthRegistry {
       workThrew: (error, leaseMs) => {
         this.#recordIn(this.#failingWorks, role, leaseMs).failed('attempts of its work', error)
         // Another call may have begun to campaign for the role.
-        if (this.#entries.has(role)) return
+        if (this.#entries.has(role) && this.#entries.get(role)?.activity !== 'resigned') return
         const now = this.#runtime.monotonicNow()
         this.#entries.set(role, {
           leaseMs,
@@ -251,7 +256,8 @@ export class HealthRegistry {
           return
         }
         this.#leads.delete(role)
-        if (wasAsked && this.#entries.get(role)?.activity === 'stopped') this.#entries.delete(role)
+        const activity = this.#entries.get(role)?.activity
+        if (activity === 'resigned' || (wasAsked && activity === 'stopped')) this.#entries.delete(role)
         this.#dropFailuresIfUnused(role)
       },
     }

@@ -59,12 +59,16 @@ export class Term {
   readonly #over = new AbortController()
   readonly #unlisten: readonly (() => void)[]
   readonly #onEnd: () => void
+  readonly #onSealed: (() => void) | undefined
   #isLookupInFlight = false
   #resigning: Promise<ResignOutcome> | undefined
   #hang: Error | undefined
 
-  /** Made by the client from a term that was won. `onEnd` is called once, when the term has ended. */
-  constructor(services: ClientServices, won: WonTerm, onEnd: () => void) {
+  /**
+   * Made by the client from a term that was won. `onEnd` is called once, when the term has ended. In a resignation,
+   * `onSealed` is called when the token is invalid, and `onEnd` only after the deletion of the lease.
+   */
+  constructor(services: ClientServices, won: WonTerm, onEnd: () => void, onSealed?: () => void) {
     const { runtime, settings } = services
     this.role = won.role
     this.memberId = settings.memberId
@@ -73,6 +77,7 @@ export class Term {
     this.#services = services
     this.#won = won
     this.#onEnd = onEnd
+    this.#onSealed = onSealed
     this.stalls = new Stalls({ role: won.role }, runtime, services.diagnostics)
     const firstNumber = Math.floor(runtime.random() * 2 ** 16)
     this.#clock = new LeaseClock(services, won.policy, won.leaseSentAt, {
@@ -326,7 +331,7 @@ export class Term {
       diagnostics.emit('lost', { ...this.#state.fields, code: error.code, error })
       // Before the signals abort: their listeners may call `acquire` for the role in the same tick.
       this.#onEnd()
-    }
+    } else this.#onSealed?.()
     this.#over.abort(error)
     this.#work.abort(error)
   }
