@@ -10,6 +10,7 @@ import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
+import { seemsBraked } from '../../election/exit-notice.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import { type Caller, isHeldByAnother, isTaken, mayBeginAgain, mayWaitOut } from '../../election/one-pass.js'
@@ -71,7 +72,10 @@ export class Campaign {
   #busy: { since: number; warning: WarningLimit; lookups: number; wedgedIn: string | undefined } | undefined
   #failing: { readonly since: number; readonly firstAt: number } | undefined
   #saidAt: number
+  readonly #logsAsStandby: boolean
   #owesStandbyLine: boolean
+  /** The last term whose holder's exit was logged. */
+  #brakedTerm: bigint | undefined
 
   constructor(
     services: ClientServices,
@@ -82,6 +86,7 @@ export class Campaign {
     health: Pick<CampaignHealth, 'failed' | 'succeeded' | 'waits'>,
     logsAsStandby = false,
   ) {
+    this.#logsAsStandby = logsAsStandby
     this.#owesStandbyLine = logsAsStandby
     this.#services = services
     this.#health = health
@@ -200,6 +205,7 @@ export class Campaign {
           this.#outage.clear()
           this.#busy = undefined
           this.#logStandbyLine()
+          this.#logBrake()
         }
         if (evaluation.reregister) await this.#register().catch((error) => this.#backOffOrThrow(error))
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
@@ -470,6 +476,20 @@ export class Campaign {
     this.#services.diagnostics.info(
       { event: standbyEvent, role: this.#role, member: this.#me().memberId, holder, leaseMs },
       `Waiting as a standby for role '${this.#role}': '${holder}' holds a lease of ${leaseMs} ms`,
+    )
+  }
+
+  /** An exiting process can log nothing, so only a standby can say why its exit did not hand the role over. */
+  #logBrake(): void {
+    const state = this.#log.stateOf(this.#role)
+    if (!this.#logsAsStandby || state?.lease?.kind !== 'lease') return
+    const { member: holder, term } = state.lease
+    if (term === this.#brakedTerm || !seemsBraked(state.lease, state.registrations)) return
+    this.#brakedTerm = term
+    const waitMs = Math.round((this.#leaseExpiry() ?? 0) - this.#services.runtime.monotonicNow())
+    this.#services.diagnostics.warn(
+      { role: this.#role, member: this.#me().memberId, holder, waitMs },
+      `'${holder}' has left role '${this.#role}' without resigning, and the standbys wait ${waitMs} ms for its lease to expire. An exit notice does not end a lease within one lease of a takeover from a crash, so that one bad input cannot crash every replica at once; see docs/guides/fail-over.md#hand-over-at-a-crash`,
     )
   }
 
