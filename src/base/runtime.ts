@@ -134,6 +134,12 @@ export const backgroundRuntime: Runtime = {
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, false),
 }
 
+/** `runtime` with timers that do not keep the process alive. Those of a simulated process never do. */
+export function inBackground(runtime: Runtime): Pick<Runtime, 'monotonicNow' | 'setTimer'> {
+  if (runtime.atExit !== undefined) return runtime
+  return { monotonicNow: () => runtime.monotonicNow(), setTimer: backgroundRuntime.setTimer }
+}
+
 let randomPool = new Uint8Array(0)
 
 /** Each message to an entity draws an id, and a call of `randomBytes` costs more than its bytes. */

@@ -31,6 +31,10 @@ export class ForwardingConnection implements ClusterConnection {
     this.#inner.leaveSeed()
   }
 
+  keepExit(node: Node): void {
+    this.#inner.keepExit?.(node)
+  }
+
   close(): void {
     this.#inner.close()
   }

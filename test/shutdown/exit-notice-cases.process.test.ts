@@ -26,6 +26,11 @@ test.each([
   ['acquire, exit at the abort', 'close', 7, ['exited role']],
   ['acquire, resign', 'exit 7', 7, ['left role']],
   ['acquire, close', 'exit 7', 7, ['left role']],
+  ['hang in lead, cut off', 'turn', 0, ['exited role']],
+  ['hang in lead, cut off', 'SIGHUP', 'SIGHUP', ['exited role']],
+  ['hang in lead, cut off, outlast a ping', 'turn', 0, ['exited role']],
+  ['hang briefly in lead, cut off, outlast the brief lease', 'exit 7', 7, []],
+  ['hang briefly in lead, cut off, block beyond the brief lease', 'exit 7', 7, []],
   ['graceful, acquire', 'SIGHUP', 'SIGHUP', ['exited role']],
   ['acquire', 'SIGTERM', 'SIGTERM', []],
   ['acquire, emit SIGHUP', 'exit 7', 7, ['exited role']],
@@ -44,6 +49,28 @@ test.each([
   const child = start(`${step}, acquire, count`)
   await child.next('count')
   expect([(await child.kill(signal)).code, child.stderr, await tombstones()]).toEqual([0, '', ['left role']])
+})
+
+test('close keeps one connection for a leader that it has cut off, until the lease expires', async () => {
+  const { broker, start } = await stage()
+  const proxy = await startFrameProxy(broker.bootstrap)
+  onTestFinished(() => proxy.close())
+  const child = start('hang briefly in lead, cut off, wait', { KAFKA_BROKERS: proxy.bootstrap.join() })
+  await child.next('waiting')
+  await eventually(() => expect(proxy.openConnections).toBe(1))
+  await eventually(() => expect(proxy.openConnections).toBe(0))
+})
+
+test('a ping that still waits at such a close does not keep the process alive', async () => {
+  const { broker, start } = await stage()
+  const proxy = await startFrameProxy(broker.bootstrap)
+  onTestFinished(() => proxy.close())
+  const child = start('hang in lead, wait, cut off, handles', { KAFKA_BROKERS: proxy.bootstrap.join() })
+  await child.next('waiting')
+  await proxy.rule({ api: 'ApiVersions' }, { do: 'holdAnswer' }).hit()
+  child.send({})
+  expect(await child.next('handles')).toMatchObject({ timers: 0 })
+  expect((await child.ended).code).toBe(0)
 })
 
 test('a worker thread that throws sends a notice', async () => {

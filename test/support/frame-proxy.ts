@@ -147,6 +147,10 @@ export class FrameProxy {
     return this.#addresses
   }
 
+  get openConnections(): number {
+    return this.#connections.size
+  }
+
   /** The proxy's own `host:port` for a broker's, which is opened where it is new. */
   async addressOf(broker: string): Promise<string> {
     let listener = this.#listeners.get(broker)

@@ -57,6 +57,13 @@ export class BrokerSockets {
     return best
   }
 
+  /** Hands a channel over to the caller, who must close it. */
+  take(name: ChannelName): Channel | undefined {
+    const channel = this.#named.get(name)
+    this.#named.delete(name)
+    return channel
+  }
+
   /** Whether an open socket shows that the broker is up. */
   get isUp(): boolean {
     return this.channels().some(isConnected)

@@ -195,6 +195,11 @@ export class Link {
     })
   }
 
+  /** Lets the process end although the socket is open. A `socketFactory` may return a stream without that method. */
+  unref(): void {
+    this.#socket?.unref?.()
+  }
+
   /** Takes the link down at once and for good. Notifies nobody. */
   destroy(cause: Error): void {
     if (this.#downBecause !== undefined) return

@@ -75,6 +75,8 @@ export class MemoryConnection implements ClusterConnection {
   readonly #options: MemoryConnectionOptions
   readonly #channels = new Map<string, MemoryChannel>()
   readonly #unlink: () => void
+  /** The keys of the `exit` channels that outlast `close`. */
+  readonly #kept = new Set<string>()
   #closed = false
   #seed = 0
 
@@ -92,10 +94,11 @@ export class MemoryConnection implements ClusterConnection {
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
-    if (this.#closed) throw failure('closed', `${request.api} was not sent: the connection to the cluster was closed`)
     const { nodes } = this.#options.cluster
     const nodeId = node === 'seed' ? (nodes[this.#seed % nodes.length]?.id ?? 0) : node.id
     const key = `${node === 'seed' ? 'seed' : 'node'} ${nodeId} ${channelName}`
+    if (this.#closed && !this.#kept.has(key))
+      throw failure('closed', `${request.api} was not sent: the connection to the cluster was closed`)
     const channel = this.#channels.get(key) ?? new MemoryChannel(nodeId, channelName, this.#options)
     this.#channels.set(key, channel)
     const { request: served, adapt } = adapted(request)
@@ -112,16 +115,23 @@ export class MemoryConnection implements ClusterConnection {
   }
 
   reset(node: Node, channel: ChannelName): void {
-    this.#channels
-      .get(`node ${node.id} ${channel}`)
-      ?.reset('closed', `the client closed its connection '${channel}' to broker ${node.id}`)
+    const key = `node ${node.id} ${channel}`
+    this.#channels.get(key)?.reset('closed', `the client closed its connection '${channel}' to broker ${node.id}`)
+    if (this.#kept.delete(key) && this.#closed) this.close()
+  }
+
+  keepExit(node: Node): void {
+    this.#kept.add(`node ${node.id} exit`)
   }
 
   close(): void {
     this.#closed = true
-    this.#unlink()
-    for (const channel of this.#channels.values()) channel.reset('closed', 'the connection to the cluster was closed')
-    this.#channels.clear()
+    if (this.#kept.size === 0) this.#unlink()
+    for (const [key, channel] of this.#channels) {
+      if (this.#kept.has(key)) continue
+      channel.reset('closed', 'the connection to the cluster was closed')
+      this.#channels.delete(key)
+    }
   }
 
   /** Breaks every connection, as a failing network does. */

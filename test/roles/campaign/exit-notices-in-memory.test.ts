@@ -1,9 +1,19 @@
 /** What standbys and observers make of an exit notice on a `MemoryCluster`, and what a standby logs. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { closableRuntime } from '../../../src/base/closable-runtime.js'
 import { openKafka } from '../../../src/cli/kafka.js'
+import { type CoordinationClient, gracefulShutdown } from '../../../src/index.js'
 import { silentLogger } from '../../support/logger.js'
-import { clock, cluster, durationOf, newClient, until, useCluster, withDelays } from '../../support/memory.js'
+import {
+  clock,
+  cluster,
+  durationOf,
+  newClient,
+  until,
+  useCluster,
+  watchedClient,
+  withDelays,
+} from '../../support/memory.js'
 
 useCluster({ ...withDelays, brokers: 3 })
 
@@ -18,7 +28,7 @@ function mortal(memberId: string) {
   const exit = () => {
     for (const act of acts) act()
   }
-  return { client, exit }
+  return { client, exit, listens: () => acts.size > 0 }
 }
 
 test('describe, roles and watch show the lease as expired at once, and tryAcquire takes the role', async () => {
@@ -55,6 +65,87 @@ test.each([
   b.exit()
   await clock.advance(100)
   expect(await clock.settle(newClient().describe('role'))).toMatchObject({ holder: 'b', state })
+})
+
+test('each standby says once why it waits for the lease of a successor that has exited', async () => {
+  const [a, b] = [mortal('a'), mortal('b')]
+  const [early, late, trying] = [watchedClient(), watchedClient(), watchedClient()]
+  await clock.settle(a.client.acquire('role'))
+  const won = b.client.acquire('role')
+  await clock.advance(1_000)
+  void early.client.acquire('role')
+  await clock.advance(1_000)
+  a.exit()
+  await clock.settle(won)
+  await clock.advance(2_000)
+  expect(early.warnings).toEqual([])
+  b.exit()
+  await clock.advance(1_000)
+  void late.client.acquire('role')
+  await clock.settle(trying.client.tryAcquire('role'))
+  await clock.advance(90_000)
+  const line = expect.stringMatching(/^'b' has left role 'role' .* wait 2\d{4} ms .* takeover from a crash/)
+  expect([early.warnings, late.warnings, trying.warnings]).toEqual([[line], [line], []])
+})
+
+test('a standby gives no such reason after a resignation or a deposal', async () => {
+  const [a, b, standby] = [mortal('a'), mortal('b'), watchedClient()]
+  const first = await clock.settle(a.client.acquire('role'))
+  const second = b.client.acquire('role')
+  await clock.advance(1_000)
+  const third = standby.client.acquire('role')
+  await clock.advance(1_000)
+  await clock.settle(Promise.all([first.resign(), second]))
+  await clock.settle(Promise.all([newClient().depose('role'), third]))
+  expect(standby.warnings).toEqual([])
+})
+
+const hang = (): Promise<never> => new Promise(() => undefined)
+
+describe.each<[string, (client: CoordinationClient) => Promise<unknown>]>([
+  ['close', (client) => client.close({ timeoutMs: 1_000 })],
+  ['gracefulShutdown', (client) => gracefulShutdown({ client, signals: [] })()],
+])('after %s has cut a leader off', (_, stop) => {
+  async function cutOff() {
+    const leader = mortal('a')
+    void leader.client.lead('role', hang)
+    void leader.client.schedule('job', '* * * * * *', hang)
+    await clock.advance(3_000)
+    const standby = newClient({ memberId: 'b' })
+    const won = Promise.all([standby.acquire('role'), standby.acquire('job')])
+    await clock.settle(stop(leader.client))
+    return { ...leader, standby, won }
+  }
+
+  test('the exit hands over, and nothing before it does', async () => {
+    const { exit, standby, won } = await cutOff()
+    await clock.advance(12_000)
+    expect([standby.isLeading('role'), standby.isLeading('job')]).toEqual([false, false])
+    exit()
+    expect(await durationOf(won)).toBeLessThan(100)
+  })
+
+  test('an exit after the lease leaves a newer process with that id in its place', async () => {
+    const { exit, listens, standby } = await cutOff()
+    await clock.advance(31_000)
+    expect(listens()).toBe(false)
+    void newClient({ memberId: 'a' }).acquire('role')
+    await clock.advance(1_000)
+    const { roster } = await clock.settle(standby.describe('role'))
+    exit()
+    await clock.advance(1_000)
+    expect(await clock.settle(standby.describe('role'))).toMatchObject({ holder: 'b', roster })
+    expect(roster).toMatchObject([{ memberId: 'a' }])
+  })
+})
+
+test('close keeps no notice for a hung leader that was deposed', async () => {
+  const { client, listens } = mortal('a')
+  void client.lead('role', hang)
+  await clock.advance(1_000)
+  await clock.settle(newClient().depose('role'))
+  await clock.settle(client.close({ timeoutMs: 1_000 }))
+  expect(listens()).toBe(false)
 })
 
 test('a socket whose ping got no response is replaced, and carries the notice', async () => {

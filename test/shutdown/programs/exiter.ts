@@ -30,6 +30,10 @@ async function acquire(leaseMs = 600_000): Promise<void> {
   leadership.signal.addEventListener('abort', () => say('aborted'))
 }
 
+function hangInLead(leaseMs: number): Promise<unknown> {
+  return new Promise((leads) => void client.lead('role', () => new Promise(() => leads(undefined)), { leaseMs }))
+}
+
 const steps: Record<string, () => unknown> = {
   acquire,
   'acquire briefly': () => acquire(3_000),
@@ -41,6 +45,11 @@ const steps: Record<string, () => unknown> = {
   // This program is bundled, so another URL loads the library again.
   'second copy': () => import(`${import.meta.url}?copy`),
   'in a worker': () => once(new Worker(new URL(import.meta.url), { argv: left.splice(0) }), 'exit'),
+  'hang in lead': () => hangInLead(600_000),
+  'hang briefly in lead': () => hangInLead(3_000),
+  'cut off': () => client.close({ timeoutMs: 100 }),
+  'outlast a ping': () => delay(5_500),
+  'block beyond the brief lease': () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_100),
   'exit in lead': () => client.lead('role', () => process.exit(7)),
   'exit in schedule': () => client.schedule('role', '* * * * * *', () => process.exit(7)),
   'exit in runOncePer': () => client.runOncePer(leadership, 60_000, () => process.exit(7)),
@@ -73,6 +82,8 @@ const steps: Record<string, () => unknown> = {
       listeners: process.eventNames().flatMap((name) => Array<string>(process.listenerCount(name)).fill(String(name))),
       sockets: process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length,
     }),
+  handles: () =>
+    say('handles', { timers: process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length }),
   turn: () => delay(1),
   wait: async () => {
     say('waiting')
