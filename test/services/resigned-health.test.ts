@@ -52,6 +52,20 @@ test('a function that resigns and returns late leaves no role behind', async () 
   expect(client.health()).toEqual({ isHealthy: true, roles: [] })
 })
 
+test('a function that resigns and hangs counts no longer once it has timed out', async () => {
+  const client = member()
+  let calls = 0
+  const work: Work = async (leadership) => {
+    if (calls++ === 0) await leadership.resign().then(() => pause(600_000))
+    for (; ; leadership.progress()) await pause(1_000)
+  }
+  void client.lead('role', work, { progressTimeoutMs: 20_000, onError: 'retry' })
+  await clock.advance(15_000)
+  expect(client.health().isHealthy).toBe(false)
+  await clock.advance(10_000)
+  expect(client.health()).toMatchObject({ isHealthy: true, roles: [{ activity: 'leading' }] })
+})
+
 test('a function that resigns and throws leaves the role stopped, with its error', async () => {
   const client = member()
   await failure(

@@ -65,7 +65,9 @@ test('a ping that still waits at such a close does not keep the process alive', 
   const { broker, start } = await stage()
   const proxy = await startFrameProxy(broker.bootstrap)
   onTestFinished(() => proxy.close())
-  const child = start('hang in lead, wait, cut off, handles', { KAFKA_BROKERS: proxy.bootstrap.join() })
+  const child = start('hang in lead, wait, cut off, end of the turn, handles', {
+    KAFKA_BROKERS: proxy.bootstrap.join(),
+  })
   await child.next('waiting')
   await proxy.rule({ api: 'ApiVersions' }, { do: 'holdAnswer' }).hit()
   child.send({})

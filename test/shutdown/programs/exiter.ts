@@ -1,6 +1,6 @@
 /** Takes the steps that its arguments name, with no turn between those that do not wait. `EXIT_NOTICE=off` leaves the option out. */
 import { once } from 'node:events'
-import { setTimeout as delay } from 'node:timers/promises'
+import { setTimeout as delay, setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, gracefulShutdown, type Leadership } from '../../../src/index.js'
@@ -82,6 +82,8 @@ const steps: Record<string, () => unknown> = {
       listeners: process.eventNames().flatMap((name) => Array<string>(process.listenerCount(name)).fill(String(name))),
       sockets: process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length,
     }),
+  // The client's last timers are cancelled within this turn.
+  'end of the turn': () => setImmediate(),
   handles: () =>
     say('handles', { timers: process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length }),
   turn: () => delay(1),
