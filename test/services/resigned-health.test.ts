@@ -74,9 +74,9 @@ test('a function that resigns and throws leaves the role stopped, with its error
   expect(client.health().roles).toMatchObject([{ activity: 'stopped', lastError: { message: 'broken' } }])
 })
 
-test.each<[string, (client: CoordinationClient, work: (leadership: Leadership) => void) => Promise<unknown>]>([
+test.each<[string, (client: CoordinationClient, work: Work) => Promise<unknown>]>([
   ['resign', (client, work) => client.acquire('role').then((held) => Promise.all([work(held), held.resign()]))],
-  ['the return of a function', (client, work) => client.lead('role', async (held) => work(held))],
+  ['the return of a function', (client, work) => client.lead('role', work)],
   ['close', (client, work) => client.acquire('role').then((held) => Promise.all([work(held), client.close()]))],
 ])('the role has no problem at any moment of %s', async (_, run) => {
   const client = member()
@@ -85,7 +85,7 @@ test.each<[string, (client: CoordinationClient, work: (leadership: Leadership) =
     for (const { problem } of client.health().roles) if (problem !== undefined) problems.add(problem)
   }
   let isOver = false
-  void run(client, ({ signal }) => {
+  void run(client, async ({ signal }) => {
     cluster.rule({ api: 'Produce' }, { do: 'delay', ms: 500 })
     signal.addEventListener('abort', look)
   }).then(() => {

@@ -9,9 +9,10 @@ const [options = '', role = ''] = process.argv.slice(2)
 const say = (event: string, fields: object = {}): void => console.log(JSON.stringify({ event, ...fields }))
 const client = new CoordinationClient({ exitNotice: true, ...JSON.parse(options) })
 gracefulShutdown({ client, timeoutMs: 1_000 })
-process.stdin.once('data', async () => {
+async function close(): Promise<void> {
   await client.close({ timeoutMs: 100 })
   process.stdin.once('data', () => process.stdin.destroy())
   say('closed')
-})
+}
+process.stdin.once('data', () => void close())
 await client.lead(role, ({ term }) => new Promise(() => say('leading', { term: String(term) })))
