@@ -4,7 +4,8 @@ import { Kafka } from 'kafkajs'
 
 const { KAFKA_BROKERS = 'localhost:9092', SHOP = 'shop' } = process.env
 
-export const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(',') })
+// kafkajs never gets past a silent first broker, so each start tries another order.
+export const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(',').sort(() => Math.random() - 0.5) })
 export const orders = `${SHOP}.orders`
 export const invoices = `${SHOP}.invoices`
 export const groupId = `${SHOP}.billing`

@@ -9,18 +9,36 @@ import { Mutex } from 'redis-semaphore'
 import { openLedger } from './ledger-for-redis.mjs'
 
 const { KAFKA_BROKERS, REDIS, SERVICE, POD_IP, PORT, LEASE_MS = 30_000 } = process.env
-const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
+// kafkajs never gets past a silent first broker, so each new producer tries another order.
+const brokers = () => KAFKA_BROKERS.split(',').sort(() => Math.random() - 0.5)
+const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
 // This client only reads the topic. It leads nothing and fences nothing.
 const reader = new CoordinationClient({ kafka, createTopic: false })
 const ledger = openLedger(reader, SERVICE)
-// A repeated Produce could double an order, and that would not be the lock's fault.
-const producer = kafka.producer({ retry: { retries: 0 } })
+let producer = newProducer()
 await producer.connect()
 const redis = new Redis(REDIS)
 const lockTimeout = Number(LEASE_MS)
 /** By tenant: a promise of its lock and account, or of undefined if another pod was first. */
 const held = new Map()
 let isLeaving = false
+
+/** After a timeout, kafkajs keeps writing to a silent broker for minutes. So a producer serves until its first one. */
+function newProducer() {
+  // A repeated Produce could double an order, and that would not be the lock's fault.
+  const own = kafka.producer({ retry: { retries: 0 } })
+  own.on(own.events.REQUEST_TIMEOUT, () => {
+    if (producer === own) producer = newProducer()
+    void own.disconnect()
+  })
+  return own
+}
+
+async function produce(record) {
+  const own = producer
+  await own.connect()
+  return await own.send(record)
+}
 
 async function claim(tenant) {
   const lock = new Mutex(redis, `${SERVICE}:${tenant}`, {
@@ -30,7 +48,7 @@ async function claim(tenant) {
     onLockLost: () => held.delete(tenant),
   })
   if (!(await lock.tryAcquire())) return void held.delete(tenant)
-  const send = (record) => (lock.isAcquired ? producer.send(record) : Promise.reject(new Error('The lock is lost')))
+  const send = (record) => (lock.isAcquired ? produce(record) : Promise.reject(new Error('The lock is lost')))
   return { lock, account: ledger.account(tenant, send) }
 }
 
