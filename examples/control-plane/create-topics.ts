@@ -1,6 +1,6 @@
 // Creates the two topics, unless they exist. Run it once, before the first replica.
 import { commandsTopic, requestsTopic } from './command.js'
-import { kafka, logger } from './settings.js'
+import { logger, nextKafka } from './settings.js'
 
 const dayMs = 24 * 60 * 60 * 1_000
 
@@ -15,7 +15,7 @@ function topicOf(topic: string, timestampType: string) {
   return { topic, numPartitions: 1, configEntries }
 }
 
-const admin = kafka.admin()
+const admin = nextKafka().admin()
 await admin.connect()
 try {
   // The broker dates the requests, so a replica's wrong clock cannot expire an id. A command keeps that date.

@@ -6,8 +6,8 @@ import type { Deliver } from './leader.js'
 
 const timeoutMs = 5_000
 const retryMs = 1_000
-/** The response of a device to a command that it will never obey. */
-const impossible = 422
+/** The response of a device to a command that it has refused for good. */
+const refused = 422
 
 export function httpDelivery(urls: ReadonlyMap<string, string>, logger: Logger, registry: Registry): Deliver {
   const attempts = new Counter({
@@ -24,7 +24,7 @@ export function httpDelivery(urls: ReadonlyMap<string, string>, logger: Logger, 
     for (;;) {
       signal.throwIfAborted()
       const { status, text } = await post(urls.get(device) ?? '', headers, String(value))
-      const outcome = status >= 200 && status < 300 ? 'delivered' : status === impossible ? 'rejected' : 'failed'
+      const outcome = status >= 200 && status < 300 ? 'delivered' : status === refused ? 'rejected' : 'failed'
       attempts.inc({ device, outcome })
       if (outcome === 'delivered') return
       const fields = { device, id: String(id), status, reason: text.slice(0, 200) }

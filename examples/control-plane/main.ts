@@ -7,13 +7,13 @@ import { collectMetrics } from 'mandate/metrics'
 import { Counter, Registry } from 'prom-client'
 import { postCommand, type Reply } from './api.js'
 import { httpDelivery } from './delivery.js'
-import { kafkaIntake } from './intake.js'
+import { KafkaIntake } from './intake.js'
 import { lead, role } from './leader.js'
-import { deviceUrls, kafka, leaseMs, logger, port } from './settings.js'
+import { deviceUrls, leaseMs, logger, memberId, nextKafka, port } from './settings.js'
 
 // With `exitNotice`, a standby leads at once after an exception. That is safe, because the devices refuse older terms.
-const client = new CoordinationClient({ kafka, leaseMs, logger, exitNotice: true })
-const intake = kafkaIntake(kafka)
+const client = new CoordinationClient({ kafka: nextKafka(), memberId, leaseMs, logger, exitNotice: true })
+const intake = new KafkaIntake(nextKafka)
 const devices = [...deviceUrls.keys()]
 
 const registry = new Registry()
@@ -39,8 +39,10 @@ async function route(request: IncomingMessage): Promise<Reply> {
     case 'GET /ready':
       return hasReachedKafka ? { status: 200, text: 'Ready' } : { status: 503, text: 'Waiting for Kafka' }
     case 'GET /health': {
-      const health = client.health()
-      return { status: hasReachedKafka && health.isHealthy ? 200 : 503, text: JSON.stringify(health) }
+      // The client knows nothing of the producer, which can fail alone.
+      const [health, intakeProblem] = [client.health(), intake.problem]
+      const isHealthy = hasReachedKafka && health.isHealthy && intakeProblem === undefined
+      return { status: isHealthy ? 200 : 503, text: JSON.stringify({ ...health, isHealthy, intakeProblem }) }
     }
     case 'GET /metrics':
       return { status: 200, text: await registry.metrics() }

@@ -1,4 +1,5 @@
-// The settings from the environment, the logger, and the one `Kafka` object. Add `ssl` and `sasl` to it here.
+// The settings from the environment, the logger, and the connection to Kafka. Add `ssl` and `sasl` in `nextKafka`.
+import { hostname } from 'node:os'
 import kafkajs, { type Kafka } from 'kafkajs'
 import { type Logger, pino } from 'pino'
 
@@ -6,6 +7,8 @@ const { KAFKA_BROKERS = 'localhost:9092', PORT = '3000', LEASE_MS = '15000', LOG
 const { DEVICES = 'pump=http://127.0.0.1:8081,valve=http://127.0.0.1:8082' } = process.env
 
 export const port: number = Number(PORT)
+/** With the same id after a crash, a restarted leader need not wait for its own old lease. */
+export const memberId: string = process.env.MEMBER_ID ?? `${hostname()}:${port}`
 export const leaseMs: number = Number(LEASE_MS)
 export const deviceUrls: ReadonlyMap<string, string> = new Map(DEVICES.split(',').map(parseDevice))
 if (new Set(deviceUrls.values()).size < deviceUrls.size) {
@@ -14,15 +17,22 @@ if (new Set(deviceUrls.values()).size < deviceUrls.size) {
 }
 export const logger: Logger = pino({ level: LOG_LEVEL })
 
-export const kafka: Kafka = new kafkajs.Kafka({
-  clientId: 'control-plane',
-  brokers: KAFKA_BROKERS.split(',').map((broker) => broker.trim()),
-  connectionTimeout: 4_000,
-  // `disconnect` waits for each request in flight, so the default of 30 s would outlast a shutdown.
-  requestTimeout: 4_000,
-  logLevel: kafkajs.logLevel.WARN,
-  logCreator: () => (entry) => logger.warn({ component: 'kafkajs', error: entry.log.error }, entry.log.message),
-})
+const brokers = KAFKA_BROKERS.split(',').map((broker) => broker.trim())
+let rotations = 0
+
+/** Each call begins the list of brokers with the next one. */
+export function nextKafka(): Kafka {
+  const first = rotations++ % brokers.length
+  return new kafkajs.Kafka({
+    clientId: 'control-plane',
+    brokers: [...brokers.slice(first), ...brokers.slice(0, first)],
+    connectionTimeout: 4_000,
+    // The default of 30 s would notice a silent broker late, and outlast a shutdown.
+    requestTimeout: 4_000,
+    logLevel: kafkajs.logLevel.WARN,
+    logCreator: () => (entry) => logger.warn({ component: 'kafkajs', error: entry.log.error }, entry.log.message),
+  })
+}
 
 function parseDevice(entry: string): [name: string, url: string] {
   const [, name, url] = /^([\w.-]+)=(https?:\S+)$/.exec(entry.trim()) ?? []

@@ -1,15 +1,18 @@
 /** The control plane in a project of its own, installed and started by the commands that its guide prints. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type IncomingMessage } from 'node:http'
-import { dirname } from 'node:path'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
-import { expect, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { eventually } from '../../support/eventually.js'
 import { freePorts } from '../../support/free-ports.js'
 import { sectionOf } from '../docs/pages.js'
+import { packed } from '../install/packed.js'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -24,6 +27,26 @@ export function blocksOf(heading: string): readonly string[] {
   return [...sectionOf('docs/guides/dispatching.md', heading).matchAll(/```sh\n(.*?)```/gs)].map(
     ([, block = '']) => block,
   )
+}
+
+const [install = '', createTopics = '', starts = ''] = blocksOf('## Run it')
+const [deviceLine = '', , replicaLine = ''] = starts.split('\n')
+
+/** The folder in which the example is installed for the tests of this file. */
+export function useProject(): string {
+  const project = mkdtempSync(join(tmpdir(), 'control-plane-'))
+  beforeAll(async () => {
+    const offline = { npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
+    // An install by name would test the last release in place of this checkout.
+    const fromTarball = install.replace('npm install mandate ', 'npm install PATH/mandate-*.tgz ')
+    await runIn(project, fromTarball.replace('PATH', dirname((await packed()).tarball)), offline)
+  })
+  afterAll(() => rmSync(project, { recursive: true, force: true }))
+  return project
+}
+
+export async function createTopicsAt(project: string, KAFKA_BROKERS: string): Promise<void> {
+  await runIn(project, createTopics, { KAFKA_BROKERS })
 }
 
 const environmentWith = (more: Variables) => ({
@@ -55,6 +78,25 @@ export function startIn(project: string, line: string, variables: Variables = {}
 export async function untilReady({ output }: Started, port: number): Promise<void> {
   await eventually(async () => expect((await fetch(`http://127.0.0.1:${port}/ready`)).status, output()).toBe(200))
 }
+
+export async function startDevice(project: string, port: number): Promise<Started> {
+  const device = startIn(project, deviceLine.replace('8081 pump', `${port} device-${port}`))
+  await eventually(() => expect(device.output()).toContain('listens'))
+  return device
+}
+
+export async function startReplica(project: string, port: number, variables: Variables): Promise<Started> {
+  const replica = startIn(project, replicaLine.replace('3001', String(port)), variables)
+  await untilReady(replica, port)
+  return replica
+}
+
+export function post(port: number | undefined, body: RequestInit['body'], timeoutMs = 60_000): Promise<Response> {
+  const request = { method: 'POST', body, duplex: 'half', signal: AbortSignal.timeout(timeoutMs) } as RequestInit
+  return fetch(`http://127.0.0.1:${port}/commands`, request)
+}
+
+export const obeyedBy = ({ output }: Started): readonly string[] => output().match(/(?<=^obeys )\S+/gm) ?? []
 
 interface HeldRequest {
   readonly sender: number

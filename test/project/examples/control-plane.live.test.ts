@@ -1,50 +1,30 @@
 /** Three replicas of `examples/control-plane` on real Kafka, as its guide prints them. Java's consumer is the judge. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm, tell } from '../../support/form.js'
 import { freePorts } from '../../support/free-ports.js'
 import { readByJava } from '../../support/java.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
-import { packed } from '../install/packed.js'
-import { blocksOf, runIn, type Started, startIn, startNetwork, untilReady } from './control-plane-site.js'
+import {
+  blocksOf,
+  createTopicsAt,
+  obeyedBy,
+  post,
+  runIn,
+  type Started,
+  startDevice,
+  startNetwork,
+  startReplica,
+  untilReady,
+  useProject,
+} from './control-plane-site.js'
 
-const [install = '', createTopics = '', starts = '', curl = ''] = blocksOf('## Run it')
-const [deviceLine = '', , replicaLine = ''] = starts.split('\n')
-const project = mkdtempSync(join(tmpdir(), 'control-plane-'))
+const [, , , curl = ''] = blocksOf('## Run it')
+const project = useProject()
 /** Makes a replica throw an uncaught exception at SIGWINCH. */
 const throwing = "--import=data:text/javascript,process.on('SIGWINCH',()=>{throw(Error('planted'))})"
-
-beforeAll(async () => {
-  const offline = { npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
-  // An install by name would test the last release in place of this checkout.
-  const fromTarball = install.replace('npm install mandate ', 'npm install PATH/mandate-*.tgz ')
-  await runIn(project, fromTarball.replace('PATH', dirname((await packed()).tarball)), offline)
-})
-afterAll(() => rmSync(project, { recursive: true, force: true }))
-
-async function startDevice(port: number): Promise<Started> {
-  const device = startIn(project, deviceLine.replace('8081 pump', `${port} device-${port}`))
-  await eventually(() => expect(device.output()).toContain('listens'))
-  return device
-}
-
-async function startReplica(port: number, variables: Readonly<Record<string, string>>): Promise<Started> {
-  const replica = startIn(project, replicaLine.replace('3001', String(port)), variables)
-  await untilReady(replica, port)
-  return replica
-}
-
-function post(port: number | undefined, body: RequestInit['body'], timeoutMs = 60_000): Promise<Response> {
-  const request = { method: 'POST', body, duplex: 'half', signal: AbortSignal.timeout(timeoutMs) } as RequestInit
-  return fetch(`http://127.0.0.1:${port}/commands`, request)
-}
-
-const obeyedBy = ({ output }: Started): readonly string[] => output().match(/(?<=^obeys )\S+/gm) ?? []
 
 test('the copy compiles strictly, and its own tests pass', async () => {
   expect(await runIn(project, blocksOf('## Test it').join(), { NO_COLOR: '1' })).toMatch(/Tests +3 passed/)
@@ -58,12 +38,12 @@ describe.each(kinds)('on $nodes broker(s)', (kind) => {
   describeWithOwnKafka('three replicas', kind, (cluster) => {
     test('make each device obey each of 5,000 commands once and in order, through every fault', async () => {
       const KAFKA_BROKERS = cluster().bootstrap.join()
-      await runIn(project, createTopics, { KAFKA_BROKERS })
+      await createTopicsAt(project, KAFKA_BROKERS)
       const [devicePorts, ports, network] = await Promise.all([freePorts(4), freePorts(3), startNetwork()])
-      const devices = await Promise.all(devicePorts.map(startDevice))
+      const devices = await Promise.all(devicePorts.map((port) => startDevice(project, port)))
       const start = (sender: number): Promise<Started> => {
         const DEVICES = devicePorts.map((port, index) => `d${index}=${network.url}/${sender}/${port}`).join()
-        return startReplica(ports[sender] ?? 0, { KAFKA_BROKERS, DEVICES, NODE_OPTIONS: throwing })
+        return startReplica(project, ports[sender] ?? 0, { KAFKA_BROKERS, DEVICES, NODE_OPTIONS: throwing })
       }
       const replicas = await Promise.all([0, 1, 2].map(start))
 
@@ -158,11 +138,11 @@ describe.each(kinds)('on $nodes broker(s)', (kind) => {
 describeWithOwnKafka('one replica', oneBroker, (cluster) => {
   test('refuses bad bodies, passes an offline device, and outlasts an outage of Kafka', async () => {
     const KAFKA_BROKERS = cluster().bootstrap.join()
-    for (const _time of ['first', 'second']) await runIn(project, createTopics, { KAFKA_BROKERS })
+    for (const _time of ['first', 'second']) await createTopicsAt(project, KAFKA_BROKERS)
     const [port = 0, pumpPort = 0, valvePort = 0] = await freePorts(3)
-    const pump = await startDevice(pumpPort)
+    const pump = await startDevice(project, pumpPort)
     const DEVICES = `pump=http://127.0.0.1:${pumpPort}, valve=http://127.0.0.1:${valvePort}`
-    const replica = await startReplica(port, { KAFKA_BROKERS, DEVICES })
+    const replica = await startReplica(project, port, { KAFKA_BROKERS, DEVICES })
     const command = (id: unknown, more: object = {}): string =>
       JSON.stringify({ id, device: 'pump', action: 'open', ...more })
     const large = command('large', { action: 'x'.repeat(1_000_000) })
@@ -185,7 +165,7 @@ describeWithOwnKafka('one replica', oneBroker, (cluster) => {
     }
     expect(await runIn(project, curl.replace('3002', String(port)))).toBe('Accepted\n')
     await eventually(() => expect(obeyedBy(pump)).toEqual(['c1']))
-    const valve = await startDevice(valvePort)
+    const valve = await startDevice(project, valvePort)
     await eventually(() => expect(valve.output()).toMatch(/obeys v1 in term \d+: öffne ✓/))
 
     const [node] = cluster().nodes
