@@ -17,7 +17,7 @@ export function httpDelivery(urls: ReadonlyMap<string, string>, logger: Logger, 
     registers: [registry],
   })
 
-  return async ({ term, signal }, { key, value, headers: { id }, offset }) => {
+  return async ({ term, signal }, { key, value, headers: { id }, offset }, step) => {
     const device = String(key)
     // The term lets the device refuse a former leader, and the offset lets it recognise a repeated command.
     const headers = { 'mandate-term': String(term), 'command-offset': offset, 'command-id': String(id) }
@@ -26,6 +26,8 @@ export function httpDelivery(urls: ReadonlyMap<string, string>, logger: Logger, 
       const { status, text } = await post(urls.get(device) ?? '', headers, String(value))
       const outcome = status >= 200 && status < 300 ? 'delivered' : status === refused ? 'rejected' : 'failed'
       attempts.inc({ device, outcome })
+      // A failed attempt counts too, because another leader could not reach an offline device either.
+      step()
       if (outcome === 'delivered') return
       const fields = { device, id: String(id), status, reason: text.slice(0, 200) }
       if (outcome === 'rejected') return logger.error(fields, 'A device has rejected a command, which is skipped')

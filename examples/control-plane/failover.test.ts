@@ -1,5 +1,4 @@
 // Two replicas on a cluster in memory, in virtual time: `npx vitest run`.
-import { once } from 'node:events'
 import { CoordinationClient } from 'mandate'
 import { ManualClock, MemoryCluster } from 'mandate/testing'
 import { pino } from 'pino'
@@ -13,6 +12,7 @@ import { rememberMs } from './recent-ids.js'
 const devices = ['pump', 'valve']
 const logger = pino({ level: 'silent' })
 const leaseMs = 30_000
+const progressTimeoutMs = 60_000
 
 // On a busy machine, many virtual minutes take longer than vitest's default of 5 s.
 vi.setConfig({ testTimeout: 60_000 })
@@ -38,16 +38,24 @@ async function openSite() {
   }
   const delivered: string[] = []
   const offline = new Set<string>()
+  /** Deliveries that never end. */
+  const hanging = new Set<string>()
 
   /** Returns the replica's network. Cutting it stands for a crash. */
   async function startReplica(name: string) {
     const { link, client } = connect()
-    const deliver: Deliver = async ({ signal }, { key, headers }) => {
-      if (offline.has(String(key))) await once(signal, 'abort')
+    const deliver: Deliver = async ({ signal }, { key, headers }, step) => {
+      const delivery = `${name} sends ${headers.id} to ${key}`
+      if (hanging.has(delivery)) await new Promise(() => {})
+      while (offline.has(String(key)) && !signal.aborted) {
+        step()
+        await new Promise<void>((resolve) => clock.setTimer(1_000, resolve))
+      }
       signal.throwIfAborted()
-      delivered.push(`${name} sends ${headers.id} to ${key}`)
+      delivered.push(delivery)
+      step()
     }
-    void client.lead(role, (leadership) => lead(leadership, devices, deliver), { onError: 'retry' })
+    void client.lead(role, (leadership) => lead(leadership, devices, deliver), { onError: 'retry', progressTimeoutMs })
     await clock.advance(5_000)
     return link
   }
@@ -58,7 +66,7 @@ async function openSite() {
     await clock.advance(1_000)
   }
 
-  return { clock, delivered, offline, startReplica, post }
+  return { clock, delivered, offline, hanging, startReplica, post }
 }
 
 test('the standby continues after a crash, and recognises a retried id', async () => {
@@ -83,9 +91,34 @@ test('an offline device holds up no other, and its commands outlast the leader',
   await post('c2', 'valve')
   expect(delivered).toEqual(['a sends c2 to valve'])
   first.cut()
-  offline.clear()
   await clock.advance(2 * leaseMs)
+  offline.clear()
+  await clock.advance(5_000)
   expect(delivered).toEqual(['a sends c2 to valve', 'b sends c1 to pump'])
+})
+
+test('the leader keeps its role while a device is offline', async () => {
+  const { clock, delivered, offline, startReplica, post } = await openSite()
+  await startReplica('a')
+  await startReplica('b')
+  offline.add('pump')
+  await post('c1', 'pump')
+  await clock.advance(1.5 * progressTimeoutMs)
+  offline.clear()
+  await clock.advance(5_000)
+  expect(delivered).toEqual(['a sends c1 to pump'])
+})
+
+test('the standby takes over from a loop that hangs, even while another loop retries', async () => {
+  const { clock, delivered, offline, hanging, startReplica, post } = await openSite()
+  await startReplica('a')
+  await startReplica('b')
+  offline.add('pump')
+  hanging.add('a sends c2 to valve')
+  await post('c1', 'pump')
+  await post('c2', 'valve')
+  await clock.advance(progressTimeoutMs + 5_000)
+  expect(delivered).toEqual(['b sends c2 to valve'])
 })
 
 test('a timely retry is recognised however late a leader comes, and an old id is forgotten', async () => {

@@ -9,7 +9,7 @@ import { postCommand, type Reply } from './api.js'
 import { httpDelivery } from './delivery.js'
 import { KafkaIntake } from './intake.js'
 import { lead, role } from './leader.js'
-import { deviceUrls, leaseMs, logger, memberId, nextKafka, port } from './settings.js'
+import { deviceUrls, leaseMs, logger, memberId, nextKafka, port, progressTimeoutMs } from './settings.js'
 
 // With `exitNotice`, a standby leads at once after an exception. That is safe, because the devices refuse older terms.
 const client = new CoordinationClient({ kafka: nextKafka(), memberId, leaseMs, logger, exitNotice: true })
@@ -68,7 +68,7 @@ try {
   // The first status waits for Kafka. A replica that cannot reach it never gets it, and so stops a rolling deploy.
   for await (const _status of client.watch([role])) break
   hasReachedKafka = true
-  await client.lead(role, (leadership) => lead(leadership, devices, deliver), { onError: 'retry' })
+  await client.lead(role, (leadership) => lead(leadership, devices, deliver), { onError: 'retry', progressTimeoutMs })
 } catch (error) {
   // CLOSED: the replica was stopped while it waited for Kafka.
   if (!isCoordinationError(error, 'CLOSED')) throw error

@@ -12,11 +12,12 @@ export class RecentIds {
   readonly #times = new Map<string, number>()
 
   /** Reads what earlier leaders have committed shortly before `time`, and since. */
-  static async load(leadership: Leadership, time: number): Promise<RecentIds> {
+  static async load(leadership: Leadership, time: number, step: () => void): Promise<RecentIds> {
     const recent = new RecentIds()
     for await (const { messages } of leadership.read(commandsTopic, { from: time - rememberMs, until: 'end' })) {
       for (const message of messages) recent.add(message)
       recent.expire(time)
+      step()
     }
     return recent
   }

@@ -10,6 +10,7 @@ export const port: number = Number(PORT)
 /** With the same id after a crash, a restarted leader need not wait for its own old lease. */
 export const memberId: string = process.env.MEMBER_ID ?? `${hostname()}:${port}`
 export const leaseMs: number = Number(LEASE_MS)
+export const progressTimeoutMs: number = Number(process.env.PROGRESS_TIMEOUT_MS ?? 60_000)
 export const deviceUrls: ReadonlyMap<string, string> = new Map(DEVICES.split(',').map(parseDevice))
 if (new Set(deviceUrls.values()).size < deviceUrls.size) {
   // Each device has its own loop, so one receiver would see their offsets out of order, and take some for known ones.

@@ -1,9 +1,13 @@
 /** The leader of `examples/control-plane` on real Kafka, with devices that refuse or are offline, and loops that hang. */
+import { copyFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.js'
+import { tell } from '../../support/form.js'
 import { freePorts } from '../../support/free-ports.js'
 import { readByJava } from '../../support/java.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
+import { projectPath } from '../../support/project-root.js'
 import {
   createTopicsAt,
   obeyedBy,
@@ -62,5 +66,62 @@ describeWithOwnKafka('a restarted leader', oneBroker, (cluster) => {
     await eventually(() => expect(obeyedBy(restarted)).toEqual(['close']))
     expect(restarted.output()).toContain('has refused open before: the device is locked')
     expect(await deliveries(port, 'pump', 'rejected')).toBe(1)
+  })
+})
+
+describeWithOwnKafka('two replicas', oneBroker, (cluster) => {
+  test('keep the term while a device is offline, and hand over when either kind of loop hangs beside it', async () => {
+    const KAFKA_BROKERS = cluster().bootstrap.join()
+    await createTopicsAt(project, KAFKA_BROKERS)
+    copyFileSync(projectPath('test/project/examples/control-plane-hang.mjs'), join(project, 'hang.mjs'))
+    const [a = 0, b = 0, pumpPort = 0, valvePort = 0] = await freePorts(4)
+    const pump = await startDevice(project, pumpPort)
+    const timeoutMs = 15_000
+    const start = (port: number, HANG: string) =>
+      startReplica(project, port, {
+        KAFKA_BROKERS,
+        DEVICES: `pump=http://127.0.0.1:${pumpPort},valve=http://127.0.0.1:${valvePort}`,
+        PROGRESS_TIMEOUT_MS: String(timeoutMs),
+        NODE_OPTIONS: '--import=./hang.mjs',
+        HANG,
+      })
+    const health = async (port: number) => await (await fetch(`http://127.0.0.1:${port}/health`)).json()
+    const untilHealthy = (port: number, activity: string) =>
+      eventually(async () => expect(await health(port)).toMatchObject({ isHealthy: true, roles: [{ activity }] }))
+    /** The term in which the pump obeys the command. */
+    async function termOf(id: string): Promise<number> {
+      await send(b, id, 'pump', id)
+      await eventually(() => expect(obeyedBy(pump)).toContain(id))
+      return Number(pump.output().match(`obeys ${id} in term (\\d+)`)?.[1])
+    }
+
+    const first = await start(a, 'dispatch')
+    await untilHealthy(a, 'leading')
+    const second = await start(b, 'commit')
+    await untilHealthy(b, 'standing-by')
+    let term = await termOf('before')
+    await send(b, 'waiting', 'valve', 'open')
+    // A second passes between two attempts, so these last for over two timeouts.
+    await eventually(async () => (await deliveries(a, 'valve', 'failed')) > (2 * timeoutMs) / 1_000 + 1)
+    expect(await termOf('meanwhile')).toBe(term)
+
+    for (const [loop, hung, from, to] of [
+      ['dispatch', first, a, b],
+      ['commit', second, b, a],
+    ] as const) {
+      expect(hung.output()).not.toContain('progressTimeoutMs')
+      const at = performance.now()
+      const next = await termOf(loop)
+      tell(`the command in the hung ${loop} loop was obeyed after ${Math.round(performance.now() - at)} ms`)
+      expect(next).toBeGreaterThan(term)
+      term = next
+      await untilHealthy(to, 'leading')
+      await untilHealthy(from, 'standing-by')
+      expect(hung.output()).toContain('progressTimeoutMs')
+    }
+
+    const valve = await startDevice(project, valvePort)
+    await eventually(() => expect(obeyedBy(valve)).toEqual(['waiting']))
+    expect(obeyedBy(pump)).toEqual(['before', 'meanwhile', 'dispatch', 'commit'])
   })
 })

@@ -27,7 +27,7 @@ const project = useProject()
 const throwing = "--import=data:text/javascript,process.on('SIGWINCH',()=>{throw(Error('planted'))})"
 
 test('the copy compiles strictly, and its own tests pass', async () => {
-  expect(await runIn(project, blocksOf('## Test it').join(), { NO_COLOR: '1' })).toMatch(/Tests +3 passed/)
+  expect(await runIn(project, blocksOf('## Test it').join(), { NO_COLOR: '1' })).toMatch(/Tests +5 passed/)
 })
 
 const oneBroker = { nodes: 1, transactionVersion: 2 } as const
