@@ -9,9 +9,8 @@ import { Mutex } from 'redis-semaphore'
 import { openLedger } from './ledger-for-redis.mjs'
 
 const { KAFKA_BROKERS, REDIS, SERVICE, POD_IP, PORT, LEASE_MS = 30_000 } = process.env
-// kafkajs never gets past a silent first broker, so each new producer tries another order.
-const brokers = () => KAFKA_BROKERS.split(',').sort(() => Math.random() - 0.5)
-const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
+const brokers = KAFKA_BROKERS.split(',')
+const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
 // This client only reads the topic. It leads nothing and fences nothing.
 const reader = new CoordinationClient({ kafka, createTopic: false })
 const ledger = openLedger(reader, SERVICE)
@@ -25,8 +24,11 @@ let isLeaving = false
 
 /** After a timeout, kafkajs keeps writing to a silent broker for minutes. So a producer serves until its first one. */
 function newProducer() {
+  // kafkajs never gets past a silent first broker, so each producer begins with the next one.
+  brokers.push(brokers.shift())
+  const settings = { brokers: [...brokers], requestTimeout: 10_000, logLevel: logLevel.NOTHING }
   // A repeated Produce could double an order, and that would not be the lock's fault.
-  const own = kafka.producer({ retry: { retries: 0 } })
+  const own = new Kafka(settings).producer({ retry: { retries: 0 } })
   own.on(own.events.REQUEST_TIMEOUT, () => {
     if (producer === own) producer = newProducer()
     void own.disconnect()
