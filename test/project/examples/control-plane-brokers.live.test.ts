@@ -16,8 +16,12 @@ describeWithOwnKafka('a replica on three brokers', { nodes: 3, transactionVersio
   async function partitionOfRequests(): Promise<{ readonly leader: number; readonly isr: readonly number[] }> {
     const admin = kafkaAt(cluster().bootstrap).admin()
     await admin.connect()
-    const { topics } = await admin.fetchTopicMetadata({ topics: ['command-requests'] }).finally(admin.disconnect)
-    return topics[0]?.partitions[0] ?? { leader: -1, isr: [] }
+    try {
+      const { topics } = await admin.fetchTopicMetadata({ topics: ['command-requests'] })
+      return topics[0]?.partitions[0] ?? { leader: -1, isr: [] }
+    } finally {
+      await admin.disconnect()
+    }
   }
 
   test('gives 202 within 30 s of the freezing of any broker, and is unhealthy until then', async () => {
