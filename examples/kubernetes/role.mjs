@@ -3,6 +3,8 @@
 //   KAFKA_BROKERS=localhost:9092 node examples/kubernetes/role.mjs
 import { createServer } from 'node:http'
 import { CoordinationClient, gracefulShutdown, isCoordinationError } from 'mandate'
+import { collectMetrics } from 'mandate/metrics'
+import { register } from 'prom-client'
 
 const { KAFKA_BROKERS, POD_NAME, PORT = 3000, LEASE_MS = 15_000, STOP_MS = 20_000 } = process.env
 const { ROLE = 'copier', FROM_TOPIC = 'orders', TO_TOPIC = 'dispatched' } = process.env
@@ -13,6 +15,7 @@ const client = new CoordinationClient({
   leaseMs: Number(LEASE_MS),
   exitNotice: true, // After a crash, a standby leads at once. Keep this only while all effects are fenced.
 })
+collectMetrics({ client, registry: register }) // For the alerts of examples/monitoring.
 
 let hasReachedKafka = false
 const checks = new Map([
@@ -20,9 +23,10 @@ const checks = new Map([
   ['/ready', () => hasReachedKafka], // A standby is ready too, or a rollout would never end.
   ['/healthy', () => hasReachedKafka && client.health().isHealthy], // For alerts. Before `lead`, a client is healthy.
 ])
-const server = createServer((request, response) => {
+const server = createServer(async (request, response) => {
   const check = checks.get(request.url)
-  if (check === undefined) response.writeHead(404).end()
+  if (request.url === '/metrics') response.setHeader('content-type', register.contentType).end(await register.metrics())
+  else if (check === undefined) response.writeHead(404).end()
   else response.writeHead(check() ? 200 : 503).end()
 }).listen(Number(PORT))
 gracefulShutdown({ client, server, timeoutMs: Number(STOP_MS) })

@@ -171,6 +171,7 @@ describeWithKafka('the manifests', { nodes: 1, transactionVersion: 2 }, (cluster
       if (found === undefined) throw new Error('No new pod leads')
       return found
     })
+    expect(await (await fetch(`${leader.url}/metrics`)).text()).toMatch(/^mandate_held\{role="copier.*"\} 1$/m)
     await leader.crashAndRestart()
     await role.untilCopied()
     expect(deployment.pods.flatMap(({ failedProbes }) => failedProbes)).toEqual([])
