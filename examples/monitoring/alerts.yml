@@ -1,10 +1,18 @@
 # Prometheus rules for the metrics of mandate/metrics. The times suit the default lease; raise them for a longer one.
+# Scrape at least once a minute.
 # The labels cluster and namespace keep staging apart from production. Series without them work too.
+# A role that all processes have left has no series. required-roles.yml alerts on that.
 groups:
   - name: mandate
     rules:
       - alert: MandateNoLeader
-        expr: sum by (cluster, namespace, job, role) (mandate_held) == 0
+        # Scrapes can miss all holders of a busy lock. So many terms count as a leader, unless they fail.
+        expr: >
+          sum by (cluster, namespace, job, role) (mandate_held) == 0
+          unless (
+            sum by (cluster, namespace, job, role) (increase(mandate_acquisitions_total{outcome="won"}[2m])) > 3
+            unless sum by (cluster, namespace, job, role) (increase(mandate_failed_terms_total[2m])) > 0
+          )
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -26,6 +34,35 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.role }} keeps losing its leader. See the reason label of mandate_losses_total."
+      - alert: MandateLeaderFailing
+        expr: >
+          sum by (cluster, namespace, job, role) (increase(mandate_failed_terms_total{reason="error"}[1h])) > 3.5
+          and sum by (cluster, namespace, job, role) (increase(mandate_failed_terms_total{reason="error"}[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The function that leads {{ $labels.role }} keeps throwing or timing out. The replicas log the error."
+      - alert: MandateLeaderRestarting
+        # A process that crashes takes its counters with it. So this counts the terms that were the first of their process.
+        # A deploy brings at most one for each replica, and so does a busy lock. The rule allows two deploys in 15 minutes, or four
+        # in an hour. It allows fewer terms whose predecessor did not resign. The last line ends the alert when the restarts end.
+        expr: >
+          (
+            changes((max by (cluster, namespace, job, role) (mandate_term and ignoring (outcome) mandate_acquisitions_total{outcome="won"} == 1))[15m:15s])
+            > 2 * max_over_time((count by (cluster, namespace, job, role) (mandate_acquisitions_total{outcome="won"}))[15m:15s])
+            or
+            changes((max by (cluster, namespace, job, role) (mandate_term and ignoring (outcome) mandate_acquisitions_total{outcome="won"} == 1))[1h:15s])
+            > 4 * max_over_time((count by (cluster, namespace, job, role) (mandate_acquisitions_total{outcome="won"}))[1h:15s])
+            or
+            changes((max by (cluster, namespace, job, role) (
+              mandate_term and ignoring (outcome) mandate_acquisitions_total{outcome="won"} == 1
+              and ignoring (reason) mandate_failed_terms_total{reason="abandoned"} > 0
+            ))[1h:15s])
+            >= clamp(max_over_time((count by (cluster, namespace, job, role) (mandate_acquisitions_total{outcome="won"}))[1h:15s]), 3, 5)
+          )
+          and changes((max by (cluster, namespace, job, role) (mandate_term and ignoring (outcome) mandate_acquisitions_total{outcome="won"} == 1))[20m:15s]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The processes that lead {{ $labels.role }} keep ending. Read the last lines of their logs."
       - alert: MandateRenewalsLate
         expr: increase(mandate_late_renewals_total[15m]) > 2.5
         labels: { severity: warning }
@@ -51,6 +88,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A run of {{ $labels.role }} in {{ $labels.instance }} is delaying later runs. If it hangs, restart that process."
+      - alert: MandateJobFailing
+        # Runs have failed, and none has succeeded on any replica. The three windows suit frequent and rare jobs.
+        expr: >
+          (
+            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed"}[3m])) > 1.5
+            unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[3m])) > 0
+          ) or (
+            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed"}[30m])) > 1.5
+            unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[30m])) > 0
+          ) or (
+            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed"}[3h])) > 0
+            unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[3h])) > 0
+          )
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The runs of {{ $labels.role }} fail, and none succeeds. Run mandate describe."
       - alert: MandateEntityUnserved
         expr: mandate_fleet_oldest_unserved_seconds > 30
         for: 1m

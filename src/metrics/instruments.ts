@@ -1,6 +1,7 @@
 /** The metrics that events change. Their names and labels are under semver; `observer.ts` feeds them. */
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry, type RegistryContentType } from 'prom-client'
 import type { ErrorCode } from '../base/errors.js'
+import type { TermFailure } from '../telemetry/diagnostics.js'
 
 /** A registry of either text format. */
 export type AnyRegistry = Registry<RegistryContentType>
@@ -8,6 +9,7 @@ export type AnyRegistry = Registry<RegistryContentType>
 export interface Instruments {
   readonly acquisitions: Counter<'role' | 'outcome'>
   readonly losses: Counter<'role' | 'reason'>
+  readonly failedTerms: Counter<'role' | 'reason'>
   readonly lateRenewals: Counter<'role'>
   readonly healed: Counter<'cause'>
   readonly writes: Counter<'role' | 'outcome'>
@@ -43,6 +45,11 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     healed,
     acquisitions: counter('mandate_acquisitions_total', ['role', 'outcome'], 'Campaigns that ended.'),
     losses: counter('mandate_losses_total', ['role', 'reason'], 'Terms that ended without a resignation.'),
+    failedTerms: counter(
+      'mandate_failed_terms_total',
+      ['role', 'reason'],
+      'Terms whose function threw or timed out, and terms that this process took over without a resignation.',
+    ),
     lateRenewals: counter('mandate_late_renewals_total', ['role'], 'Times that half a lease passed without a renewal.'),
     writes: counter('mandate_guarded_writes_total', ['role', 'outcome'], 'Calls of send and transact that settled.'),
     runs: counter('mandate_runs_total', ['role', 'outcome', 'reason'], 'Scheduled runs that ended or were left out.'),
@@ -95,6 +102,7 @@ const ofCommit = labelsOf('COMMIT_UNKNOWN', 'TRANSACTION_ABORTED', 'REFUSED', 'R
 
 const acquisitions = ['won', 'taken', 'aborted', ...ofCluster, ...labelsOf('WEDGED', 'SUPERSEDED')]
 const losses = [...ofTerm, ...labelsOf('TOPIC', 'UNAUTHORIZED')]
+const termFailures: readonly TermFailure[] = ['error', 'abandoned']
 const writeFailures = ['error', ...ofCluster, ...ofTerm, ...ofCommit]
 const runs = [
   ...['done', 'failed', 'interrupted'].flatMap((outcome) =>
@@ -117,6 +125,7 @@ const durableSteps = {
 export function zeroRole(instruments: Instruments, role: string): void {
   for (const outcome of acquisitions) instruments.acquisitions.inc({ role, outcome }, 0)
   for (const reason of losses) instruments.losses.inc({ role, reason }, 0)
+  for (const reason of termFailures) instruments.failedTerms.inc({ role, reason }, 0)
   for (const outcome of ['committed', ...writeFailures]) instruments.writes.inc({ role, outcome }, 0)
   for (const run of runs) instruments.runs.inc({ role, ...run }, 0)
   instruments.lateRenewals.inc({ role }, 0)

@@ -60,6 +60,7 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
     wroteDeadLetters: (feed, count) => instruments.deadLetters.inc(feed, count),
     refusedCall: (reason) => instruments.callRefusals.inc({ reason }),
     storedIrreversible: (fleet) => instruments.irreversible.inc({ fleet }),
+    termFailed: (role, reason) => instruments.failedTerms.inc({ role: labelOf(role), reason }),
     events: {
       acquired({ role, handoverMs, failoverMs }) {
         const labels = { role: labelOf(role) }

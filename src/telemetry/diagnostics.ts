@@ -265,6 +265,12 @@ const channels = new Map(
   ]),
 )
 
+/**
+ * `error`: the function of this process threw or timed out. `abandoned`: this process has succeeded a leader that did
+ * not resign. The successor reports that, because a leader that has crashed cannot.
+ */
+export type TermFailure = 'error' | 'abandoned'
+
 /** Sees the events and operations of one client. It must not throw. */
 export interface Observer extends TraceObserver {
   readonly events: { readonly [Name in DiagnosticName]?: (message: DiagnosticMessages[Name]) => void }
@@ -272,6 +278,7 @@ export interface Observer extends TraceObserver {
   storedIrreversible?(fleet: string): void
   /** The listener for calls has refused a request. */
   refusedCall?(reason: string): void
+  termFailed?(role: string, reason: TermFailure): void
   wroteDeadLetters?(feed: { readonly fleet: string; readonly topic: string }, count: number): void
 }
 

@@ -56,6 +56,7 @@ describe('a role', () => {
       'mandate_acquisitions_total{role="r",outcome="aborted"}': 1,
       'mandate_handover_duration_seconds_bucket{le="0.25",role="r"}': 1,
       'mandate_failover_duration_seconds_count{role="r"}': 0,
+      'mandate_failed_terms_total{role="r",reason="abandoned"}': 0,
     })
   })
 
@@ -74,6 +75,33 @@ describe('a role', () => {
       'mandate_losses_total{role="r",reason="lease_expired"}': 1,
       'mandate_losses_total{role="r",reason="fenced"}': 0,
       'mandate_failover_duration_seconds_sum{role="r"}': expect.closeTo(6, 0),
+      'mandate_failed_terms_total{role="r",reason="abandoned"}': 1,
+    })
+  })
+
+  test('counts the abandoned term of a process that it replaces under the same member id', async () => {
+    const link = cluster.link()
+    await clock.settle(member('a', { registry: new Registry() }, link).acquire('r'))
+    link.cut()
+    await clock.settle(member('a').acquire('r'))
+    expect(await scrape(registry)).toMatchObject({ 'mandate_failed_terms_total{role="r",reason="abandoned"}': 1 })
+  })
+
+  test('counts a function that throws or times out, but not one that returns or is told to stop', async () => {
+    const client = member('a')
+    await failure(client.lead('r', () => Promise.reject(new Error('Broken'))))
+    await failure(client.lead('r', () => new Promise(() => {}), { progressTimeoutMs: 10_000 }))
+    await clock.settle(client.lead('r', async () => undefined))
+    const stop = new AbortController()
+    const stops = async (): Promise<void> => {
+      stop.abort()
+      throw new Error('Stopped')
+    }
+    await clock.settle(client.lead('r', stops, { signal: stop.signal }))
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_acquisitions_total{role="r",outcome="won"}': 4,
+      'mandate_failed_terms_total{role="r",reason="error"}': 2,
+      'mandate_failed_terms_total{role="r",reason="abandoned"}': 0,
     })
   })
 

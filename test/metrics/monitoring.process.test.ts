@@ -1,10 +1,7 @@
 /** The page, the alert rules and the dashboard, as Prometheus's own `promtool` reads them. */
-import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join as joinPath } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { Registry } from 'prom-client'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { collectMetrics } from '../../src/metrics/index.js'
@@ -18,6 +15,7 @@ import { describeUnless } from '../support/describe-unless.js'
 import { createTopics, openTransaction } from '../support/input-topic.js'
 import { clock, record, useCluster, withOrders } from '../support/memory.js'
 import { projectPath } from '../support/project-root.js'
+import { missingPromtool, promtool, rulesPath, testRules } from './promtool.js'
 import { scrape } from './scrape.js'
 
 interface Dashboard {
@@ -25,7 +23,6 @@ interface Dashboard {
   readonly panels: readonly { readonly targets: readonly { readonly expr: string; readonly legendFormat: string }[] }[]
 }
 
-const rulesPath = projectPath('examples/monitoring/alerts.yml')
 const dashboardText = readFileSync(projectPath('examples/monitoring/dashboard.json'), 'utf8')
 const dashboard: Dashboard = JSON.parse(dashboardText)
 const captures = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name))
@@ -36,6 +33,9 @@ const alerts = [
   ['MandateUnhealthy', 'mandate_healthy{role="r"}', '1x15 0x4', '1x15 0 0 1 1 1'],
   ['MandateFleetUnhealthy', 'mandate_fleet_healthy{fleet="tenants"}', '1x15 0x4', '1x15 0 0 1 1 1'],
   ['MandateLeaderFlapping', 'mandate_losses_total{role="r",reason="fenced"}', '0x15 1 2 3 4 4', '9x15 0 1 2 2 2'],
+  ['MandateLeaderFailing', 'mandate_failed_terms_total{role="r",reason="error"}', '0x15 1 2 3 4 4', '0x15 1 2 3 3 3'],
+  ['MandateLeaderRestarting', 'mandate_term{role="r"}', '1x15 2 3 4 4 4', '1x15 2 3 3 3 3'],
+  ['MandateJobFailing', 'mandate_runs_total{role="job",outcome="failed",reason="none"}', '0x15 1 2 3 4 5', '3x20'],
   ['MandateRenewalsLate', 'mandate_late_renewals_total{role="r"}', '0x15 1 2 3 3 3', '0x15 1 2 2 2 2'],
   [
     'MandateWritesFailing',
@@ -63,6 +63,8 @@ const alerts = [
   ['MandateDeadLetters', 'mandate_feed_dead_letters_total{fleet="called",topic="out"}', '_x15 3x5', '0x20'],
   ['MandatePausedBacklog', 'mandate_fleet_paused_backlog{fleet="called",entity="bob"}', '_x15 9x5', '_x15 9 9 stale'],
 ] as const
+
+const firstTerm = 'mandate_acquisitions_total{role="r",outcome="won"}'
 
 useCluster(withOrders)
 
@@ -100,16 +102,9 @@ async function busyRegistry(): Promise<Registry> {
   return registry
 }
 
-function promtool(words: readonly string[], input = ''): void {
-  const { status, stdout, stderr } = spawnSync('promtool', words, { input, encoding: 'utf8' })
-  expect(status, stdout + stderr).toBe(0)
-}
-
 /** Asserts for each query whether it finds anything, after 20 minutes of the series under the alert rules. */
 function expectFound(series: Readonly<Record<string, string>>, queries: readonly string[], isFound: boolean): void {
-  const folder = mkdtempSync(joinPath(tmpdir(), 'mandate-promtool-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const group = {
+  testRules({
     interval: '1m',
     input_series: Object.entries(series).map(([name, values]) => ({
       series: name.replace('{', name.includes('instance=') ? '{job="app",' : '{job="app",instance="a",'),
@@ -120,10 +115,7 @@ function expectFound(series: Readonly<Record<string, string>>, queries: readonly
       eval_time: '20m',
       exp_samples: isFound ? [{ labels: '{}', value: 1 }] : [],
     })),
-  }
-  const path = joinPath(folder, 'test.json')
-  writeFileSync(path, JSON.stringify({ rule_files: [rulesPath], tests: [group] }))
-  promtool(['test', 'rules', path])
+  })
 }
 
 test('the dashboard and the documentation have every metric, and no other', async () => {
@@ -143,9 +135,7 @@ test('the dashboard defines the variables that it uses', () => {
   expect(captures(dashboardText, /\$\{?([a-z]+)/g)).toEqual(new Set(dashboard.templating.list.map(({ name }) => name)))
 })
 
-const missing = spawnSync('promtool', ['--version']).error && 'install promtool, which comes with Prometheus'
-
-describeUnless(missing, 'promtool', () => {
+describeUnless(missingPromtool, 'promtool', () => {
   test("parses the page, and finds Prometheus's conventions kept", async () => {
     promtool(['check', 'metrics'], await (await busyRegistry()).metrics())
   })
@@ -175,6 +165,7 @@ describeUnless(missing, 'promtool', () => {
 
   test.each(alerts)('fires %s in trouble, and only then', (name, series, trouble, ordinary) => {
     const usual = {
+      [firstTerm]: '1x20',
       'mandate_held{role="r",instance="standby"}': '0x20',
       'mandate_guarded_writes_total{role="r",outcome="committed"}': '0+100x20',
       'mandate_guarded_writes_total{role="r",outcome="error"}': '0+20x20',
@@ -194,6 +185,7 @@ describeUnless(missing, 'promtool', () => {
           [at('staging', series), ordinary],
         ]),
       )
+      for (const place of ['MandateLeaderRestarting', 'staging']) series[at(place, firstTerm)] = '1x20'
       series[at('staging', 'mandate_guarded_writes_total{role="r",outcome="committed"}')] = '0+100000x20'
       expectFound(
         series,

@@ -73,6 +73,7 @@ export class Leads {
         workThrew: (error, leaseMs) => {
           thrown = error
           health.workThrew(error, leaseMs)
+          for (const observer of diagnostics.observers) observer.termFailed?.(role, 'error')
           if (!retriesWork) return
           const message = `The leader's function for role '${role}' ${isHang(error) ? 'made no progress within progressTimeoutMs' : 'threw'}; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
           diagnostics.alert({ role, err: error }, message)
