@@ -23,9 +23,12 @@ const checks = new Map([
   ['/ready', () => hasReachedKafka], // A standby is ready too, or a rollout would never end.
   ['/healthy', () => hasReachedKafka && client.health().isHealthy], // For alerts. Before `lead`, a client is healthy.
 ])
-const server = createServer(async (request, response) => {
+async function sendMetrics(response) {
+  response.setHeader('content-type', register.contentType).end(await register.metrics())
+}
+const server = createServer((request, response) => {
   const check = checks.get(request.url)
-  if (request.url === '/metrics') response.setHeader('content-type', register.contentType).end(await register.metrics())
+  if (request.url === '/metrics') sendMetrics(response).catch(() => response.writeHead(500).end())
   else if (check === undefined) response.writeHead(404).end()
   else response.writeHead(check() ? 200 : 503).end()
 }).listen(Number(PORT))

@@ -19,8 +19,8 @@ const client = new CoordinationClient({
 })
 const registry = new Registry()
 collectMetrics({ client, registry })
-const server = createServer(async (_request, response) => {
-  response.setHeader('content-type', registry.contentType).end(await registry.metrics())
+const server = createServer((_request, response) => {
+  void registry.metrics().then((page) => response.setHeader('content-type', registry.contentType).end(page))
 }).listen(Number(port), '127.0.0.1')
 gracefulShutdown({ client, server })
 
@@ -38,7 +38,20 @@ function leadThen(next: (leadership: Leadership) => unknown, options: LeadOption
   return client.lead(role, work, options)
 }
 
-const behaviours = {
+export type Behaviour =
+  | 'works'
+  | 'returns'
+  | 'resigns-and-returns'
+  | 'resigns-and-hangs'
+  | 'crashes'
+  | 'throws'
+  | 'throws-and-exits'
+  | 'is-deposed'
+  | 'times-out'
+  | 'fails-its-runs'
+  | 'locks'
+
+const behaviours: Record<Behaviour, () => Promise<unknown>> = {
   works: () => leadThen(untilAborted),
   returns: () => leadThen(() => undefined),
   'resigns-and-returns': () => leadThen((leadership) => leadership.resign()),
@@ -66,7 +79,5 @@ const behaviours = {
     }
   },
 }
-
-export type Behaviour = keyof typeof behaviours
 
 await behaviours[behaviour as Behaviour]()
