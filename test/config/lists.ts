@@ -126,6 +126,7 @@ export const computing: readonly string[] = [
 export const alone: readonly string[] = [
   'test/fleet/balance/real-work.process.test.ts',
   'test/project/examples/webhooks.live.test.ts',
+  'test/roles/term/frozen-database.live.test.ts',
   'test/system/sim/worlds.process.test.ts',
   'test/tools/bench/bench.live.test.ts',
 ]
