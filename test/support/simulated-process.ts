@@ -22,6 +22,7 @@ export class SimulatedProcess implements Runtime {
   readonly #alarms = new Set<Alarm>()
   readonly #lastActs = new Set<() => void>()
   #state: 'running' | 'stopped' | 'suspended' | 'dead' = 'running'
+  #wasPaused = false
   #suspendedMs = 0
   #suspendedSince = 0
   #wallOffset: number
@@ -45,6 +46,11 @@ export class SimulatedProcess implements Runtime {
     return this.#state === 'suspended'
   }
 
+  /** Whether it was ever stopped or suspended, so that its timers may have been late. */
+  get wasPaused(): boolean {
+    return this.#wasPaused
+  }
+
   get isDead(): boolean {
     return this.#state === 'dead'
   }
@@ -62,7 +68,9 @@ export class SimulatedProcess implements Runtime {
 
   /** SIGSTOP. */
   stop(): void {
-    if (this.#state === 'running') this.#state = 'stopped'
+    if (this.#state !== 'running') return
+    this.#state = 'stopped'
+    this.#wasPaused = true
   }
 
   /** SIGCONT. */
@@ -76,6 +84,7 @@ export class SimulatedProcess implements Runtime {
   suspend(): void {
     if (this.#state !== 'running') return
     this.#state = 'suspended'
+    this.#wasPaused = true
     this.#suspendedSince = this.#clock.monotonicNow()
     for (const alarm of this.#alarms) alarm.timer?.cancel()
   }

@@ -7,6 +7,7 @@ import { violationsOf } from './checkers.js'
 import type { Counts } from './counts.js'
 import { scheduleExits } from './exits.js'
 import { scheduleFaults } from './faults.js'
+import { runHangStory } from './hangs/story.js'
 import { runJobStory } from './jobs/story.js'
 import { coordinationTopic, groupId } from './names.js'
 import { falseSightings } from './newcomer-checkers.js'
@@ -24,18 +25,21 @@ export interface Verdict {
 const restMs = 30_000
 
 /**
- * Each even seed goes on with a story of jobs, and every fourth seed with a story of exits. These have a cluster and random numbers of
- * their own, so they shift nothing in the first.
+ * Each even seed goes on with a story of jobs. The odd seeds take turns with a story of exits, and with two stories of hangs. These have a
+ * cluster and random numbers of their own, so they shift nothing in the first.
  */
 export async function runSeed(seed: number): Promise<Verdict> {
   const first = await runLeadStory(new World(seed))
-  if (seed % 4 === 3) return first
-  const name = seed % 2 === 0 ? 'jobs' : 'exits'
-  const { violations, counts, story } =
-    name === 'jobs'
-      ? await runJobStory(seed)
-      : await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } }))
-  // Kept apart, or this story would help the first to reach its minimums.
+  if (seed % 2 === 0) return joined(first, 'jobs', await runJobStory(seed))
+  if (seed % 4 === 1) {
+    return joined(first, 'exits', await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } })))
+  }
+  const second = joined(first, 'hangs', await runHangStory(seed, 'lead'))
+  return joined(second, 'hung jobs', await runHangStory(seed, 'schedule'))
+}
+
+/** The counts of a later story get its name, or it would help the first story to reach its minimums. */
+function joined(first: Verdict, name: string, { violations, counts, story }: Verdict): Verdict {
   for (const [what, times] of counts.entries) first.counts.note(`${name}, ${what}`, times)
   return { ...first, violations: [...first.violations, ...violations], story: [...first.story, ...story] }
 }

@@ -82,7 +82,9 @@ describe('the simulation', () => {
     ]
     // Each seed makes these calls, except `depose`, which has the minimum 'state: deposed'. `toJSON` only formats.
     const uncounted = ['client.lead', 'client.watch', 'client.depose', 'leadership.remainingMs', 'leadership.toJSON']
-    expect(methods.filter((method) => !(`jobs, called: ${method}` in minimumsOfRoles))).toEqual(uncounted)
+    const isCounted = (method: string): boolean =>
+      ['jobs', 'hangs'].some((story) => `${story}, called: ${method}` in minimumsOfRoles)
+    expect(methods.filter((method) => !isCounted(method))).toEqual(uncounted)
   })
 
   test('counts a state that never came as too rare', () => {

@@ -2,7 +2,7 @@
 import { type CommittedWrite, committedWrites } from '../checkers.js'
 import type { JobCall } from './history.js'
 import { lastRows, type NotesLog, notesLogOf } from './notes-log.js'
-import { cronMs, inputPartitions, notedKey, periodMs, readerGroup, role, type Stage } from './plan.js'
+import { cronMs, inputPartitions, notedKey, type Plan, periodMs, readerGroup, role, type Stage } from './plan.js'
 
 /** A lone `tryAcquire` ends within so many leases. */
 const leasesToAcquire = 3
@@ -16,7 +16,7 @@ export function jobViolationsOf(stage: Stage): string[] {
   return [
     ...untakenRoles(stage),
     ...(stage.plan.kind === 'cron' ? omittedRuns(stage) : omittedDueTimes(stage, log)),
-    ...repeatedRuns(stage, log),
+    ...repeatedRuns(stage.history.jobCalls, stage.plan, log),
     ...unrecordedRuns(stage, log),
     ...earlyRuns(stage),
     ...tornNotes(stage, log, writes),
@@ -67,16 +67,20 @@ function omittedDueTimes({ world, history, plan }: Stage, log: NotesLog): string
 }
 
 /** No run begins for a due time, or in a period, whose run has finished. With `interrupted: 'skip'`, none begins twice. */
-function repeatedRuns({ history, plan }: Stage, { runs }: NotesLog): string[] {
+export function repeatedRuns(
+  calls: readonly JobCall[],
+  plan: Pick<Plan, 'kind' | 'interrupted'>,
+  { runs }: NotesLog,
+): string[] {
   const countsForMs = plan.kind === 'cron' ? periodShare * periodMs : 1
-  return history.jobCalls.flatMap((call) => {
+  return calls.flatMap((call) => {
     const covers = (earlier: Pick<JobCall, 'dueAt' | 'term'>): boolean =>
       earlier.term <= call.term && call.dueAt - earlier.dueAt < countsForMs
     const finished = runs.find((run) => isFinished(run) && run.decidedAt <= call.at && covers(run))
     if (finished !== undefined) {
       return [`${call.life} ran the job of ${call.dueAt}, though the run of ${finished.dueAt} was ${finished.outcome}`]
     }
-    const begun = history.jobCalls.slice(0, history.jobCalls.indexOf(call)).find(covers)
+    const begun = calls.slice(0, calls.indexOf(call)).find(covers)
     const mayRepeat = plan.interrupted === 'run' && call.attempt > (begun?.attempt ?? 0) && call.term !== begun?.term
     return begun === undefined || mayRepeat ? [] : [`${call.life} ran the job of ${call.dueAt} after ${begun.life}`]
   })
