@@ -104,6 +104,8 @@ export interface TermHealth {
   readonly term: bigint
   readonly remainingMs: number
   readonly confirmedMsAgo: number
+  /** The broker has refused the token, and the term ends once the reason is known. */
+  readonly isFenced: boolean
   /** Why its last transaction failed, and when; undefined after a renewal that succeeded. */
   readonly lastFailure: { readonly error: unknown; readonly msAgo: number } | undefined
   /** Writes that have failed for a lease, or a read that has waited long. */
@@ -295,22 +297,16 @@ export class HealthRegistry {
     const lastError =
       error === undefined ? {} : { lastError: { ...wordsOf(error.error), msAgo: Math.floor(now - error.at) } }
     if (entry.activity === 'leading' && entry.term !== undefined) {
-      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure, problem: ofTerm } = entry.term()
+      const ofTerm = entry.term()
+      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure } = ofTerm
       const holder = remainingMs === 0 ? {} : { holder: memberId }
       const failure =
         lastFailure === undefined
           ? lastError
           : { lastError: { ...wordsOf(lastFailure.error), msAgo: Math.floor(lastFailure.msAgo) } }
-      const isLate = confirmedMsAgo > entry.leaseMs / 2
-      const problem =
-        remainingMs === 0
-          ? 'its lease may have expired, because Kafka confirmed no renewal in time'
-          : isLate
-            ? `no renewal was confirmed for ${Math.round(confirmedMsAgo)} ms, more than half its lease`
-            : ofTerm
       return this.#report(
         { role, activity: 'leading', ...holder, token, term, remainingMs, confirmedMsAgo, ...failure },
-        problem ?? this.#schedules.get(role)?.(),
+        problemOfLeader(ofTerm, entry.leaseMs) ?? this.#schedules.get(role)?.(),
       )
     }
     if (entry.activity === 'standing-by') {
@@ -355,6 +351,13 @@ export class HealthRegistry {
 }
 
 const stoppedProblem = 'this process has left the election; see lastError, and call lead() or acquire() again'
+
+function problemOfLeader(term: TermHealth, leaseMs: number): string | undefined {
+  if (term.isFenced) return 'Kafka has fenced its token, so its term is ending'
+  if (term.remainingMs === 0) return 'its lease may have expired, because Kafka confirmed no renewal in time'
+  if (term.confirmedMsAgo <= leaseMs / 2) return term.problem
+  return `no renewal was confirmed for ${Math.round(term.confirmedMsAgo)} ms, more than half its lease`
+}
 
 function cutOff({ isCutOff }: TrackedRole): string | undefined {
   return isCutOff === true ? 'its lease expired, and no election request has succeeded since; retrying' : undefined

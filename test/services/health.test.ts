@@ -44,6 +44,7 @@ const termOf = (fields: Partial<TermHealth>): TermHealth => ({
   term: 9n,
   remainingMs: 9_000,
   confirmedMsAgo: 1_000,
+  isFenced: false,
   lastFailure: undefined,
   ...fields,
 })

@@ -1,4 +1,4 @@
-/** The health of a client during and after a resignation. */
+/** The health of a client during and after a resignation or a fence. */
 import { Registry } from 'prom-client'
 import { expect, test } from 'vitest'
 import type { CoordinationClient, Leadership } from '../../src/index.js'
@@ -96,4 +96,26 @@ test.each<[string, (client: CoordinationClient, work: Work) => Promise<unknown>]
     return isOver
   })
   expect([[...problems], client.health().roles]).toEqual([[], []])
+})
+
+test.each<[string, (leadership: Leadership) => Promise<unknown>]>([
+  ['write', (leadership) => leadership.send([], { note: 'cursor' })],
+  ['renewal', (leadership) => leadership.renew()],
+  ['resignation', (leadership) => leadership.resign()],
+])('a leader whose %s was fenced reports the refusal, and no expired lease', async (_, call) => {
+  const client = member()
+  const leadership = await clock.settle(client.acquire('role'))
+  // The leader must learn of the new epoch from its own call, and then waits for the reason.
+  cluster.rule({ api: 'Fetch' }, { do: 'delay', ms: 5_000 })
+  cluster.rule({ api: 'DescribeTransactions' }, { do: 'delay', ms: 500 })
+  await clock.advance(1_000)
+  await clock.settle(newClient().depose('role'))
+  void call(leadership).catch(() => {})
+  const problems = new Set<string | undefined>()
+  await until(() => {
+    for (const { activity, problem } of client.health().roles) if (activity === 'leading') problems.add(problem)
+    return leadership.signal.aborted
+  })
+  problems.delete(undefined)
+  expect([...problems]).toEqual(['Kafka has fenced its token, so its term is ending'])
 })

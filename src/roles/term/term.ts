@@ -233,7 +233,7 @@ export class Term {
 
   get health(): TermHealth {
     const { remainingMs, confirmedMsAgo } = this.#clock
-    const { isUp, lastFailure } = this.#state
+    const { isUp, isFenced, lastFailure } = this.#state
     const now = this.#services.runtime.monotonicNow()
     return {
       memberId: this.memberId,
@@ -241,6 +241,7 @@ export class Term {
       term: this.number,
       remainingMs: isUp ? remainingMs : 0,
       confirmedMsAgo,
+      isFenced,
       lastFailure: lastFailure === undefined ? undefined : { error: lastFailure.error, msAgo: now - lastFailure.at },
       problem: this.producer.problem ?? this.stalls.problem,
     }
