@@ -487,8 +487,9 @@ export class Campaign {
     if (term === this.#brakedTerm || !seemsBraked(state.lease, state.registrations)) return
     this.#brakedTerm = term
     const waitMs = Math.round((this.#leaseExpiry() ?? 0) - this.#services.runtime.monotonicNow())
-    this.#services.diagnostics.warn(
-      { role: this.#role, member: this.#me().memberId, holder, waitMs },
+    const fields = { role: this.#role, member: this.#me().memberId, holder, waitMs }
+    this.#services.diagnostics.alert(
+      fields,
       `'${holder}' has left role '${this.#role}' without resigning, and the standbys wait ${waitMs} ms for its lease to expire. An exit notice does not end a lease within one lease of a takeover from a crash, so that one bad input cannot crash every replica at once; see docs/guides/fail-over.md#hand-over-at-a-crash`,
     )
   }

@@ -1,5 +1,5 @@
 /** What standbys and observers make of an exit notice on a `MemoryCluster`, and what a standby logs. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { closableRuntime } from '../../../src/base/closable-runtime.js'
 import { openKafka } from '../../../src/cli/kafka.js'
 import { type CoordinationClient, gracefulShutdown } from '../../../src/index.js'
@@ -86,6 +86,22 @@ test('each standby says once why it waits for the lease of a successor that has 
   await clock.advance(90_000)
   const line = expect.stringMatching(/^'b' has left role 'role' .* wait 2\d{4} ms .* takeover from a crash/)
   expect([early.warnings, late.warnings, trying.warnings]).toEqual([[line], [line], []])
+})
+
+test('a standby without a logger gives that reason as a process warning', async () => {
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => emitWarning.mockRestore())
+  const [a, b] = [mortal('a'), mortal('b')]
+  await clock.settle(a.client.acquire('role'))
+  const won = b.client.acquire('role')
+  await clock.advance(1_000)
+  a.exit()
+  await clock.settle(won)
+  void newClient().acquire('role')
+  await clock.advance(1_000)
+  b.exit()
+  await clock.advance(1_000)
+  expect(emitWarning.mock.calls).toEqual([[expect.stringMatching(/^'b' has left role/), { type: 'MandateWarning' }]])
 })
 
 test('a standby gives no such reason after a resignation or a deposal', async () => {
