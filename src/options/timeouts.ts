@@ -29,3 +29,10 @@ export function replicationTimeoutMs(settings: Settings, { leaseMs }: LeasePolic
 export function endTimeoutMs({ requestTimeoutMs, requestTimeoutIsFixed }: Settings): number {
   return requestTimeoutIsFixed ? requestTimeoutMs : Math.max(requestTimeoutMs, longestReplicationMs)
 }
+
+/** The words for an end that has timed out, if it would have had more time without the option. Otherwise empty. */
+export function shortEndAdvice(settings: Settings): string {
+  const ms = endTimeoutMs(settings)
+  if (ms >= longestReplicationMs) return ''
+  return `; it timed out after ${ms} ms because requestTimeoutMs is set, so raise that option, or remove it to give a commit or abort ${longestReplicationMs} ms`
+}

@@ -9,6 +9,7 @@ import { entryOf } from '../base/maps.js'
 import { stateTopicPrefix } from '../format/fleet/state.js'
 import { fleetTopic } from '../format/fleet/topic.js'
 import { notesPlace, notesTopic } from '../format/notes/topic.js'
+import { RequestFailure } from '../kafka/requests/connection.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { LostMarkers } from '../kafka/requests/lost-markers.js'
 import {
@@ -19,7 +20,7 @@ import {
   Transaction,
   TransactionFailure,
 } from '../kafka/requests/transaction.js'
-import { endTimeoutMs, replicationTimeoutMs } from '../options/timeouts.js'
+import { endTimeoutMs, replicationTimeoutMs, shortEndAdvice } from '../options/timeouts.js'
 import type { ClientServices } from '../services/services.js'
 import { leaseRecord } from '../topics/coordination-records.js'
 import type { Accumulator } from './accumulator.js'
@@ -35,6 +36,12 @@ export type Fill<T> = (transaction: Transaction, deadline: WriteDeadline) => Pro
 
 /** Splitting any other call would save no time worth the advice. */
 const isLarge = ({ messageCount, bytes }: Call): boolean => messageCount > 1 && bytes > 65_536
+
+/** Whether a connection was refused or reset, which neither a longer lease nor a smaller call would mend. */
+function isConnectionFailure(error: unknown): boolean {
+  if (error instanceof RequestFailure) return error.kind === 'unreachable' || error.kind === 'closed'
+  return error instanceof Error && isConnectionFailure(error.cause)
+}
 
 export class Transactions {
   readonly #services: ClientServices
@@ -52,6 +59,8 @@ export class Transactions {
   readonly #placement: PlacementCheck
   #lastNotesOffset: bigint | undefined
   #hasLargeCall = false
+  /** Set once a commit or abort has timed out, which ends the term. */
+  #endAdvice = ''
 
   constructor(services: ClientServices, { won, clock, wedge, state }: TermView) {
     this.#services = services
@@ -188,7 +197,8 @@ export class Transactions {
       return result
     } catch (error) {
       if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
-      if (error instanceof TransactionFailure && runtime.monotonicNow() >= this.#clock.budgetDeadline) {
+      const isLate = runtime.monotonicNow() >= this.#clock.budgetDeadline
+      if (error instanceof TransactionFailure && isLate && !isConnectionFailure(error)) {
         const limitMs = Math.max(0, Math.round(until - startedAt))
         const check = 'check that the brokers are up and reachable'
         const advice = this.#hasLargeCall
@@ -211,7 +221,7 @@ export class Transactions {
       })
       // A tainted epoch begins no further transaction (I9, unknown outcome). The caller gets the true outcome of this
       // one.
-      if (epoch.taint !== undefined && !this.#state.isFenced) this.#state.endInDoubt(epoch.taint)
+      if (epoch.taint !== undefined && !this.#state.isFenced) this.#state.endInDoubt(epoch.taint + this.#endAdvice)
     }
   }
 
@@ -225,7 +235,14 @@ export class Transactions {
 
   /** The deadline of EndTxn, which is later than that of other requests: giving up on its answer ends the term. */
   get #endDeadline(): Deadline {
-    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: endTimeoutMs(this.#services.settings) }
+    const timeoutMs = endTimeoutMs(this.#services.settings)
+    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: timeoutMs, onNoResponse: this.#endTimedOut }
+  }
+
+  readonly #endTimedOut = (): void => {
+    const { runtime, settings } = this.#services
+    // A request that the lease's end has cut short would have had no more time without the option.
+    if (runtime.monotonicNow() < this.#clock.deadline) this.#endAdvice = shortEndAdvice(settings)
   }
 
   /** Aborts the transaction in which `error` was thrown. Returns the error for its caller. */
@@ -236,8 +253,8 @@ export class Transactions {
       if (error.reason.kind === 'fenced') return await state.fence()
       if (error.reason.kind === 'commit-unknown') {
         const { role } = this.#won
-        const unknown = coordinationError('COMMIT_UNKNOWN', error.message, { role }, { cause: error })
-        state.endInDoubt('the outcome of a commit is unknown', unknown)
+        const unknown = coordinationError('COMMIT_UNKNOWN', error.message + this.#endAdvice, { role }, { cause: error })
+        state.endInDoubt(`the outcome of a commit is unknown${this.#endAdvice}`, unknown)
         return unknown
       }
     }
@@ -250,7 +267,7 @@ export class Transactions {
           const fenced = await state.fence()
           return error instanceof TransactionFailure ? fenced : error
         }
-        state.endInDoubt('Kafka did not confirm the abort of a transaction', abortError)
+        state.endInDoubt(`Kafka did not confirm the abort of a transaction${this.#endAdvice}`, abortError)
       }
     }
     if (!(error instanceof TransactionFailure)) return error

@@ -11,17 +11,10 @@ import { askAnyBroker } from './any-broker.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from './api-table.js'
 import { type ChannelName, type ClusterConnection, RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
-import {
-  type Attempted,
-  type Disposition,
-  dispositionOf,
-  isUnknownTopic,
-  kafkaErrorName,
-  refusalError,
-} from './error-table.js'
-import { permanentError, throwIfPermanent, Unanswered, unauthorizedError } from './failures.js'
+import { type Attempted, type Disposition, dispositionOf, isUnknownTopic, refusalError } from './error-table.js'
+import { permanentError, throwIfPermanent, timeoutText, Unanswered, unauthorizedError } from './failures.js'
 import { metadataLagMs } from './metadata.js'
-import { backoffMs, concurrentTransactionsDelayMs } from './retry.js'
+import { backoffMs, concurrentTransactionsDelayMs, failureToReport } from './retry.js'
 
 export interface CoordinatorKey {
   readonly keyType: 'group' | 'transaction'
@@ -105,12 +98,11 @@ export class Coordinators {
         if (!(error instanceof RequestFailure)) throw error
         this.noteError(key)
         throwIfPermanent(error, attempted)
-        lastFailure = error
+        lastFailure = failureToReport(lastFailure, error, isPast(this.#runtime, deadline))
       }
       if (isPast(this.#runtime, deadline)) {
-        const code = lastErrorCode === undefined ? '' : `, last error ${kafkaErrorName(lastErrorCode)}`
         throw new Unanswered(
-          `Timed out finding the coordinator of ${key.keyType} '${key.key}'${code}; check that the brokers are up and reachable`,
+          timeoutText(`Timed out finding the coordinator of ${key.keyType} '${key.key}'`, lastErrorCode, lastFailure),
           { answerLost: false, mayBeApplied: false, lastErrorCode },
           lastFailure,
         )
@@ -243,7 +235,11 @@ export class Coordinators {
       try {
         if (isPast(this.#runtime, deadline)) {
           throw new Unanswered(
-            `${request.api} for ${attempted.resource} timed out before it could be sent; check that the brokers are up and reachable`,
+            timeoutText(
+              `${request.api} for ${attempted.resource} timed out${attempt === 0 ? ' before it could be sent' : ''}`,
+              lastErrorCode,
+              lastFailure,
+            ),
             { answerLost, mayBeApplied, lastErrorCode },
             lastFailure,
           )
@@ -285,15 +281,15 @@ export class Coordinators {
           throw new Unanswered(failure.message, { answerLost, mayBeApplied, lastErrorCode }, failure)
         }
         if (error instanceof RequestFailure && error.written) answerLost = mayBeApplied = true
+        if (error instanceof RequestFailure && error.written && error.kind === 'timeout') deadline.onNoResponse?.()
         this.noteError(key)
         this.forget(key)
-        lastFailure = error
+        lastFailure = failureToReport(lastFailure, error, isPast(this.#runtime, deadline))
         delayMs = backoffMs(this.#runtime, attempt)
       }
       if (isPast(this.#runtime, deadline)) {
-        const code = lastErrorCode === undefined ? '' : `, last error ${kafkaErrorName(lastErrorCode)}`
         throw new Unanswered(
-          `${request.api} for ${attempted.resource} timed out${code}; check that the brokers are up and reachable`,
+          timeoutText(`${request.api} for ${attempted.resource} timed out`, lastErrorCode, lastFailure),
           { answerLost, mayBeApplied, lastErrorCode },
           lastFailure,
         )

@@ -21,6 +21,8 @@ export interface Deadline {
   readonly replicationTimeoutMs?: number
   /** For how long a coordinator is asked again that does not know a topic; default `metadataLagMs`. */
   readonly unknownTopicMs?: number
+  /** Called when a coordinator has not responded to a request within the request's time. */
+  readonly onNoResponse?: () => void
   readonly signal?: AbortSignal
 }
 

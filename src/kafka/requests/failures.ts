@@ -42,6 +42,13 @@ export class Unanswered extends OperatingFailure {
   }
 }
 
+/** The message of an `Unanswered`: what timed out, then Kafka's last code and the last failure, if there were any. */
+export function timeoutText(what: string, lastErrorCode: number | undefined, lastFailure: unknown): string {
+  const code = lastErrorCode === undefined ? '' : `, last error ${kafkaErrorName(lastErrorCode)}`
+  const reason = lastFailure === undefined ? '' : `: ${thrownMessage(lastFailure)}`
+  return `${what}${code}${reason}${reason.includes('; check ') ? '' : '; check that the brokers are up and reachable'}`
+}
+
 /** Whether `error` came from the cluster or the network, and not from a fault in this library. */
 export function isOperatingFailure(error: unknown): boolean {
   return error instanceof OperatingFailure || error instanceof RequestFailure || isCoordinationError(error)

@@ -21,7 +21,7 @@ import {
 import { throwIfPermanent } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
 import type { ProducedBatch } from './record-types.js'
-import { backoffMs } from './retry.js'
+import { backoffMs, failureToReport } from './retry.js'
 
 export interface PartitionBatch {
   readonly topic: string
@@ -156,9 +156,14 @@ async function findLeader(
     return leader
   } catch (error) {
     if (!(error instanceof RequestFailure)) throw error
-    entry.problem = { message: error.message, cause: error }
+    noteFailure(entry, error, isPast(runtime, deadline))
     return undefined
   }
+}
+
+function noteFailure(entry: Pending, failure: RequestFailure, isAtDeadline: boolean): void {
+  if (failureToReport(entry.problem.cause, failure, isAtDeadline) !== failure) return
+  entry.problem = { message: failure.message, cause: failure }
 }
 
 /** The bytes that each batch adds to a request. */
@@ -312,7 +317,7 @@ async function produceOnce(
     for (const entry of group) {
       throwIfPermanent(error, { operation: 'Write', resource: `topic '${entry.target.topic}'` })
       if (error.written) entry.answerLost = entry.written = true
-      entry.problem = { message: error.message, cause: error }
+      noteFailure(entry, error, isPast(runtime, deadline))
     }
     const topic = group[0]?.target.topic
     if (!error.written || topic === undefined) return

@@ -203,7 +203,7 @@ test('a search that times out names the key, the last code and the last failure'
   const asked = ask(cluster, cluster.deadline(1))
   await runtime.advance(requestTimeoutMs)
   expect(asked.now().error).toMatchObject({
-    message: expect.stringContaining("transaction 'orders', last error COORDINATOR_NOT_AVAILABLE (15); check"),
+    message: expect.stringMatching(/transaction 'orders', last error COORDINATOR_NOT_AVAILABLE \(15\): .+; check/),
     lastErrorCode: 15,
     cause: { kind: 'timeout' },
   })
