@@ -1,0 +1,106 @@
+/** Stores the states, sends the deliveries and makes the requests of a row. Its heap has no cap. */
+import { Agent, request } from 'node:http'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Partitioners } from 'kafkajs'
+import { kafkaAt } from '../../../support/kafkajs.js'
+import type { Deliveries } from '../rows.js'
+import { client, inputTopic, obey, secret, setup, Thing, watchHealth } from './shared.js'
+
+/** How many requests have ended in each way: `served`, `gave up`, `overloaded`, or with the text of another error. */
+export type Outcomes = Record<string, number>
+
+const { entities, stateBytes, requests } = setup.row
+const things = Thing.connect({ client, secret })
+const input = 'x'.repeat(requests.inputBytes)
+const body = Buffer.from(input)
+const agent = new Agent({ keepAlive: true })
+let isStopped = false
+
+/** Calls `work` for each number below `count`, in so many loops at once. */
+async function inLoops(count: number, loops: number, work: (index: number) => Promise<unknown>): Promise<void> {
+  let next = 0
+  const loop = async (): Promise<void> => {
+    while (next < count) await work(next++)
+  }
+  await Promise.all(Array.from({ length: loops }, loop))
+}
+
+async function fill(): Promise<void> {
+  await things.get('tally').fill(0)
+  if (stateBytes > 0) await inLoops(entities, 64, (index) => things.get(`e${index}`).fill(stateBytes))
+}
+
+async function send({ kind, bodyBytes }: Deliveries): Promise<void> {
+  const text = 'x'.repeat(bodyBytes)
+  const perSend = bodyBytes === 0 ? entities : 8
+  const inSends = (write: (indexes: number[]) => Promise<unknown>): Promise<void> =>
+    inLoops(Math.ceil(entities / perSend), 16, (at) =>
+      write(Array.from({ length: Math.min(perSend, entities - at * perSend) }, (_, index) => at * perSend + index)),
+    )
+  if (kind === 'feed') {
+    const kafka = kafkaAt(setup.brokers)
+    const [admin, producer] = [kafka.admin(), kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })]
+    await admin.createTopics({ topics: [{ topic: inputTopic, numPartitions: 16 }], waitForLeaders: false })
+    await producer.connect()
+    const record = (index: number) => ({ key: String(index), value: text })
+    return await inSends((indexes) => producer.send({ topic: inputTopic, messages: indexes.map(record) }))
+  }
+  const leadership = await client.acquire('sender')
+  // The first timer starts the stall, in which the others fall due.
+  const optionsOf = (index: number) => (kind === 'timer' ? { afterMs: index === 0 ? 1_000 : 2_000 } : {})
+  const message = (index: number) => Thing.message(`e${index}`, optionsOf(index)).deliver({ index, text })
+  await inSends((indexes) => leadership.send(indexes.map(message)))
+}
+
+function post(url: string, signal: AbortSignal | undefined): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const sent = request(url, { method: 'POST', agent, signal }, (response) => {
+      const { statusCode } = response
+      const failure = (said: string) =>
+        Object.assign(new Error(`${statusCode} ${said}`), { overloaded: statusCode === 503 })
+      text(response).then((said) => (statusCode === 200 ? resolve(Number(said)) : reject(failure(said))), reject)
+    })
+    sent.on('error', reject).end(body)
+  })
+}
+
+async function outcomeOf(entity: string, gateway: string, timeoutMs: number | undefined): Promise<string> {
+  const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
+  try {
+    if (requests.kind === 'read')
+      return await things
+        .get(entity)
+        .tally(undefined, { signal })
+        .then(() => 'served')
+    const length = await (requests.kind === 'call'
+      ? things.get(entity).call(input, { signal })
+      : post(`${gateway}/${entity}`, signal))
+    return length === input.length ? 'served' : `a wrong result: ${length}`
+  } catch (error) {
+    if (Object(error).overloaded === true) return 'overloaded'
+    return signal?.aborted ? 'gave up' : String(error).replace(/\be\d+/g, 'ENTITY')
+  }
+}
+
+async function ask({ gateway = '', loops = 1, tries = 1, timeoutMs = undefined }): Promise<Outcomes> {
+  const outcomes: Outcomes = {}
+  isStopped = false
+  await inLoops(loops, loops, async (loop) => {
+    for (let tried = 0; tried < tries && !isStopped; tried++) {
+      const outcome = await outcomeOf(`e${(tried * loops + loop) % entities}`, gateway, timeoutMs)
+      outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
+      if (outcome !== 'gave up' && tried + 1 < tries) await sleep(timeoutMs)
+    }
+  })
+  return outcomes
+}
+
+watchHealth(things.fleet)
+obey({
+  fill,
+  send,
+  ask,
+  stop: () => (isStopped = true),
+  tally: () => things.get('tally').tally(),
+})

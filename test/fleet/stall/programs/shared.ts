@@ -1,0 +1,85 @@
+/** What the programs of this folder share: their setup, the library under test, the definition, and the commands. */
+import { createInterface } from 'node:readline'
+import type * as Entities from '../../../../src/entities/index.js'
+import type * as Core from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
+import { silentLogger } from '../../../support/logger.js'
+import type { Row } from '../rows.js'
+
+export interface Setup {
+  /** The URL of the folder that holds the compiled `src`. */
+  readonly library: string
+  readonly brokers: readonly string[]
+  /** Of the fleet, and the stem of its topics. */
+  readonly name: string
+  readonly row: Row
+}
+
+export const setup: Setup = JSON.parse(process.argv[2] ?? '')
+export const secret = 'the secret of the stall test'
+export const inputTopic = `${setup.name}-input`
+
+const { CoordinationClient }: typeof Core = await import(`${setup.library}/index.js`)
+const { defineEntity }: typeof Entities = await import(`${setup.library}/entities/index.js`)
+
+export const client = new CoordinationClient({
+  kafka: kafkaAt(setup.brokers),
+  topic: `${setup.name}-coordination`,
+  logger: silentLogger,
+})
+
+let hasDelivered = false
+
+export const Thing = defineEntity({
+  name: setup.name,
+  initial: () => ({ text: '', calls: 0, deliveries: 0, sum: 0 }),
+  methods: {
+    fill(state, bytes: number): void {
+      state.text = 'x'.repeat(bytes)
+    },
+    call(state, input: string): number {
+      state.calls += 1
+      return input.length
+    },
+    /** Its message commits with it, so the tally shows each loss and each repetition. */
+    deliver(state, { index, text }: { index: number; text: string }, turn): void {
+      if (!hasDelivered) say('delivering')
+      hasDelivered = true
+      const { stateBytes, deliveries } = setup.row
+      if (state.text.length !== stateBytes || text.length !== deliveries?.bodyBytes) say('damaged', { index })
+      state.text += text
+      state.deliveries += 1
+      turn.send(Thing.message('tally').count(index))
+    },
+    count(state, index: number): void {
+      state.deliveries += 1
+      state.sum += index
+    },
+  },
+  reads: { tally: ({ deliveries, sum }) => ({ deliveries, sum }) },
+})
+
+export function say(event: string, fields: object = {}): void {
+  console.log(JSON.stringify({ event, ...fields }))
+}
+
+/** Carries out each command `{ do: NAME }` of the test, and answers with its result. */
+export function obey(commands: Readonly<Record<string, (argument: never) => unknown>>): void {
+  createInterface({ input: process.stdin })
+    .on('line', async (line) => {
+      const command = JSON.parse(line)
+      say('answer', { id: command.id, result: await commands[command.do]?.(command.with as never) })
+    })
+    .once('close', () => process.exit())
+}
+
+/** Says each change of health. Numbers in a problem do not count as a change. */
+export function watchHealth(fleet: { health(): { readonly problem?: string | undefined } }): void {
+  let last: string | undefined
+  setInterval(() => {
+    const { problem } = fleet.health()
+    const words = problem?.replace(/\d+/g, '')
+    if (words !== last) say('health', { problem })
+    last = words
+  }, 100)
+}
