@@ -82,8 +82,12 @@ export class Transactions {
 
   /** The deadline of what the term itself needs: the whole lease, whatever time a caller has. */
   get wholeLease(): Deadline {
-    const { settings } = this.#services
-    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
+    return this.#leaseDeadline(false)
+  }
+
+  #leaseDeadline(isRenewal: boolean): Deadline {
+    const timeoutMs = replicationTimeoutMs(this.#services.settings, this.#won.policy)
+    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: timeoutMs, isRenewal }
   }
 
   /**
@@ -173,11 +177,12 @@ export class Transactions {
         answersUntil: this.#clock.answersDeadline,
       })
       const carriesLease = transaction.enlistedAt(settings.topic, partition) !== undefined
-      if (!carriesLease && (!transaction.begun || this.#clock.isRenewalHalfDue)) {
-        await transaction.send([this.#leaseEntry()], this.wholeLease)
+      const isRenewal = !transaction.begun
+      if (!carriesLease && (isRenewal || this.#clock.isRenewalHalfDue)) {
+        await transaction.send([this.#leaseEntry()], this.#leaseDeadline(isRenewal))
       }
       this.#state.throwIfEnded()
-      const committing = transaction.end(true, this.#endDeadline)
+      const committing = transaction.end(true, this.#endDeadline(isRenewal))
       try {
         meanwhile?.(result)
       } finally {
@@ -234,9 +239,14 @@ export class Transactions {
   }
 
   /** The deadline of EndTxn, which is later than that of other requests: giving up on its answer ends the term. */
-  get #endDeadline(): Deadline {
+  #endDeadline(isRenewal: boolean): Deadline {
     const timeoutMs = endTimeoutMs(this.#services.settings)
-    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: timeoutMs, onNoResponse: this.#endTimedOut }
+    return {
+      expiresAt: this.#clock.deadline,
+      replicationTimeoutMs: timeoutMs,
+      onNoResponse: this.#endTimedOut,
+      isRenewal,
+    }
   }
 
   readonly #endTimedOut = (): void => {
@@ -261,7 +271,7 @@ export class Transactions {
     state.endIfExpired()
     if (state.isUp) {
       try {
-        await transaction.end(false, this.#endDeadline)
+        await transaction.end(false, this.#endDeadline(false))
       } catch (abortError) {
         if (isFencedFailure(abortError)) {
           const fenced = await state.fence()

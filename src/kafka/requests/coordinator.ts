@@ -249,6 +249,7 @@ export class Coordinators {
         const timeoutMs = deadline.replicationTimeoutMs ?? this.#requestTimeoutMs
         const response = await this.#connection.request<A>(node, channel, request, {
           expiresAt: requestDeadline(this.#runtime, timeoutMs, deadline),
+          isRenewal: deadline.isRenewal,
         })
         const errorCode = errorCodeOf(response)
         const disposition = dispositionOf(request.api, errorCode)

@@ -23,6 +23,8 @@ export interface Deadline {
   readonly unknownTopicMs?: number
   /** Called when a coordinator has not responded to a request within the request's time. */
   readonly onNoResponse?: () => void
+  /** Goes into the options of each request. */
+  readonly isRenewal?: boolean
   readonly signal?: AbortSignal
 }
 

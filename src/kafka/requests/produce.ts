@@ -257,7 +257,7 @@ async function produceOnce(
         timeoutMs,
         topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })),
       },
-      { expiresAt },
+      { expiresAt, isRenewal: deadline.isRenewal },
     )
     for (const entry of group) {
       const { topic, partition } = entry.target

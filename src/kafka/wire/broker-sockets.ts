@@ -18,6 +18,15 @@ const limitedForMs = 600_000
 /** Only its next ping opens `exit` again, which can take so long. So it stops giving way that much earlier. */
 const exitPingMs = 5_000
 
+/** A socket whose oldest request has waited so long counts as having one more role, because it may be stalled. */
+const msPerRole = 25
+/**
+ * For a renewal, a socket with a write counts as having so many more roles. A write can stall on a topic that the
+ * renewal does not need, and a fresh one cannot be told from a stalled one. So a whole group of renewals keeps away,
+ * unless most sockets have writes: the few others would then be too slow.
+ */
+const rolesPerWrite = { few: 64, most: 8 }
+
 type CreateChannel = (options: Pick<ChannelOptions, 'name' | 'idleCloseMs' | 'givesWay'>) => Channel
 
 export class BrokerSockets {
@@ -40,21 +49,28 @@ export class BrokerSockets {
     return name === undefined || name === 'work' ? [...named, ...this.#further] : named
   }
 
-  /** An id keeps its socket, and so its order, while it has a request there. No request waits for a further dial. */
-  channelFor(name: ChannelName, transactionalId: string | null = null): Channel {
+  /** An id keeps its socket, and so its order, while it has a request there. Otherwise it takes the least loaded one. */
+  channelFor(name: ChannelName, transactionalId: string | null = null, isRenewal = false): Channel {
     const first = entryOf(this.#named, name, () => this.#open(name, name === 'exit'))
     if (name !== 'work') return first
     // A broker that stops refuses dials too. It then closes the open sockets, which a limit does not.
     if (!first.isConnected && !this.#further.some(isConnected)) this.#givesWayUntil = Number.NEGATIVE_INFINITY
     if (transactionalId === null || first.pending.has(transactionalId)) return first
-    let best = first
-    for (const socket of this.#further) {
-      if (socket.pending.has(transactionalId)) return socket
-      if (socket.isConnected && socket.pending.size < best.pending.size) best = socket
-    }
+    for (const socket of this.#further) if (socket.pending.has(transactionalId)) return socket
     if (first.pending.size === 0 || this.#givesWay()) return first
+    const best = this.#leastLoaded(first, isRenewal ? this.#rolesPerWrite(first) : 0)
     if (best.pending.size > 0) this.#dialFurther()
     return best
+  }
+
+  /**
+   * If a renewal would queue behind a write or a stall on `socket` while another socket is being dialled, resolves when
+   * either has moved on. That wait is never longer than the one in the queue.
+   */
+  betterChoice(socket: Channel, transactionalId: string): Promise<void> | undefined {
+    if (socket.pending.has(transactionalId) || loadOf(socket, rolesPerWrite.few) < rolesPerWrite.most) return undefined
+    const dialled = this.#further.find(({ isDialling }) => isDialling)
+    return dialled && Promise.race([socket.changed.wait(), dialled.changed.wait()])
   }
 
   /** Hands a channel over to the caller, who must close it. */
@@ -86,6 +102,26 @@ export class BrokerSockets {
     this.#named.get('clock')?.dropIfIdle()
   }
 
+  #leastLoaded(first: Channel, perWrite: number): Channel {
+    let best = first
+    let least = loadOf(first, perWrite)
+    for (const socket of this.#further) {
+      if (!socket.isConnected) continue
+      const load = loadOf(socket, perWrite)
+      if (load === 0) return socket
+      if (load >= least) continue
+      best = socket
+      least = load
+    }
+    return best
+  }
+
+  #rolesPerWrite(first: Channel): number {
+    let surplus = first.hasWrite ? 1 : -1
+    for (const socket of this.#further) if (socket.isConnected) surplus += socket.hasWrite ? 1 : -1
+    return surplus > 0 ? rolesPerWrite.most : rolesPerWrite.few
+  }
+
   #open(name: ChannelName, isOptional: boolean): Channel {
     const earlierMs = name === 'exit' ? exitPingMs : 0
     if (isOptional) return this.#create({ name, idleCloseMs, givesWay: () => this.#givesWay(earlierMs) })
@@ -103,6 +139,11 @@ export class BrokerSockets {
       this.#further.push(this.#open('work', true))
     this.#further.find((socket) => !socket.isConnected)?.dialAhead(idleCloseMs)
   }
+}
+
+function loadOf(socket: Channel, perWrite: number): number {
+  if (socket.pending.size === 0) return 0
+  return socket.pending.size + Math.floor(socket.waitedMs / msPerRole) + (socket.hasWrite ? perWrite : 0)
 }
 
 function isConnected(channel: Channel): boolean {

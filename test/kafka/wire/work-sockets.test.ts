@@ -38,8 +38,11 @@ async function setUp(options = {}) {
   const held: { readonly request: ScriptedRequest; readonly outcome: Promise<unknown> }[] = []
 
   function commit(transactionalId: string, ms = 600_000): Promise<unknown> {
+    const isRenewal = transactionalId.startsWith('idle')
     const request = { api: 'EndTxn', transactionalId, producerId: 1n, producerEpoch: 0, committed: true } as const
-    return connection.request<'EndTxn'>(node, 'work', request, within(ms)).catch((error: unknown) => error)
+    return connection
+      .request<'EndTxn'>(node, 'work', request, { ...within(ms), isRenewal })
+      .catch((error: unknown) => error)
   }
   /** Sends a commit that the broker holds back, and gives the number of the socket on which it arrived. */
   async function hold(id: string, ms?: number): Promise<number> {
@@ -100,6 +103,64 @@ describe('the sockets for transactions', () => {
     const used = await round(48)
     for (const socket of used) expect(used.filter((other) => other === socket)).toHaveLength(3)
     expect(dialled).toHaveLength(16)
+  })
+
+  test.each([2, 4, 16])('32 renewals keep away from a write that has just begun, on %i sockets', async (sockets) => {
+    const { grow, hold } = await setUp({ maxWriteConnections: sockets })
+    await grow(sockets)
+    const written = await hold('writer')
+    for (let role = 0; role < 32; role++) expect(await hold(`idle-${role}`)).not.toBe(written)
+  })
+
+  test.each([
+    ['writer', 'role'],
+    ['idle-stalled', 'role'],
+    ['idle-stalled', 'idle'],
+  ])("requests keep away from a stalled one of '%s', if they are those of '%s'", async (stalled, others) => {
+    const { grow, hold, clock } = await setUp()
+    await grow(16)
+    const socket = await hold(stalled)
+    await clock.advance(100)
+    for (let role = 0; role < 32; role++) expect(await hold(`${others}-${role}`)).not.toBe(socket)
+  })
+
+  test('renewals share the sockets of writes if most have one', async () => {
+    const { grow, hold } = await setUp({ maxWriteConnections: 4 })
+    await grow(4)
+    for (const id of ['a', 'b', 'c']) await hold(id)
+    const used = new Set<number>()
+    for (let role = 0; role < 16; role++) used.add(await hold(`idle-${role}`))
+    expect(used.size).toBe(4)
+  })
+
+  test('a renewal waits for a second socket if the only one has a write', async () => {
+    const { hold } = await setUp()
+    expect([await hold('writer'), await hold('idle')]).toEqual([0, 1])
+  })
+
+  test.each(['refuse', 'ignore'] as const)(
+    'a renewal goes on if the broker will %s that second socket',
+    async (next) => {
+      const { hold, answerAll, commit, greeting, broker } = await setUp()
+      await hold('writer')
+      greeting.next = next
+      const renewed = commit('idle')
+      if (next === 'ignore') await answerAll()
+      const request = await broker.taken('EndTxn')
+      expect(broker.sockets.indexOf(request.socket)).toBe(0)
+      await answerAll()
+      request.answer(endTxnAnswer(0))
+      expect(await renewed).toMatchObject({ errorCode: 0 })
+    },
+  )
+
+  test('a renewal that waits for a socket keeps its deadline', async () => {
+    const { hold, commit, greeting, clock } = await setUp()
+    await hold('writer')
+    greeting.next = 'ignore'
+    const renewed = commit('idle', 100)
+    await clock.advance(100)
+    expect(await renewed).toMatchObject({ kind: 'timeout', written: false })
   })
 
   test('a retry uses the same socket as the timed-out request that the broker still holds', async () => {
