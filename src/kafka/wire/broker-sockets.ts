@@ -27,6 +27,9 @@ const msPerRole = 25
  */
 const rolesPerWrite = { few: 64, most: 8 }
 
+/** From this load on, a socket is taken to be blocked. */
+const blockedLoad = 8
+
 type CreateChannel = (options: Pick<ChannelOptions, 'name' | 'idleCloseMs' | 'givesWay'>) => Channel
 
 export class BrokerSockets {
@@ -36,6 +39,10 @@ export class BrokerSockets {
   readonly #named = new Map<ChannelName, Channel>()
   readonly #further: Channel[] = []
   #givesWayUntil = Number.NEGATIVE_INFINITY
+  /** Until when the sockets give way because of a dial to this broker, and not only to another. */
+  #ownFailureUntil = Number.NEGATIVE_INFINITY
+  /** Whether the first further socket stays open for renewals while the others give way. */
+  #keepsSpare = false
 
   constructor(runtime: Runtime, mostWorkSockets: number, create: CreateChannel) {
     this.#runtime = runtime
@@ -54,10 +61,12 @@ export class BrokerSockets {
     const first = entryOf(this.#named, name, () => this.#open(name, name === 'exit'))
     if (name !== 'work') return first
     // A broker that stops refuses dials too. It then closes the open sockets, which a limit does not.
-    if (!first.isConnected && !this.#further.some(isConnected)) this.#givesWayUntil = Number.NEGATIVE_INFINITY
+    if (!first.isConnected && !this.#further.some(isConnected))
+      this.#givesWayUntil = this.#ownFailureUntil = Number.NEGATIVE_INFINITY
     if (transactionalId === null || first.pending.has(transactionalId)) return first
     for (const socket of this.#further) if (socket.pending.has(transactionalId)) return socket
-    if (first.pending.size === 0 || this.#givesWay()) return first
+    if (first.pending.size === 0) return first
+    if (this.#givesWay()) return isRenewal && first.hasWrite ? (this.#spare() ?? first) : first
     const best = this.#leastLoaded(first, isRenewal ? this.#rolesPerWrite(first) : 0)
     if (best.pending.size > 0) this.#dialFurther()
     return best
@@ -68,7 +77,7 @@ export class BrokerSockets {
    * either has moved on. That wait is never longer than the one in the queue.
    */
   betterChoice(socket: Channel, transactionalId: string): Promise<void> | undefined {
-    if (socket.pending.has(transactionalId) || loadOf(socket, rolesPerWrite.few) < rolesPerWrite.most) return undefined
+    if (socket.pending.has(transactionalId) || loadOf(socket, rolesPerWrite.few) < blockedLoad) return undefined
     const dialled = this.#further.find(({ isDialling }) => isDialling)
     return dialled && Promise.race([socket.changed.wait(), dialled.changed.wait()])
   }
@@ -87,7 +96,7 @@ export class BrokerSockets {
 
   /** Gives way for long, because the broker is up and has turned a dial away. */
   noteLimit(): void {
-    this.giveWay(this.#further.some(isConnected) ? limitedForMs : idleCloseMs)
+    this.giveWay(this.#further.some(isConnected) ? limitedForMs : idleCloseMs, 'own')
   }
 
   /** Closes the links that no request uses. `exit` stays: its pings test it, and a notice cannot dial. */
@@ -96,8 +105,12 @@ export class BrokerSockets {
   }
 
   /** Closes each optional socket as soon as it is idle, and opens none for `forMs`. */
-  giveWay(forMs: number): void {
-    this.#givesWayUntil = Math.max(this.#givesWayUntil, this.#runtime.monotonicNow() + forMs)
+  giveWay(forMs: number, failedDial: 'own' | 'other'): void {
+    const until = this.#runtime.monotonicNow() + forMs
+    const first = this.#named.get('work')
+    this.#givesWayUntil = Math.max(this.#givesWayUntil, until)
+    if (failedDial === 'own') this.#ownFailureUntil = Math.max(this.#ownFailureUntil, until)
+    this.#keepsSpare &&= failedDial === 'other' && first !== undefined && loadOf(first, 0) >= blockedLoad
     for (const socket of this.channels()) socket.closeIfGivingWay()
     this.#named.get('clock')?.dropIfIdle()
   }
@@ -122,9 +135,23 @@ export class BrokerSockets {
     return surplus > 0 ? rolesPerWrite.most : rolesPerWrite.few
   }
 
+  /**
+   * The socket for renewals while the others give way to another broker. A frozen broker lets dials time out, and also
+   * stalls the writes that it replicates, so renewals must not be left behind those.
+   */
+  #spare(): Channel | undefined {
+    if (this.#runtime.monotonicNow() < this.#ownFailureUntil) return undefined
+    this.#keepsSpare = true
+    if (this.#further[0]?.isConnected) return this.#further[0]
+    this.#dialFurther()
+    return undefined
+  }
+
   #open(name: ChannelName, isOptional: boolean): Channel {
     const earlierMs = name === 'exit' ? exitPingMs : 0
-    if (isOptional) return this.#create({ name, idleCloseMs, givesWay: () => this.#givesWay(earlierMs) })
+    const isSpare = name === 'work' && this.#further.length === 0
+    const givesWay = (): boolean => this.#givesWay(earlierMs) && !(isSpare && this.#keepsSpare)
+    if (isOptional) return this.#create({ name, idleCloseMs, givesWay })
     return this.#create({ name, idleCloseMs: name === 'mint' || name === 'clock' ? idleCloseMs : undefined })
   }
 

@@ -309,6 +309,29 @@ describe('under a limit on connections', () => {
     await grow(3)
   })
 
+  test("renewals keep one socket beside a stalled write while another broker's dials fail", async () => {
+    const { refuse, node, open, hold, held, answerAll, clock } = await refusedBeside(3)
+    const other = { ...node, id: 2 }
+    await refuse(other)
+    expect(await hold('writer')).toBe(0)
+    const spare = await hold('idle-1')
+    expect([spare > 0, await hold('idle-2'), await hold('second-writer')]).toEqual([true, spare, 0])
+    for (const { request } of held.slice(1, 3)) request.answer(endTxnAnswer(0))
+    await Promise.all(held.splice(1, 2).map(({ outcome }) => outcome))
+    await clock.advance(1_000)
+    await refuse(other)
+    expect([open(), await hold('idle-3')]).toEqual([2, spare])
+    await answerAll()
+    await refuse(other)
+    expect(open()).toBe(1)
+  })
+
+  test('renewals get no socket of their own from a broker that has refused a dial', async () => {
+    const { refuse, hold, dialled } = await refusedBeside(3)
+    await refuse()
+    expect([await hold('writer'), await hold('idle'), dialled.length]).toEqual([0, 0, 4])
+  })
+
   test('a broker that is down costs the other brokers no socket', async () => {
     const { connection, node, within, open } = await refusedBeside(3)
     const down = await startScriptedBroker()
