@@ -11,13 +11,26 @@ export interface RenewalGroup {
 
 /** The wall clock counts whole ms, so a renewal that is on time can seem a little early. */
 const roundingMs = 2
+const largeGroup = 32
 
 /**
  * Renewals that begin together share wake-ups and Fetches, which saves CPU time. But the last of them waits for all
- * others, and so may a write. So only a lease with seconds to spare gets a large group. Groups above 32 save no more.
+ * others. So only a lease with seconds to spare gets a large group. Groups above 32 save no more.
  */
 function capacityOf(policy: LeasePolicy): number {
-  return policy.renewIntervalMs >= 2_000 && renewsWithMargin(policy) ? 32 : 8
+  return policy.renewIntervalMs >= 2_000 && renewsWithMargin(policy) ? largeGroup : 8
+}
+
+/**
+ * A write that meets a whole group waits for the CPU time of all its renewals. So while the client writes, a group
+ * renews in small waves. An idle client saves their wake-ups.
+ */
+const wave = { size: 4, apartMs: 10 }
+
+/** For how long a renewal that is due waits for its wave. */
+export function waveDelayMs(group: RenewalGroup, clock: object, sinceWriteMs: number): number {
+  const isInWaves = group.capacity === largeGroup && sinceWriteMs <= group.intervalMs
+  return isInWaves ? Math.floor([...group.clocks].indexOf(clock) / wave.size) * wave.apartMs : 0
 }
 
 /** By how much `ms` lies behind a multiple of the interval. */

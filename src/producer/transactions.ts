@@ -178,6 +178,7 @@ export class Transactions {
       })
       const carriesLease = transaction.enlistedAt(settings.topic, partition) !== undefined
       const isRenewal = !transaction.begun
+      if (!isRenewal) this.#services.lastWriteAt = startedAt
       if (!carriesLease && (isRenewal || this.#clock.isRenewalHalfDue)) {
         await transaction.send([this.#leaseEntry()], this.#leaseDeadline(isRenewal))
       }

@@ -77,6 +77,8 @@ export interface ClientServices extends Services {
   readonly memory: RoleMemory
   /** The clocks of a group renew together: at the monotonic instant `at`, and at whole intervals from it. */
   readonly renewalGroups: Set<RenewalGroup>
+  /** When a transaction of any role last wrote more than a lease, in monotonic ms. */
+  lastWriteAt: number
   close(): void
 }
 
@@ -194,6 +196,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     backlog: new SendBacklog(runtime, settings.maxBacklogBytes),
     memory,
     renewalGroups: new Set(),
+    lastWriteAt: Number.NEGATIVE_INFINITY,
     notes: new NotesLog({ settings, cluster, diagnostics, follow }),
     firstReads,
     log: ({ signal }) => log.create(signal),

@@ -7,7 +7,7 @@
  */
 import { type Instant, longestSince, type Runtime, type Timer } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
-import { behindMs, groupToJoin, type RenewalGroup } from '../../election/renewal-group.js'
+import { behindMs, groupToJoin, type RenewalGroup, waveDelayMs } from '../../election/renewal-group.js'
 import { renewalReserveMs } from '../../options/timeouts.js'
 import type { ClientServices } from '../../services/services.js'
 import { BlockedTime } from './blocked-time.js'
@@ -23,6 +23,7 @@ export interface LeaseClockEvents {
 export class LeaseClock {
   /** If set, renewals move to the times of the wall clock that lie this far behind a multiple of the interval. */
   phaseMs: number | undefined
+  readonly #services: Pick<ClientServices, 'lastWriteAt'>
   readonly #runtime: Runtime
   readonly #policy: LeasePolicy
   readonly #events: LeaseClockEvents
@@ -42,6 +43,7 @@ export class LeaseClock {
   constructor(services: ClientServices, policy: LeasePolicy, sentAt: Instant, events: LeaseClockEvents) {
     const { runtime, renewalGroups: groups } = services
     const intervalMs = policy.renewIntervalMs
+    this.#services = services
     this.#runtime = runtime
     this.#policy = policy
     this.#events = events
@@ -166,12 +168,21 @@ export class LeaseClock {
     this.#blocked.noteDelay(now - this.#deadlineTimerAt)
     if (this.#state === 'ready' || this.#state === 'stopped') return
     if (this.#state === 'renewing') {
-      this.#renewTimer = this.#runtime.setTimer(this.#renewAt - now, () => this.#events.renewalDue())
+      this.#renewTimer = this.#runtime.setTimer(this.#renewAt - now, () => this.#renewInWave())
     }
     const lateAt = this.#confirmedAt + this.#policy.leaseMs / 2
     const next = this.#isLate ? this.deadline : Math.min(this.deadline, lateAt)
     this.#deadlineTimerAt = Math.max(next, now)
     this.#deadlineTimer = this.#runtime.setTimer(next - now, () => this.#deadlineIsNear())
+  }
+
+  /** A retry, or a renewal that a stall has made late, has no time to wait. */
+  #renewInWave(): void {
+    const now = this.#runtime.monotonicNow()
+    const delayMs = this.#isRescheduled ? 0 : waveDelayMs(this.#group, this, now - this.#services.lastWriteAt)
+    const restMs = this.#renewAt + delayMs - now
+    if (delayMs > 0 && restMs > 0) this.#renewTimer = this.#runtime.setTimer(restMs, () => this.#events.renewalDue())
+    else this.#events.renewalDue()
   }
 
   #deadlineIsNear(): void {
