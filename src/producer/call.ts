@@ -16,6 +16,7 @@ import { contentLength, type EncodedStamp } from '../kafka/wire/bytes/record-buf
 import { copiesOf } from './byte-copy.js'
 import type { MessageLayout } from './message-layout.js'
 import { type GuardedOffsets, type PreparedSend, prepareOffsets, type RecordPosition } from './records.js'
+import type { SecondTry } from './second-try.js'
 import type { TopicWait } from './topic-waits.js'
 import { TrackedOffsets } from './tracked-offsets.js'
 
@@ -37,6 +38,8 @@ export type Positions = readonly RecordPosition[]
 
 /** Decides what the outcome of a call means for its promise. Many calls share one caller. No method may throw. */
 export interface Caller {
+  /** Only the sends of a role get a second try. */
+  readonly secondTry?: SecondTry
   /** The broker has appended the records. Their commit is not answered yet, and may never be. */
   appended?(call: Call, positions: Positions): void
   committed(call: Call, positions: Positions): void
@@ -137,6 +140,11 @@ export class Call {
   /** The entity or shard that has made the call, if any. Calls of different senders may overtake each other. */
   get sender(): string {
     return ''
+  }
+
+  /** Whether the call tells the next leader where to resume. */
+  get storesProgress(): boolean {
+    return this.hasNote || this.offsets !== undefined
   }
 
   /** About the memory of the call while it waits: its bytes, and its objects on the heap. */

@@ -13,6 +13,8 @@ export interface Job {
    * False after a run that left something: the job runs again before the others, but after an urgent one. Default true.
    */
   readonly isDone?: boolean
+  /** While true, the job keeps its place, and only urgent jobs run. It is asked again after each `wake`. */
+  readonly isBlocked?: boolean
   /** Called instead of `run` when the lane was stopped first. */
   refuse(error: unknown): void
 }
@@ -91,10 +93,11 @@ export class Lane {
     await Promise.resolve()
     let wasUrgent = false
     for (;;) {
-      const isOthersTurn: boolean = wasUrgent && this.last !== undefined
+      const isBlocked = (this.#front.at(-1) ?? this.#back[0])?.isBlocked === true
+      const isOthersTurn: boolean = wasUrgent && this.last !== undefined && !isBlocked
       const urgent: Job | undefined = this.#stopped === undefined && !isOthersTurn ? this.#urgent() : undefined
       // On the others' turn an urgent job may be due, which must not wait for a job that is held back.
-      if (urgent === undefined && !isOthersTurn && this.#isHeldBack) {
+      if (urgent === undefined && !isOthersTurn && (isBlocked || this.#isHeldBack)) {
         await this.#woken.wait()
         continue
       }

@@ -1,10 +1,13 @@
 /**
  * Calls of `send` that wait outside the lane for a topic, and the later calls that must not overtake them: those that
  * write to the same topic for the same sender, commit the same offset of a group, or both store a note.
+ *
+ * A role's note or offsets also stay behind each of its sends that waits for a lookup, whatever the topic.
  */
 import { isCoordinationError } from '../base/errors.js'
 import type { Call } from './call.js'
 import type { Job } from './lane.js'
+import type { TopicWait } from './topic-waits.js'
 
 export class ParkedCalls {
   /**
@@ -14,10 +17,22 @@ export class ParkedCalls {
   readonly #calls: Call[] = []
   /** By target: the number of the oldest call. */
   readonly #targets = new Map<string, number>()
+  /** By wait: the number of the oldest call. */
+  readonly #waits = new Map<TopicWait, number>()
   #stopped: { readonly error: unknown } | undefined
 
   get isEmpty(): boolean {
     return this.#calls.length === 0
+  }
+
+  /** Whether a call waits for the lookup of a topic that is not known to be missing. */
+  get awaitsLookup(): boolean {
+    return this.#waits.size > 0 && [...this.#waits.keys()].some((wait) => !wait.isOver && !wait.isTopicMissing())
+  }
+
+  /** Whether a release would have something to do. */
+  get hasEndedWait(): boolean {
+    return this.#waits.size > 0 && [...this.#waits.keys()].some((wait) => wait.isOver)
   }
 
   /** Whether a call has to stay behind an older one that is parked. */
@@ -28,9 +43,16 @@ export class ParkedCalls {
   /** Parks or rejects a call that may not run now. False if it may. */
   holdBack(call: Call): boolean {
     if (rejectIfFailed(call)) return true
-    if (call.wait?.isOver !== false && !this.blocks(call, call.number)) return false
+    if (call.wait?.isOver === true) call.wait = undefined
+    if (call.wait === undefined && !this.blocks(call, call.number) && !this.#wouldPassLookup(call)) return false
     this.park(call)
     return true
+  }
+
+  #wouldPassLookup(call: Call): boolean {
+    if (call.caller.secondTry === undefined || !call.storesProgress) return false
+    for (const [wait, oldest] of this.#waits) if (oldest < call.number && !wait.isTopicMissing()) return true
+    return false
   }
 
   /** The call's wait may be over already: its release is a later job than the one that parks it. */
@@ -40,6 +62,8 @@ export class ParkedCalls {
       return
     }
     this.#calls.push(call)
+    const { wait, number } = call
+    if (wait !== undefined) this.#waits.set(wait, Math.min(number, this.#waits.get(wait) ?? number))
     for (const target of targetsOf(call)) {
       this.#targets.set(target, Math.min(call.number, this.#targets.get(target) ?? call.number))
     }
@@ -60,6 +84,7 @@ export class ParkedCalls {
       if (isFilled) return
       isFilled = true
       this.#targets.clear()
+      this.#waits.clear()
       const calls = this.#calls.splice(0).sort((one, other) => one.number - other.number)
       for (const call of calls) if (!rejectIfFailed(call)) group.add(call)
     }
@@ -83,6 +108,10 @@ function rejectIfFailed(call: Call): boolean {
   const { wait, refused } = call
   if (wait?.failure === undefined) return false
   const { error } = wait.failure
+  if (call.caller.secondTry?.grantsLookup(call, error) === true) {
+    call.wait = undefined
+    return false
+  }
   call.fail(refused !== undefined && isCoordinationError(error, 'REFUSED') ? refused.error : error)
   return true
 }

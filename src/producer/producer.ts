@@ -13,7 +13,8 @@ import { missingPermissionIn } from '../kafka/requests/transaction.js'
 import { checkWriteOptions } from '../options/call-options.js'
 import type { ClientServices } from '../services/services.js'
 import { isTraced, traced } from '../telemetry/tracing.js'
-import { type Call, type Caller, type Positions, plainCaller, type SendOptions } from './call.js'
+import { BehindLookups } from './behind-lookups.js'
+import type { Call, Caller, Positions, SendOptions } from './call.js'
 import { CallMaker } from './call-maker.js'
 import type { Sendable } from './codec.js'
 import { GroupCommit } from './group-commit.js'
@@ -21,6 +22,7 @@ import { GuardedTransaction, type TransactionScope } from './guarded-transaction
 import { type Job, Lane } from './lane.js'
 import { ParkedCalls } from './parked-calls.js'
 import type { ProducerParts } from './parts.js'
+import { SecondTry } from './second-try.js'
 import { SendQueue } from './send-queue.js'
 import type { TermView } from './term-view.js'
 import { TopicWaits } from './topic-waits.js'
@@ -47,6 +49,7 @@ export class Producer {
   readonly #lane: Lane
   readonly #queue: SendQueue
   readonly #failures: FailingCalls
+  readonly #secondTry: SecondTry
   readonly #userCaller: Caller
   readonly #transactsAborted = new AbortController()
   #lastSendWithNote: Promise<unknown> | undefined
@@ -69,11 +72,19 @@ export class Producer {
     this.#lane = new Lane(dueRenewal, (job) => job instanceof GroupCommit && pacing.holdsBack())
     this.#failures = services.health.writesOf(won.role, won.policy.leaseMs)
     this.#queue = new SendQueue(this.#parts, this.#lane, pacing, this.#failures)
+    this.#secondTry = new SecondTry(services.runtime, term, this.#transactsAborted.signal)
     this.#userCaller = {
-      committed: plainCaller.committed,
-      // Callers recognise the reason of the term's end by its identity, so it is not copied.
-      failed: (call, error) =>
-        error === state.ended ? call.reject(error) : call.resolve(rejectedWithCallerLines(error)),
+      secondTry: this.#secondTry,
+      committed: (call, positions) => {
+        this.#secondTry.settled(call, true)
+        call.resolve(positions)
+      },
+      failed: (call, error) => {
+        this.#secondTry.settled(call, false)
+        // Callers recognise the reason of the term's end by its identity, so it is not copied.
+        if (error === state.ended) call.reject(error)
+        else call.resolve(rejectedWithCallerLines(error))
+      },
     }
   }
 
@@ -93,6 +104,7 @@ export class Producer {
     }
     const { backlog } = this.#parts.services
     if (!this.#queue.isEmpty && backlog.isFullFor(call)) return backlog.refuse()
+    this.#secondTry.queued(call)
     this.#queue.add(call)
     if (!call.hasNote) return call.promise
     this.#lastSendWithNote = call.promise.catch(() => undefined)
@@ -137,10 +149,24 @@ export class Producer {
         throw error
       }
     }
+    this.#secondTry.transacts += 1
     try {
-      return await this.#inLane('transactions', () => this.#runWork(runAndNote, timeoutMs).finally(end))
+      const transaction = (): Promise<T> => this.#runWork(runAndNote, timeoutMs).finally(end)
+      return await this.#inLane('transactions', transaction, true, this.#transactsAborted.signal)
     } catch (error) {
       throw error === thrown ? error : withCallerLines(error, this.#parts.term.state.ended)
+    } finally {
+      this.#secondTry.transacts -= 1
+    }
+  }
+
+  /** Until this write of the role's note has settled, a send that fails in a stall gets a second try. */
+  async whileNoteIsWritten<T>(write: Promise<T>): Promise<T> {
+    this.#secondTry.storing += 1
+    try {
+      return await write
+    } finally {
+      this.#secondTry.storing -= 1
     }
   }
 
@@ -158,16 +184,20 @@ export class Producer {
 
   /**
    * Runs `fill` in a transaction of its own when its turn comes. The transaction is committed when `fill` returns and
-   * aborted when it throws, and `fill` may read what it wrote before it decides.
+   * aborted when it throws, and `fill` may read what it wrote before it decides. With `hasNote`, it stays behind the
+   * sends that wait for a lookup.
    *
    * @throws as `transact`; what `fill` threw.
    */
-  async runTransaction<T>(fill: Fill<T>): Promise<T> {
+  async runTransaction<T>(fill: Fill<T>, hasNote = false): Promise<T> {
     this.throwIfClosed('runTransaction')
-    return await this.#inLane("writes to the library's topics", () =>
-      this.transactions.run(this.#parts.term.clock.budgetDeadline, fill).catch(async (error: unknown) => {
-        throw missingPermissionIn(error) ?? (await this.transactions.explain(error))
-      }),
+    return await this.#inLane(
+      "writes to the library's topics",
+      () =>
+        this.transactions.run(this.#parts.term.clock.budgetDeadline, fill).catch(async (error: unknown) => {
+          throw missingPermissionIn(error) ?? (await this.transactions.explain(error))
+        }),
+      hasNote,
     )
   }
 
@@ -175,12 +205,18 @@ export class Producer {
    * Runs a transaction when its turn comes, and notes its end for `health`. A callback's own error is no failure: it
    * may throw to abort.
    */
-  async #inLane<T>(subject: string, transaction: () => Promise<T>): Promise<T> {
+  async #inLane<T>(
+    subject: string,
+    transaction: () => Promise<T>,
+    isBehindLookups: boolean,
+    aborted?: AbortSignal,
+  ): Promise<T> {
     const beganAt = this.#parts.services.runtime.monotonicNow()
     try {
-      const result = await new Promise<T>((resolve, reject) =>
-        this.#lane.add({ run: () => transaction().then(resolve, reject), refuse: reject }),
-      )
+      const result = await new Promise<T>((resolve, reject) => {
+        const job: Job = { run: () => transaction().then(resolve, reject), refuse: reject }
+        this.#lane.add(isBehindLookups ? new BehindLookups(job, this.#parts, aborted) : job)
+      })
       this.#failures.succeeded(() => subject)
       return result
     } catch (error) {
@@ -231,6 +267,7 @@ export class Producer {
   /** Aborts the `transact` whose callback runs, and those that wait for their turn. They reject with `reason`. */
   abortTransacts(reason: Error): void {
     this.#transactsAborted.abort(reason)
+    this.#lane.wake()
   }
 
   /** Resolves when all sends have settled, also those that wait for a topic. */

@@ -106,6 +106,7 @@ export class Leadership implements AsyncDisposable {
    *
    * Concurrent calls share a transaction, in the order of the calls. But await a call with a `note`, or with a
    * partition's offset, before the next such call: the later one can commit although the earlier one fails.
+   * A send that fails in a stall gets one more try while such a call waits, which makes that rarer.
    *
    * @example
    * ```ts
@@ -267,7 +268,8 @@ export class Leadership implements AsyncDisposable {
     this.#term.producer.throwIfClosed('note')
     if (typeof text !== 'string') throw badValueError('text', text, 'a string, such as JSON.stringify gives')
     const { role, memberId, term } = this
-    await this.#term.notes.write([[{ kind: 'note', role }, encodeNoteRow({ memberId, term, text })]])
+    const { notes, producer } = this.#term
+    await producer.whileNoteIsWritten(notes.write([[{ kind: 'note', role }, encodeNoteRow({ memberId, term, text })]]))
   }
 
   /**

@@ -61,10 +61,13 @@ export function termNotes(
       const { topic, partition } = table
       const timestamp = wallNow(runtime)
       const records = given.map(([key, value]) => ({ key: encodeNotesKey(key), value, headers: [], timestamp }))
-      const offset = await producer.runTransaction(async (transaction, deadline) => {
-        await transaction.send([{ topic, partition, records }], deadline)
-        return transaction.lastOffset(topic, partition)
-      })
+      const offset = await producer.runTransaction(
+        async (transaction, deadline) => {
+          await transaction.send([{ topic, partition, records }], deadline)
+          return transaction.lastOffset(topic, partition)
+        },
+        given.some(([{ kind }]) => kind === 'note'),
+      )
       if (offset !== undefined) await table.readMarker(token.producerId, offset, soon())
       return notes.rowsOf(role)
     },
