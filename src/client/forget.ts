@@ -1,7 +1,7 @@
 /**
  * Removes what a role has left in Kafka: its note and runs, an expired lease, and the queue entries of dead members.
  *
- * It wins the role by the rules of the election, and resigns. The win sweeps the members that missed their turn, and
+ * It wins the role by the rules of the election, and resigns. A roll call before the win removes the dead members, and
  * the resignation removes the lease. So it deposes nobody, and its term is an ordinary one.
  */
 import { isCoordinationError } from '../base/errors.js'
@@ -69,15 +69,15 @@ async function looksAbandoned(services: Services, role: Role, deadline: Deadline
 }
 
 /**
- * As `tryAcquire`, but waits up to one lease for the turns of the members in the queue. Only a missed turn shows that
- * a member is dead. Any new record under the lease key shows a live one, and ends the wait.
+ * As `tryAcquire`, but waits up to one lease for the turns of the members in the queue. Any new record under the lease
+ * key shows a live member, and ends the wait.
  */
 async function leadAfterTheQueue(
   { services, campaigns, signal, ask }: ForgetContext,
   role: Role,
 ): Promise<Leadership | undefined> {
   const { runtime, settings } = services
-  const atOnce = await campaigns.tryAcquire(role, { signal })
+  const atOnce = await campaigns.tryAcquireAbandoned(role, { signal })
   if (atOnce !== undefined) return atOnce
   const log = await ask((deadline) => services.log(deadline))
   const lastLease = log.newestLeaseOffset(role)
@@ -89,7 +89,7 @@ async function leadAfterTheQueue(
   const giveUpAt = runtime.monotonicNow() + settings.policy.leaseMs
   while (isQueueInTheWay() && runtime.monotonicNow() < giveUpAt) {
     await sleep(runtime, tryAgainMs * (1 + runtime.random()), signal)
-    const leadership = isQueueInTheWay() ? await campaigns.tryAcquire(role, { signal }) : undefined
+    const leadership = isQueueInTheWay() ? await campaigns.tryAcquireAbandoned(role, { signal }) : undefined
     if (leadership !== undefined) return leadership
   }
   return undefined

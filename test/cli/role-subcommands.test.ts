@@ -9,6 +9,7 @@ import { init } from '../../src/cli/subcommands/init.js'
 import { type ReadFlags, read } from '../../src/cli/subcommands/read.js'
 import { watch } from '../../src/cli/subcommands/watch.js'
 import { clock, cluster, newClient } from '../support/memory.js'
+import { killProcess, startProcess } from '../support/memory-processes.js'
 import { printed, useMachine } from './machine.js'
 
 const flags = { logLevel: 'warn', timeoutMs: 30_000, output: 'ndjson' }
@@ -106,6 +107,22 @@ test('forget removes a note only when the role is free, and says what it did', a
     expect(await clock.settle(forget('a', flags))).toBe(0)
     expect(printed.at(-1)).toContain(words)
   }
+})
+
+test('forget leaves the note to a live standby with a long lease that waits behind dead ones', async () => {
+  const lease = { leaseMs: 120_000 }
+  const leader = startProcess('leader', lease)
+  await clock.settle((await clock.settle(leader.client.acquire('a'))).note('41'))
+  for (const memberId of ['dead-1', 'dead-2', 'live']) {
+    const standby = startProcess(memberId, lease)
+    standby.client.acquire('a').catch(() => undefined)
+    await clock.advance(100)
+    if (memberId !== 'live') killProcess(standby)
+  }
+  killProcess(leader)
+  await clock.settle(newClient().depose('a'))
+  await expect(clock.settle(forget('a', flags))).rejects.toThrow('live holds it')
+  expect((await clock.settle(newClient().describe('a', { notes: true }))).note?.text).toBe('41')
 })
 
 test('forget refuses an entity of a fleet, but no other name with a slash', async () => {

@@ -41,6 +41,7 @@ import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
 import { Challenge, type ChallengeOutcome, type ChallengeReading, failedOrThrow } from './challenge.js'
 import { Outage } from './outage.js'
+import { findsLiveMember, othersInQueue } from './roll-call.js'
 
 /** The longest time that `acquire` or `close` waits for the tombstone of a registration. */
 const withdrawMs = 2_000
@@ -65,6 +66,7 @@ export class Campaign {
   readonly #news = new Notifier()
   #self: Self | undefined
   #isOnePass = false
+  #callsRoll = false
   #firstRepeatedAt: number | undefined
   #stepBeganAt = 0
   #failures = 0
@@ -100,7 +102,7 @@ export class Campaign {
       evaluate: () => this.#evaluate(),
       mustYield: (beganAt) => {
         this.#outage.noteStep(beganAt)
-        return !this.#isOnePass && this.#outage.mustProbe
+        return this.#isOnePass ? this.#owesRollCall() : this.#outage.mustProbe
       },
     })
     this.#saidAt = services.runtime.monotonicNow()
@@ -108,12 +110,14 @@ export class Campaign {
 
   /**
    * Campaigns until the role is won. With `onePass`, gives undefined as soon as another member is known to lead or be
-   * next. Whoever else is in its way may be dead, so it waits for them as any campaign does.
+   * next. Whoever else is in its way may be dead, so it waits for them as any campaign does. With `callsRoll` too, it
+   * overtakes no member of the queue before a roll call has shown that the member is dead.
    *
    * @throws the signal's reason; a permanent error; with `onePass` a timeout, or a failure of the cluster that lasts.
    */
-  async run(onePass: boolean): Promise<WonTerm | undefined> {
+  async run(onePass: boolean, callsRoll = false): Promise<WonTerm | undefined> {
     this.#isOnePass = onePass
+    this.#callsRoll = callsRoll
     const unlisten = this.#log.listen(this.#role, {
       changed: () => this.#changed(),
       topicChanged: () => this.#news.notify(),
@@ -212,11 +216,20 @@ export class Campaign {
         return 'again'
       }
       case 'challenge': {
+        if (this.#owesRollCall()) return (await this.#findsLiveMember()) ? undefined : 'again'
         if (this.#hasSeenLeaseExpire()) this.#outage.noteErrorAt(this.#lastErrorAt())
         const outcome = this.#outage.mustProbe && !this.#isOnePass ? this.#probe() : this.#challenge.attempt()
         return await this.#after(await this.#watched(outcome))
       }
     }
+  }
+
+  #owesRollCall(): boolean {
+    return this.#callsRoll && othersInQueue(this.#log.stateOf(this.#role), this.#me().memberId).length > 0
+  }
+
+  #findsLiveMember(): Promise<boolean> {
+    return findsLiveMember(this.#services, this.#log, this.#role, this.#signal, () => this.#news.wait())
   }
 
   async #probe(): Promise<ChallengeOutcome> {
@@ -259,7 +272,7 @@ export class Campaign {
    * next evaluation replaces.
    */
   async #join(): Promise<WonTerm | undefined | 'again'> {
-    const isFirst = this.#wouldChallenge()
+    const isFirst = this.#wouldChallenge() && !this.#owesRollCall()
     const registering = this.#register()
     const settled = registering.catch(() => undefined)
     let outcome: ChallengeOutcome | undefined

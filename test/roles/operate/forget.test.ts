@@ -1,6 +1,6 @@
 /** `forget` removes what dead members have left of a role, and takes nothing from live ones. */
 import { describe, expect, test } from 'vitest'
-import type { Leadership } from '../../../src/index.js'
+import type { Leadership, LeaseOptions } from '../../../src/index.js'
 import { clock, cluster, failure, newClient, watchedClient, withDelays } from '../../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
 
@@ -13,16 +13,16 @@ const always = Number.POSITIVE_INFINITY
 const listed = async () => (await clock.settle(newClient().roles())).map((status) => status.role)
 const forget = (memberId = 'operator') => clock.settle(newClient({ memberId }).forget(role))
 
-async function startLeader(hasNotes: boolean) {
+async function startLeader(hasNotes: boolean, lease: LeaseOptions = {}) {
   const process = startProcess('leader')
-  const leadership = await clock.settle(process.client.acquire(role))
+  const leadership = await clock.settle(process.client.acquire(role, lease))
   if (hasNotes) await clock.settle(leadership.note('page 3'))
   return { process, leadership }
 }
 
-async function startStandby(memberId: string) {
+async function startStandby(memberId: string, lease: LeaseOptions = {}) {
   const process = startProcess(memberId)
-  const won: Promise<Leadership> = process.client.acquire(role)
+  const won: Promise<Leadership> = process.client.acquire(role, lease)
   won.catch(() => undefined)
   await clock.advance(100)
   return { process, won }
@@ -106,6 +106,48 @@ describe.each([
   })
 })
 
+describe.each(['deposed', 'expired'])('after a dead leader is %s', (end) => {
+  const members = [{ leaseMs: 120_000 }, { leaseMs: 900_000, staggerMs: 900_000 }, { staggerMs: 30_000 }]
+  const callers = [{}, { leaseMs: 6_000, staggerMs: 1, requestTimeoutMs: 500 }]
+  const cases = members.flatMap((lease) => callers.flatMap((caller) => [1, 3].map((dead) => ({ lease, caller, dead }))))
+
+  async function leaveQueue(lease: LeaseOptions, memberIds: readonly string[]): Promise<void> {
+    const { process, leadership } = await startLeader(true, lease)
+    for (const memberId of memberIds) {
+      const standby = await startStandby(memberId, lease)
+      if (memberId.startsWith('dead')) killProcess(standby.process)
+    }
+    await clock.settle(leadership.renew())
+    killProcess(process)
+    if (end === 'deposed') await clock.settle(newClient().depose(role))
+    else await clock.advance((lease.leaseMs ?? leaseMs) + 100)
+  }
+  const deadOnes = (count: number): string[] => Array.from({ length: count }, (_, index) => `dead-${index}`)
+
+  test.each(cases)('the first live standby behind $dead dead gets the note: $lease, $caller', async (one) => {
+    await leaveQueue(one.lease, [...deadOnes(one.dead), 'live', 'second'])
+    expect(await clock.settle(newClient(one.caller).forget(role))).toBe('not-free')
+    await clock.advance(1_000)
+    const { holder, roster, note } = await clock.settle(newClient().describe(role, { notes: true }))
+    expect([holder, note?.text, roster.map(({ memberId }) => memberId)]).toEqual(['live', 'page 3', ['second']])
+    expect((await clock.settle(newClient().history(role))).map((term) => term.holder)).toEqual(['leader', 'live'])
+  })
+
+  test('a live standby that cannot take the role keeps the note', async () => {
+    await leaveQueue({ leaseMs: 120_000 }, ['dead', 'live'])
+    cluster.rule({ api: 'InitProducerId', times: 8 }, { do: 'answer', errorCode: 15 })
+    expect(await forget()).toBe('not-free')
+    expect((await clock.settle(newClient().describe(role, { notes: true }))).note?.text).toBe('page 3')
+  })
+
+  test.each(members)('dead standbys with %j go within one lease of the caller', async (lease) => {
+    await leaveQueue(lease, deadOnes(3))
+    const beganAt = clock.monotonicNow()
+    expect([await forget(), await listed()]).toEqual(['removed', []])
+    expect(clock.monotonicNow() - beganAt).toBeLessThan(leaseMs)
+  })
+})
+
 test('without the notes topic, a live leader with the same member id leads on', async () => {
   const { leadership } = await startLeader(false)
   expect(await forget('leader')).toBe('no-topic')
@@ -148,4 +190,12 @@ describe.each([
     await refuseAfterCrash(true)
     expect(await failure(newClient().forget(role))).toMatchObject({ code: 'UNAUTHORIZED' })
   })
+})
+
+test('two calls at once do not take each other for live standbys for good', async () => {
+  await crash(true, 3)
+  await clock.advance(10 * leaseMs)
+  const both = ['first', 'second'].map((memberId) => newClient({ memberId }).forget(role))
+  expect(await clock.settle(Promise.all(both))).toContain('removed')
+  expect(await listed()).toEqual([])
 })
