@@ -42,6 +42,8 @@ export interface LeaseEnd {
 const precisionMs = 700
 /** A probe bounds the clock only from the time of its response, so the search goes this far beyond a lease's end. */
 const slowestProbeMs = 1_000
+/** A probe counts whole milliseconds, so the upper bound that it gives lies up to this far past its time. */
+const roundingMs = 2
 /** No clock shows this time. A broker that claims to be past it ignores the duration, as Kafka does before 3.8. */
 const never = 2 ** 52
 
@@ -84,7 +86,7 @@ export function timesToSearch(leases: readonly LeaseEvidence[], bounds: ClockBou
   const from = open.reduce((most, lease) => Math.max(most, offsetFor(lease, bounds)), bounds.least)
   const over = open.reduce((most, lease) => Math.max(most, offsetIfOver(lease)), from) + slowestProbeMs
   // Until a probe bounds the clock among the leases' lifetimes, it most likely is just past the newest start.
-  const shares = over < bounds.most ? [1 / 64, 1 / 16, 1 / 4, 1] : [1 / 4, 1 / 2, 3 / 4]
+  const shares = over + roundingMs < bounds.most ? [1 / 64, 1 / 16, 1 / 4, 1] : [1 / 4, 1 / 2, 3 / 4]
   return shares.map((share) => now + from + share * (Math.min(over, bounds.most) - from))
 }
 

@@ -97,6 +97,12 @@ describe('probes', () => {
       unbounded,
       [102_000, 105_000, 117_000, 165_000],
     ],
+    [
+      'the quarters once a probe past the last end has bounded the clock, with its rounding',
+      [lease],
+      between(110_000, 130_001.5),
+      [117_000, 122_000, 127_000],
+    ],
     ['for the lease that may be live', [lease, long], between(130_000, 134_000), [133_000, 134_000, 135_000]],
   ])('search %s', (_, leases, bounds, times) => {
     expect(timesToSearch(leases, bounds, 2_000)).toEqual(times)

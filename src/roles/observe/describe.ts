@@ -110,6 +110,7 @@ async function observeAll(
   const lookups = await describeTransactions(services.cluster, roles, deadline)
   const known = new Map<Role, KnownRole>()
   const keep = (role: Role, one: KnownRole): unknown => known.set(role, { ...one, at: instantOf(services.runtime) })
+  const unexplained: Role[] = []
   for (const role of roles) {
     deadline.signal?.throwIfAborted()
     const lookup = lookups.get(role)
@@ -124,9 +125,17 @@ async function observeAll(
     const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
     const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
     const isPlain = observed !== undefined && agrees(observed, authority)
-    const one = isPlain ? { state, authority, lookup } : await observe(services, role, deadline, tokenOf)
-    if (one.state === undefined || holdsAnything(one.state)) keep(role, one)
+    // An unexplained role is kept too, so that the list has the order of the log.
+    keep(role, isPlain ? { state, authority, lookup } : { state, authority: 'unknown' })
+    if (!isPlain) unexplained.push(role)
   }
+  const observeAgain = async (role: Role): Promise<void> => {
+    const one = await observe(services, role, deadline, tokenOf)
+    if (one.state === undefined || holdsAnything(one.state)) keep(role, one)
+    else known.delete(role)
+  }
+  // Together they share their requests. One by one, each would take round trips of its own.
+  await Promise.all(unexplained.map(observeAgain))
   return known
 }
 

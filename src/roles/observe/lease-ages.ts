@@ -54,6 +54,8 @@ interface Measurement {
   readonly deadline: Deadline
   /** The id whose age the probes ask for, with its newest known start. */
   probed: Sample
+  /** The other ids of the broker, oldest start first. One replaces `probed` if that role changes hands or moves. */
+  readonly spares: Sample[]
   bounds: ClockBounds
 }
 
@@ -113,13 +115,14 @@ export class LeaseAges {
     const isFresh = known !== undefined && longestSince(runtime, known.at) < measurementLastsMs
     if (isFresh && timesLeft(known.bounds).length === 0) return known.bounds
     // The id with the oldest start is the least likely to begin a transaction between two probes.
-    const probed = samples.reduce((a, b) => (a.startedAt < b.startedAt ? a : b))
-    const node = coordinators.known(transactionKey(probed.role))
-    if (node?.id !== nodeId) return unbounded
+    const spares = samples.toSorted((a, b) => a.startedAt - b.startedAt)
+    const probed = spares.shift()
+    const node = probed && coordinators.known(transactionKey(probed.role))
+    if (probed === undefined || node?.id !== nodeId) return unbounded
     const at = instantOf(runtime)
     // The measurement outlasts its caller's wait, so that a slow login serves the next call.
     const deadline = { expiresAt: at.monotonic + waitMsFor(samples) + requestTimeoutMs }
-    const measurement = { node, deadline, probed, bounds: unbounded }
+    const measurement = { node, deadline, probed, spares, bounds: unbounded }
     try {
       await withinTime(runtime, this.#narrow(measurement, timesLeft), deadline)
     } catch (error) {
@@ -198,9 +201,9 @@ async function probe(cluster: Cluster, measurement: Measurement, times: readonly
     const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs } as const
     const { errorCode, transactions } = await connection.request(node, 'clock', request, options)
     const listed = transactions.find(({ transactionalId }) => transactionalId === role)
+    if (dispositionOf('ListTransactions', errorCode) !== 'ok') throw unusable(role)
     // After an epoch bump the id is Empty. From Kafka 4.1 on it has no start, and is listed for any duration.
-    if (dispositionOf('ListTransactions', errorCode) !== 'ok' || listed?.state === 'Empty') throw unusable(role)
-    return { longerThanMs, isListed: listed !== undefined }
+    return { longerThanMs, isListed: listed !== undefined, isBumped: listed?.state === 'Empty' }
   }
   const durations = new Set(times.map((time) => Math.max(0, Math.ceil(time - before))))
   const [lists, { transactions }] = await Promise.all([
@@ -210,7 +213,13 @@ async function probe(cluster: Cluster, measurement: Measurement, times: readonly
   const answeredAt = runtime.monotonicNow()
   const [described] = transactions
   const isSameId = described?.errorCode === 0 && described.producerId === producerId
-  if (!isSameId || described.startTimeMs < before) throw unusable(role)
+  if (!isSameId || described.startTimeMs < before || lists.some(({ isBumped }) => isBumped)) {
+    // The newest lease is the least likely to be taken over too.
+    const spare = measurement.spares.pop()
+    if (spare === undefined) throw unusable(role)
+    measurement.probed = spare
+    return await probe(cluster, measurement, times)
+  }
   const after = Number(described.startTimeMs)
   let { least, most } = measurement.bounds
   if (after > before) least = Math.max(least, after - answeredAt)
