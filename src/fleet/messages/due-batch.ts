@@ -8,6 +8,7 @@ import { type Runtime, wallNow } from '../../base/runtime.js'
 import { utf8 } from '../../format/bytes.js'
 import { type Attempts, encodeAttemptsKey, type PolicyProgress } from '../../format/fleet/attempts.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
+import type { StoredTimer } from '../../format/fleet/timers.js'
 import type { DurableSettings, EntityTurn } from '../durable/options.js'
 import { isThenable } from '../durable/turns/encoding.js'
 import { mailboxTombstone } from '../durable/turns/state-records.js'
@@ -36,6 +37,8 @@ export interface BatchOwner extends SlotHolder {
   lastRunId: string | undefined
   /** Set if its last method left no time for another. Each message that is lent in vain costs a copy of the state. */
   isSlow: boolean
+  /** How many batches in a row have ended for a named timer that was due no later than their first message. */
+  standstills: number
   /** Set if the messages are suspects. */
   readonly trial: Trial | undefined
 }
@@ -61,6 +64,8 @@ export interface BatchFailure {
 const batchMs = 100
 /** A `receive` that is pending for so long is not quick. */
 const quickMs = 10
+/** A named timer whose due time does not advance holds up the later messages for at most so many batches. */
+const maxStandstills = 16
 
 export class DueBatch implements Delivery {
   readonly attempt: number
@@ -131,12 +136,26 @@ export class DueBatch implements Delivery {
   }
 
   #mayReceive(index: number, message: LoadedMessage, turn: EntityTurn): boolean {
-    // A suspect must run, because its attempt is announced, and a later death would count against it.
-    if (index === 0 && this.#owner.trial === undefined && wouldOvertake(message, turn)) return false
     if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
     if (this.#last?.holdsMessages === true) return false
+    // A suspect must run, because its attempt is announced, and a later death would count against it.
+    if (message.ref.isTimer && this.#owner.trial === undefined && this.#yields(index, message, turn)) return false
     this.#beganAt = this.#context.runtime.monotonicNow()
     return this.#methodsMs < batchMs
+  }
+
+  /**
+   * Whether the batch ends before this timer, so that the rest is loaded again behind an earlier named timer. A timer
+   * whose due time advances passes this one in the end. One that stands still would starve all messages behind it.
+   */
+  #yields(index: number, message: LoadedMessage, turn: EntityTurn): boolean {
+    const timers = UpdateTurn.timersOf(turn)
+    const isBehind = wouldOvertake(message, timers)
+    if (index === 0) return isBehind
+    const standsStill = timers[0] !== undefined && timers[0].dueAt <= (this.#messages[0] ?? message).ref.dueAt
+    if (standsStill) return isBehind && ++this.#owner.standstills <= maxStandstills
+    if (!isBehind) this.#owner.standstills = 0
+    return isBehind
   }
 
   /** The result of `receive` is passed on, because an update warns of a returned state. */
@@ -199,13 +218,8 @@ export class DueBatch implements Delivery {
   }
 }
 
-/**
- * Whether a turn has set an earlier timer that was not committed when the batch was loaded. The batch then receives
- * nothing, and is loaded again. Only its first message asks, so that a stream of such turns cannot starve the others.
- */
-function wouldOvertake({ ref, isNamed, id }: LoadedMessage, turn: EntityTurn): boolean {
-  if (!ref.isTimer) return false
-  const timers = UpdateTurn.timersOf(turn)
+/** Whether a turn has set an earlier timer that was not committed when the batch was loaded. */
+function wouldOvertake({ ref, isNamed, id }: LoadedMessage, timers: readonly StoredTimer[]): boolean {
   const dueAt = isNamed ? timers.find((timer) => timer.id === id)?.dueAt : ref.dueAt
-  return dueAt !== undefined && timers.some((timer) => timer.dueAt < dueAt)
+  return dueAt !== undefined && timers[0] !== undefined && timers[0].dueAt < dueAt
 }

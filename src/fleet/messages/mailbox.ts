@@ -73,6 +73,7 @@ export class Mailbox implements BatchOwner {
   bytes = 0
   isReceiving = false
   isSlow = false
+  standstills = 0
   isClosed = false
   lastRun = 0
   lastRunId: string | undefined

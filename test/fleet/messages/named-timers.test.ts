@@ -12,7 +12,7 @@ import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { clock, cluster, freshCluster, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { joined, overwrite, type Pod, stateTopic, stored, type Wallet } from '../durable/wallets.js'
 import { add, namesIn } from '../partitions/pods.js'
-import { note, notesAfter, type Receive, receiving, statsOf } from './inboxes.js'
+import { note, notesAfter, type Receive, receiving, sender, statsOf } from './inboxes.js'
 
 const [name = '', neighbour = ''] = namesIn(1, 2)
 const timersKey = `/t/${name}`
@@ -354,5 +354,57 @@ describe('a fake entity', () => {
       turn.forget,
     ]
     for (const call of calls) expect(call).toThrow(expect.objectContaining({ code: 'CLOSED' }))
+  })
+})
+
+describe('a timer that sets itself again with a past time', () => {
+  useCluster(withOrders)
+
+  test.each([
+    ['delayed message', 500, 4],
+    ['named timer', 500, 4],
+    ['delayed message', 20, 112],
+  ])('runs before a later %s that cancels it, every %i ms', async (kind, everyMs, bills) => {
+    const receive: Receive = (state, body, turn) => {
+      if (body === 'cancel') turn.cancelTimer('bill')
+      else turn.setTimer('bill', Number(body) + everyMs, { at: Number(body) + everyMs })
+      note(state, body === 'cancel' ? body : 'bill', turn)
+    }
+    const a = await receiving('a', { receive })
+    await update(a, (_, turn) => {
+      const at = clock.wallNow() + everyMs
+      turn.setTimer('bill', at, { at })
+      if (kind === 'named timer') turn.setTimer('cancel', 'cancel', { afterMs: 2_250 })
+      else turn.send(a.fleet.message(name, 'cancel', { afterMs: 2_250 }))
+    })
+    await update(a, () => sleep(clock, 3_000))
+    expect(await notesAfter(5_000)).toEqual([...Array(bills).fill(`${name}:bill`), `${name}:cancel`])
+  })
+
+  test.each([
+    ['one time', ['x'], () => 0],
+    ['one time, beside a twin', ['x', 'y'], () => 0],
+    ['two times in turn', ['x'], (run: number) => run % 2],
+    ['ever earlier times', ['x'], (run: number) => -run],
+  ])('with %s starves no message and no other timer', async (_, timers, timeOf) => {
+    const mostRuns = 200
+    const past = clock.wallNow() - 60_000
+    let runs = 0
+    const receive: Receive = (state, body, turn) => {
+      if (!timers.includes(String(body))) note(state, runs < mostRuns ? body : 'starved', turn)
+      else if (++runs < mostRuns) turn.setTimer(String(body), body, { at: past + timeOf(runs) })
+    }
+    const a = await receiving('a', { receive })
+    await update(a, (_, turn) => {
+      turn.setTimer('named', 'named', { afterMs: 100 })
+      turn.send(a.fleet.message(name, 'delayed', { afterMs: 200 }))
+    })
+    const leader = await sender()
+    clock.setTimer(1_000, () => void leader.send(a.fleet.message(name, 'undelayed')))
+    await update(a, async (_, turn) => {
+      for (const timer of timers) turn.setTimer(timer, timer, { at: past + timeOf(0) })
+      await sleep(clock, 3_000)
+    })
+    expect(await notesAfter(5_000)).toEqual(['named', 'delayed', 'undelayed'].map((body) => `${name}:${body}`))
   })
 })
