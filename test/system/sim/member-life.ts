@@ -382,7 +382,8 @@ export class MemberLife {
       ...(offset === undefined ? {} : { offset }),
     }
     history.attempts.push(attempt)
-    const wasOver = leadership.signal.aborted
+    // A graceful stop aborts the signal too, but the term lasts until the function has ended.
+    const wasOver = leadership.signal.aborted && leadership.signal.reason !== this.signal.reason
     try {
       await this.call(`write of ${attempt.id}`, write(attempt.id))
       attempt.outcome = 'acked'

@@ -38,6 +38,8 @@ export class SimulatedNetwork implements Network {
   losesNotices = false
   readonly #silent = new Set<string>()
   #held: (() => void)[] = []
+  /** Set while the responses of state topics are held back. */
+  #unseen: Passage[] | undefined
 
   constructor(options: {
     readonly clock: ManualClock
@@ -67,8 +69,24 @@ export class SimulatedNetwork implements Network {
     for (const go of held) go()
   }
 
+  /** Holds back the responses of state topics until `unblind`. */
+  blind(): void {
+    this.#unseen ??= []
+  }
+
+  /** Also delivers what was held back, so that no request waits for its timeout after the fault. */
+  unblind(): void {
+    const unseen = this.#unseen ?? []
+    this.#unseen = undefined
+    for (const passage of unseen) this.carry(passage)
+  }
+
   carry(passage: Passage): void {
     if (this.losesNotices && passage.channel === 'exit') return
+    if (this.#unseen !== undefined && passage.direction === 'toClient' && passage.channel.startsWith('state ')) {
+      this.#unseen.push(passage)
+      return
+    }
     const { weather } = this
     const key = `${passage.direction} ${passage.nodeId}`
     if (this.#silent.has(key)) {

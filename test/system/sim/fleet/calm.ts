@@ -221,7 +221,7 @@ async function admitsNewcomer(world: FleetWorld): Promise<boolean> {
   world.compact()
   const newcomer = world.bear('newcomer')
   await newcomer.join()
-  if (world.setting.isNewcomerBlind === true) newcomer.network.weather.statePollMs = restMs
+  if (world.setting.isNewcomerBlind === true) newcomer.network.blind()
   return true
 }
 
@@ -240,7 +240,7 @@ async function movesAllToNewcomer(world: FleetWorld): Promise<boolean> {
 }
 
 async function undoesRequests(world: FleetWorld): Promise<boolean> {
-  for (const { network } of world.lives) network.weather.statePollMs = 0
+  for (const { network } of world.lives) network.unblind()
   const ledger = world.ledger()
   const undoings = world.living.flatMap((life) => {
     const { memberId } = life.client

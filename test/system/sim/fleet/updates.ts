@@ -110,8 +110,9 @@ export class Updater {
   #begin(term: string, number: number, call: UpdateCall, turn: NamedTurn): () => void {
     const { violations } = this.#world.history
     const before = this.#last.get(term)
-    // Two lives of an entity can share the term of its partition. A function that the first gave up may run on.
-    const isGivenUp = this.#world.isByPartition && before?.turn.signal.aborted === true
+    // Two lives of an entity can share a term: that of its partition, or its own after a `forget`. A function that the
+    // first has cut off may run on.
+    const isGivenUp = before?.turn.signal.aborted === true
     if (before?.isRunning === true && !isGivenUp)
       violations.push(`the function of update ${number} overlaps that of ${before.number}`)
     if ((before?.number ?? -1) > number) violations.push(`update ${number} ran after ${before?.number}`)

@@ -10,6 +10,7 @@ import { seededRandom } from '../../../../src/testing/seeded-random.js'
 import { SimulatedProcess } from '../../../support/simulated-process.js'
 import { Counts } from '../counts.js'
 import { SimulatedNetwork } from '../simulated-network.js'
+import { mayGoUnnoticed } from './seed.js'
 
 const weather = { latencyMs: [1, 3] as const, breaks: 0, late: 0, lateMs: 0, pollMs: 0, fleetPollMs: 0 }
 const fail = () => Promise.reject(coordinationError('TRANSPORT', 'The link is down', { retriable: true }))
@@ -44,7 +45,20 @@ function world() {
     join('standby', standby)
     await clock.advance(2_000)
   }
-  return { clock, cluster, terms, start }
+  /** Stalls all writes for that time, and those of `old` for 300 ms more. */
+  async function startAndStall(stallMs: number) {
+    let endsAt = 0
+    const stalling =
+      (lateMs: number): Relay =>
+      async (api, send) => {
+        const leftMs = endsAt + lateMs - clock.monotonicNow()
+        if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
+        return send()
+      }
+    await start(stalling(300), stalling(0))
+    endsAt = clock.monotonicNow() + stallMs
+  }
+  return { clock, cluster, terms, start, startAndStall }
 }
 
 test.each([
@@ -52,20 +66,21 @@ test.each([
   ['is refused as busy', { api: 'InitProducerId', errorCode: 51 }],
   ['is fenced before its first lease', { api: 'AddPartitionsToTxn', errorCode: 90 }],
 ] as const)('a stalled mint that %s gives the former leader its head start', async (_, refusal) => {
-  const { clock, cluster, terms, start } = world()
-  let endsAt = 0
-  const stalling =
-    (lateMs: number): Relay =>
-    async (api, send) => {
-      const leftMs = endsAt + lateMs - clock.monotonicNow()
-      if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
-      return send()
-    }
-  await start(stalling(300), stalling(0))
-  endsAt = clock.monotonicNow() + 3_300
+  const { clock, cluster, terms, startAndStall } = world()
+  await startAndStall(3_300)
   if (refusal) cluster.rule({ api: refusal.api, times: 1 }, { do: 'answer', errorCode: refusal.errorCode })
   await clock.advance(15_000)
   expect(terms).toEqual(['old', 'old'])
+})
+
+test.each([
+  [2_091, 'standby'],
+  [3_000, 'old'],
+])('after a stall of %i ms, %s leads, and the judge excuses only the standby', async (stallMs, next) => {
+  const { clock, terms, startAndStall } = world()
+  await startAndStall(stallMs)
+  await clock.advance(15_000)
+  expect([terms, mayGoUnnoticed(stallMs, 2)]).toEqual([['old', next], next === 'standby'])
 })
 
 test('a distant standby yields once to a former leader that registers and cannot commit', async () => {

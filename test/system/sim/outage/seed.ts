@@ -17,6 +17,13 @@ const failoverMs = 2_500
 /** From the end of an outage. */
 const comebackMs = 2_000
 const successionMs = 5_000
+/** A challenge that takes no longer than this looks like any other. */
+const unnoticedStallMs = 1_000
+
+/** Whether the last standby's slot can come after the outage or just before its end. It then gives no head start. */
+export function mayGoUnnoticed(outageMs: number, members: number): boolean {
+  return outageMs < leaseMs + (members - 2) * staggerMs + unnoticedStallMs
+}
 
 export async function runOutageSeed(seed: number): Promise<Verdict> {
   const random = seededRandom(seed)
@@ -85,9 +92,8 @@ export async function runOutageSeed(seed: number): Promise<Verdict> {
   const other = after.find(({ member }) => member !== before)
   // If only a part of the cluster stalls, a challenge in its last second looks like any other.
   const mayMiss = isCrash && setting.stalls.length < 2
-  // A standby whose slot comes after the outage may have noticed nothing, and then gives no head start.
-  const isBeforeLastSlot = isCrash && setting.sessionMs < leaseMs + (setting.members - 2) * staggerMs
-  if (!dies && other !== undefined && !mayMiss && !isBeforeLastSlot)
+  const isUnnoticed = isCrash && mayGoUnnoticed(setting.sessionMs, setting.members)
+  if (!dies && other !== undefined && !mayMiss && !isUnnoticed)
     violations.push(`${other.member} took the role from ${before}, who was alive`)
   for (const [entity, owners] of seen.owners) {
     if (owners.size === 1 || (dies && owners.has(before ?? ''))) continue
