@@ -41,6 +41,7 @@ import { HealthRegistry } from './health.js'
 import { RequestFailures } from './request-failures.js'
 import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
 import { SendBacklog } from './send-backlog.js'
+import { Stall } from './stall.js'
 
 /** The services that fleets and lease stores get too. */
 export interface Services {
@@ -56,6 +57,7 @@ export interface Services {
   readonly silentBrokers: SilentBrokers
   readonly cluster: Cluster
   readonly backlog: SendBacklog
+  readonly stall: Stall
   readonly userWork: UserWork
   readonly notes: NotesLog
   readonly firstReads: FirstReads
@@ -194,6 +196,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     cluster,
     userWork: new UserWork(),
     backlog: new SendBacklog(runtime, settings.maxBacklogBytes),
+    stall: new Stall(runtime, settings.maxBacklogBytes),
     memory,
     renewalGroups: new Set(),
     lastWriteAt: Number.NEGATIVE_INFINITY,

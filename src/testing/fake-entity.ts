@@ -20,6 +20,7 @@ import {
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
 import { checkNoNote, type SendOptions } from '../producer/call.js'
 import type { Sendable } from '../producer/codec.js'
+import { Stall } from '../services/stall.js'
 import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
 import { fakeStateTopic, fakeStorage } from './fake-storage.js'
@@ -91,7 +92,8 @@ export function fakeEntity<State = undefined, Stored = never>(
   const leadership = fakeLeadership({ role: entityRole(fleet, name), term: options.term })
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const { alert: warn } = diagnosticsTo(undefined)
-  const context = settings && queueContext({ runtime: systemRuntime, settings, warn }, leadership.remainingMs())
+  const stall = new Stall(systemRuntime, Number.POSITIVE_INFINITY)
+  const context = settings && queueContext({ runtime: systemRuntime, settings, stall, warn }, leadership.remainingMs())
   const updates = context && new TurnQueue(context, fakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
@@ -111,7 +113,7 @@ class FakeEntityHandle<State> extends Handle<State> {
         return await leadership.send(records, options)
       },
       update: (...given) => updates?.update(...given) ?? Promise.reject(notDurableError(name)),
-      read: (use) => updates?.read(use) ?? Promise.reject(notDurableError(name)),
+      read: (...given) => updates?.read(...given) ?? Promise.reject(notDurableError(name)),
       renew: () => leadership.renew(),
       remainingMs: () => leadership.remainingMs(),
       closed: () => undefined,

@@ -4,6 +4,7 @@ import { deferred } from '../../src/base/deferred.js'
 import { Permits } from '../../src/entities/permits.js'
 import { internalsOfFleet } from '../../src/fleet/internals.js'
 import { refusalSubject, signatureOf } from '../../src/format/fleet/call.js'
+import { Stall } from '../../src/services/stall.js'
 import { clock, cluster, durationOf, failure, pause, until } from '../support/memory.js'
 import {
   acquainted,
@@ -54,7 +55,7 @@ test('20,000 calls to a dead member leave room for the others', async () => {
 }, 120_000)
 
 test('any number of calls take a bounded number of permits, and leave one for another partition', () => {
-  const permits = new Permits((entity) => `/${Number(entity) % 16}`)
+  const permits = new Permits((entity) => `/${Number(entity) % 16}`, new Stall(clock, Number.POSITIVE_INFINITY))
   for (let entity = 0; entity < 100_000; entity++) permits.take({ entity: String(entity), input: undefined })
   expect(permits.taken).toBeLessThan(30_000)
   expect(permits.take({ entity: 'other', input: undefined })).toBeDefined()

@@ -74,7 +74,7 @@ export class Caller {
     this.#client = client
     this.#fleet = fleet.settings.fleet
     this.#internals = fleet
-    this.#permits = new Permits((entity) => fleet.router.partitionOf(entity as EntityName))
+    this.#permits = new Permits((entity) => fleet.router.partitionOf(entity as EntityName), client.services.stall)
     this.#pauses = new RetryPauses(runtime, fleet.router)
     this.#behaviour = behaviour
 
@@ -131,10 +131,12 @@ export class Caller {
       this.#client.closing.throwIfAborted()
       const isRead = method !== null && this.#behaviour?.reads.has(method) === true
       inner = run?.innerCall(this.#fleet, entity, method, input ?? '', isRead)
-      const permit = this.#client.refusesCalls ? undefined : this.#permits.take({ entity, input })
+      // A refused inner call would fail its method, and the methods that run have a bound of their own.
+      const isStalled = run === undefined && this.#permits.isFullInStall(entity, this.#internals.participation)
+      const permit = this.#client.refusesCalls || isStalled ? undefined : this.#permits.take({ entity, input })
       if (permit === undefined) {
         if (inner !== undefined) run?.release(inner)
-        return resolve(this.#refuse(entity))
+        return resolve(this.#refuse(entity, isStalled))
       }
       const beganAt = this.#client.services.runtime.monotonicNow()
       const call: WaitingCall = {
@@ -173,12 +175,14 @@ export class Caller {
     return this.#idPrefix + (this.#count++).toString(36).padStart(4, '0')
   }
 
-  async #refuse(entity: EntityName): Promise<never> {
-    const { runtime } = this.#client.services
+  async #refuse(entity: EntityName, isStalled: boolean): Promise<never> {
+    const { runtime, stall } = this.#client.services
     // A caller that repeats at once then does not block the event loop.
     await nextTurnOf(runtime)
     if (this.#client.refusesCalls) throw this.#stoppingError()
-    const why = `Too many calls of this process wait for ${named({ fleet: this.#fleet, entity })} or for its owner; limit how many calls are in flight`
+    const name = named({ fleet: this.#fleet, entity })
+    if (isStalled) throw overloadError(stall.refusalOf(`A call to ${name}`))
+    const why = `Too many calls of this process wait for ${name} or for its owner; limit how many calls are in flight`
     this.#internals.participation.calls.noteFailed(entity, why, runtime.monotonicNow())
     throw overloadError(why)
   }

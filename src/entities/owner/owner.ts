@@ -6,6 +6,7 @@
  */
 import { BlockWatch } from '../../base/block-watch.js'
 import { Deadlines } from '../../base/deadlines.js'
+import { deferred } from '../../base/deferred.js'
 import {
   coordinationError,
   isCoordinationError,
@@ -63,6 +64,7 @@ const late: CallOutcome = {
 }
 const overdue = { outcome: 'retry', why: stillQueued } as const
 const behindMethod = `${stillQueued}, where it waited behind another method that calls entities; if methods call each other, send a message instead`
+const heapFull: CallOutcome = { outcome: 'retry', why: 'its owner had no memory for a further call' }
 const dropped = new Ended(overdue)
 const callEnded = 'its call has ended'
 /** A caller has at most a few attempts of one call open. */
@@ -90,7 +92,7 @@ export class Owner {
     this.#host = host
     this.#participation = participation
     this.#invoker = new Invoker(services, host.behaviour.fleet, this.callMs)
-    this.#permits = new Permits((entity) => router.partitionOf(entity as EntityName))
+    this.#permits = new Permits((entity) => router.partitionOf(entity as EntityName), services.stall)
     this.#deadlines = new Deadlines(services.runtime, (work) => this.#expire(work))
     const isNeeded = (): boolean => this.#permits.taken > 0
     this.#blocks = new BlockWatch(services.runtime, { leaseMs, checkEveryMs: leaseMs / 4, isNeeded })
@@ -121,6 +123,8 @@ export class Owner {
     if (!isInTime(request.deadline, now, this.#host.behaviour.settings.idMs)) return void done(late)
     const known = isRemote ? this.#remote.get(request.call) : undefined
     if (known !== undefined) return join(known, request, done)
+    const lackOfRoom = request.within === undefined ? this.#lackOfRoom(request, isRemote) : undefined
+    if (lackOfRoom !== undefined) return void done(lackOfRoom)
     const permit = this.#permits.take(request)
     if (permit === undefined) return void done(this.#overload(request))
     const work: Work = {
@@ -133,6 +137,8 @@ export class Owner {
       ownDeadline: request.id === undefined ? request.deadline : undefined,
       // A caller corrects the deadline after an attempt that was refused.
       latestDeadline: request.deadline + Math.ceil(this.callMs / 2),
+      inputBytes: request.input?.length ?? 0,
+      isInner: request.within !== undefined,
       ignoresState: request.method === null,
       failure: undefined,
       hasStoredFailure: false,
@@ -196,11 +202,17 @@ export class Owner {
     })
   }
 
+  /** Undefined if there is memory for the call. Without a stall, a remote caller only has to repeat its attempt. */
+  #lackOfRoom(request: CallRequest, isRemote: boolean): CallOutcome | undefined {
+    if (!this.#permits.isFullInStall(request.entity, this.#participation))
+      return isRemote && this.#permits.isHeapFull(request.entity) ? heapFull : undefined
+    return overloaded(request, this.#services.stall.refusalOf(`A call to ${named(this.#invoker.namesOf(request))}`))
+  }
+
   #overload(request: CallRequest): CallOutcome {
     const why = `Too many calls wait for ${named(this.#invoker.namesOf(request))} or for its owner; retry later`
     this.#participation.calls.noteFailed(request.entity, why, this.#services.runtime.monotonicNow())
-    // The failure of a call in doubt would have to be stored, and so would need a permit too.
-    return request.isInDoubt ? { outcome: 'retry', why } : failed(overloadError(why))
+    return overloaded(request, why)
   }
 
   /** Opens the entity, and takes one step: the read, the method, or the storing of `work.failure`. */
@@ -211,7 +223,8 @@ export class Owner {
       handle = opened
       if (work.step !== step) throw dropped
       const read = this.#readOf(request)
-      if (read !== undefined) return opened.read((state) => work.step === step && this.#read(request, read, state))
+      if (read !== undefined)
+        return opened.read((state) => work.step === step && this.#read(request, read, state), work)
       // Later, the entity may have forgotten the id of an attempt that has run.
       if (work.failure !== undefined && this.now > request.deadline + this.#host.behaviour.settings.idMs / 8)
         throw dropped
@@ -236,7 +249,7 @@ export class Owner {
     work.hasStoredFailure = false
     try {
       const opening = this.#open(request)
-      const result = opening instanceof Promise ? opening.then(use) : use(opening)
+      const result = opening instanceof Promise ? droppable(work, opening).then(use) : use(opening)
       result.then(returned, threw)
     } catch (error) {
       threw(error)
@@ -335,8 +348,25 @@ function dequeue(work: Work): boolean {
   return true
 }
 
+/** A member without a lease lets `open` wait for long, and that wait must not keep a call whose caller has left. */
+function droppable(work: Work, opening: Promise<Handle<unknown>>): Promise<Handle<unknown>> {
+  const opened = deferred<Handle<unknown>>()
+  let isDropped = false
+  work.dequeue = (error) => {
+    isDropped = true
+    opened.reject(error)
+  }
+  opening.then((handle) => (isDropped ? handle.end(callEnded) : opened.resolve(handle)), opened.reject)
+  return opened.promise
+}
+
 function failed(error: unknown): CallOutcome {
   return { outcome: 'failed', error: raisedByLibrary(error) }
+}
+
+/** The failure of a call in doubt would have to be stored, and so would need a permit too. */
+function overloaded({ isInDoubt }: CallRequest, why: string): CallOutcome {
+  return isInDoubt ? { outcome: 'retry', why } : failed(overloadError(why))
 }
 
 function callCycle(names: EntityNames): CallOutcome {

@@ -27,13 +27,13 @@ export class Durables {
   readonly #roller: SegmentRoller
 
   constructor(membership: Membership, store: StateStore, services: Services, settings: DurableSettings) {
-    const { diagnostics, userWork } = services
+    const { diagnostics, userWork, stall } = services
     const runtime = membership.testTime?.withSkippedTime(services.runtime) ?? services.runtime
     const countIrreversible = (fleet: string): void => {
       for (const observer of diagnostics.observers) observer.storedIrreversible?.(fleet)
     }
     const shared = queueContext(
-      { runtime, settings, userWork, warn: diagnostics.alert, countIrreversible },
+      { runtime, settings, userWork, stall, warn: diagnostics.alert, countIrreversible },
       membership.leaseMs,
     )
     this.store = store

@@ -85,6 +85,10 @@ export class MemberStorage implements EntityStorage {
     })
   }
 
+  get isIndexed(): boolean {
+    return this.#context.store.isIndexed(this.#place.partition)
+  }
+
   answersIn(record: number): Promise<ReadonlyMap<string, string | undefined>> {
     this.#answerReads ??= new Map()
     return entryOf(this.#answerReads, record, () =>

@@ -67,6 +67,7 @@ export class PartitionedEntities<State> extends EntityHost<State> {
     this.#strays = new EntityTerms<void>({
       membership,
       runtime,
+      stall: options.stall,
       warn,
       hooks,
       idleMs: 0,

@@ -83,7 +83,11 @@ export interface HandleTools {
   readonly term: bigint
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
-  read<T>(use: (state: object) => T): Promise<T>
+  read<T>(use: (state: object) => T, call: MethodCall): Promise<T>
+  /** Returns a rejection if a stall of Kafka leaves no room for a further `update` of this handle. */
+  refusalOfUpdate?(handle: Handle<unknown>): Promise<never> | undefined
+  /** Called with 1 when an `update` begins, and with -1 when it settles. */
+  countUpdates?(difference: 1 | -1): void
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -144,11 +148,15 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   async update<Answer>(change: EntityChange<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
     this.#tools.checkLease?.()
     if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
+    const refusal = this.#tools.refusalOfUpdate?.(this)
+    if (refusal !== undefined) return await refusal
     this.#updates += 1
+    this.#tools.countUpdates?.(1)
     try {
       return (await this.#tools.update(change as EntityChange<never, Answer>, options, this)) as Answer
     } finally {
       this.#updates -= 1
+      this.#tools.countUpdates?.(-1)
       if (this.#updates === 0 && this.#closed !== undefined) this.end(this.#closed)
     }
   }
@@ -166,12 +174,12 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   }
 
   /** Calls `use` with a copy of the last committed state. It waits for no update. */
-  read<T>(use: (state: object) => T): Promise<T> {
+  read<T>(use: (state: object) => T, call: MethodCall): Promise<T> {
     return this.#tools.read((state) => {
       // A member keeps its token when it gives an entity away.
       if (this.#ended !== undefined) throw this.endError
       return use(state)
-    })
+    }, call)
   }
 
   get call(): MethodCall | undefined {

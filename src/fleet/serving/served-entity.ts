@@ -13,6 +13,7 @@ import { uncharged } from '../../base/loop-time.js'
 import { noOptions } from '../../base/option-checks.js'
 import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
+import type { Stall } from '../../client/internals.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
@@ -20,7 +21,8 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { Durables } from '../durable/durables.js'
 import type { EntityChange, UpdateOptions } from '../durable/options.js'
-import type { TurnQueue } from '../durable/turns/turn-queue.js'
+import type { MethodCall } from '../durable/turns/methods.js'
+import { runsInTurn, type TurnQueue } from '../durable/turns/turn-queue.js'
 import type { UpdateCaller } from '../durable/turns/update.js'
 import { cleanEnd, type LastTerm, lastTermIn } from '../log/last-term.js'
 import type { Membership } from '../member/membership.js'
@@ -53,6 +55,7 @@ export interface EntityPartition {
 export interface EntityContext<State> {
   readonly membership: Membership
   readonly runtime: Runtime
+  readonly stall: Stall
   readonly hooks: EntityHooks<State>
   readonly durables?: Durables | undefined
   warn(entity: EntityName, error: unknown, message: string): void
@@ -137,6 +140,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<OpenWaiter> | undefined
   #sends = 0
+  #updates = 0
   #queue: TurnQueue | undefined
   #hasBegunErasure = false
   #isErased = false
@@ -205,6 +209,11 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   /** Whether a function of an update is running. */
   get isInTurn(): boolean {
     return this.#phase === 'serving' && this.#queue?.current !== undefined
+  }
+
+  /** How many callers wait for the term to begin or end. */
+  get waiting(): number {
+    return this.#waiters?.size ?? 0
   }
 
   get hasIdRecords(): boolean {
@@ -319,10 +328,12 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#enter('claiming')
     const deadline = { expiresAt: runtime.monotonicNow() + workTimeoutMs(membership.leaseMs) }
     const claim = (): ReturnType<Membership['claim']> => uncharged(() => membership.claim(this.name, deadline, reason))
+    this.#keeper.stall.begin('commit')
     const claiming = this.#traced('claim', claim, reason === 'placement')
     const claimed = await claiming.catch((error: unknown) => {
       if (error !== takenBack) this.#rejectWaiters(error)
     })
+    this.#keeper.stall.end('commit', claimed !== undefined)
     if (claimed?.kind !== 'won') {
       void this.#ending?.handoff?.rows.arrive()
       return this.#enter('over')
@@ -472,8 +483,21 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
-  read<T>(use: (state: object) => T): Promise<T> {
-    return this.#useQueue()?.read(use) ?? Promise.reject(notDurableError(this.name))
+  /** A refusal would fail the `start`, `finish` or turn that has made the update, and those have bounds of their own. */
+  refusalOfUpdate(handle: Handle<unknown>): Promise<never> | undefined {
+    const { stall } = this.#keeper
+    if (!stall.refusesUpdate(this.#updates, this.#keeper.membership)) return undefined
+    if (handle === this.#ownership || handle === this.#finishing || runsInTurn()) return undefined
+    return stall.refuse(`An update of '${this.name}'`)
+  }
+
+  countUpdates(difference: 1 | -1): void {
+    this.#updates += difference
+    this.#keeper.stall.updates += difference
+  }
+
+  read<T>(use: (state: object) => T, call: MethodCall): Promise<T> {
+    return this.#useQueue()?.read(use, call) ?? Promise.reject(notDurableError(this.name))
   }
 
   dropState(): boolean {

@@ -8,13 +8,14 @@ import { type Deferred, deferred } from '../../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../../base/errors.js'
 import { Notifier } from '../../../base/notifier.js'
 import { thrownText } from '../../../base/thrown.js'
-import { bytesOfSends, noStamp, type PreparedSend } from '../../../client/internals.js'
+import { bytesOfSends, noStamp, type PreparedSend, type Stall } from '../../../client/internals.js'
 import type { StoredTimer } from '../../../format/fleet/timers.js'
 import type { DurableSettings } from '../options.js'
 import { type CommittedEntity, type PlannedWrite, planWrite } from './committed-entity.js'
 import { aTurnOf, named, type ShapedState } from './encoding.js'
 import { type IrreversibleContext, reportIfIrreversible } from './irreversible-states.js'
 import type { LoopBudget } from './loop-budget.js'
+import type { MemoryBudget } from './memory-budget.js'
 import { noTimers } from './named-timers.js'
 import { charactersOf, type NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
@@ -23,6 +24,8 @@ import type { UpdateOutcome } from './update-outcome.js'
 
 export interface WritesContext extends IrreversibleContext {
   readonly budget: LoopBudget
+  readonly memory: MemoryBudget
+  readonly stall: Stall
   readonly settings: DurableSettings
 }
 
@@ -44,11 +47,17 @@ interface Write {
   ids: Map<string, NewId> | undefined
   idCharacters: number
   bytes: number
+  /** The inputs of its calls, which stay in memory until the commit. */
+  inputBytes: number
+  /** How much it counts in the `MemoryBudget`. */
+  heldBytes: number
   deletion?: Deferred<void>
 }
 
 /** While the next write is larger, no further function runs. */
 const maxWriteBytes = 1024 * 1024
+/** One entity whose write is stuck must leave the others room in the `MemoryBudget`. */
+const inputShare = 1 / 16
 /** Other updates may come before the repeats of a failed write do. */
 const writesUntilRepeats = 100
 
@@ -88,7 +97,9 @@ export class EntityWrites {
   get isFull(): boolean {
     const next = this.#next
     if (this.#isForgetting) return true
-    return next !== undefined && (next.bytes > maxWriteBytes || (this.#singleWrites > 0 && next.hasSends))
+    if (next === undefined) return false
+    const isLarge = next.bytes > maxWriteBytes || next.inputBytes > inputShare * this.#context.memory.maxBytes
+    return isLarge || (this.#singleWrites > 0 && next.hasSends)
   }
 
   get isWriting(): boolean {
@@ -139,6 +150,9 @@ export class EntityWrites {
       write.idCharacters += charactersOf(id)
       write.bytes += charactersOf(id)
     }
+    write.inputBytes += update.caller.call?.inputBytes ?? 0
+    if (update.caller.delivery === undefined)
+      this.#hold(write, write.bytes + write.inputBytes + (this.state?.encoded.length ?? 0))
     if (!this.#isWriting) void this.#writeAll()
   }
 
@@ -161,6 +175,7 @@ export class EntityWrites {
   dropNext(error: unknown): void {
     const next = this.#next
     this.#next = undefined
+    if (next !== undefined) this.#hold(next, 0)
     for (const { update } of next?.parts ?? []) update.fail(error)
     next?.deletion?.reject(error)
   }
@@ -168,6 +183,11 @@ export class EntityWrites {
   /** Nothing may be written behind an erasure until it has settled, because that would rest on the deleted state. */
   get #isForgetting(): boolean {
     return this.#next?.forgets === true || this.#inFlight?.forgets === true
+  }
+
+  #hold(write: Write, bytes: number): void {
+    this.#context.memory.hold(bytes - write.heldBytes)
+    write.heldBytes = bytes
   }
 
   #nextWrite(): Write {
@@ -180,6 +200,8 @@ export class EntityWrites {
       forgets: false,
       idCharacters: 0,
       bytes: 0,
+      inputBytes: 0,
+      heldBytes: 0,
     }
     return this.#next
   }
@@ -191,6 +213,8 @@ export class EntityWrites {
       await this.#context.budget.nextTurn()
       const write = this.#takeNext()
       if (write === undefined) break
+      let isCommitted = false
+      this.#context.stall.begin('commit')
       try {
         const before = this.committed
         const { records, committed } = this.#plan(write)
@@ -208,10 +232,13 @@ export class EntityWrites {
         reportIfIrreversible(this.#context, this.#owner.storage.names, before, this.committed)
         this.#owner.written()
         write.deletion?.resolve()
+        isCommitted = true
       } catch (error) {
         write.deletion?.reject(error)
         this.#fail(write, error)
       }
+      this.#context.stall.end('commit', isCommitted)
+      this.#hold(write, 0)
     }
     this.#isWriting = false
     this.#progress.notify()

@@ -10,6 +10,10 @@ export interface MethodCall {
   readonly ownDeadline: number | undefined
   /** No attempt of the call has a later deadline. */
   readonly latestDeadline: number
+  /** The length of its encoded input. */
+  readonly inputBytes: number
+  /** A method has made the call, in this process or another. */
+  readonly isInner: boolean
   /** The function gets the initial state, so it also runs if the stored one cannot be decoded. */
   readonly ignoresState: boolean
   /**
@@ -20,7 +24,7 @@ export interface MethodCall {
   cycleTimer?: { cancel(): void }
   /** The entity sets it if the update resolves with a stored error. */
   hasStoredFailure: boolean
-  /** The entity sets it if the update has to wait. It rejects the update, whose function must not have begun. */
+  /** The entity sets it if the update or read has to wait. It rejects that, and its function must not have begun. */
   dequeue: ((error: Error) => void) | undefined
 }
 

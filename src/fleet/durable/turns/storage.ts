@@ -35,6 +35,8 @@ export interface EntityStorage {
    * monotonic ms. It may leave the id records unread if all their calls have deadlines before `deadline`.
    */
   load(calledAt: number, deadline?: number): LoadedEntity | Promise<LoadedEntity>
+  /** False while a load would wait for the first read of its partition. */
+  readonly isIndexed?: boolean
   /** Reads the answers in an id record, by id. Only the entities of definitions need it. */
   answersIn?(record: number): Promise<ReadonlyMap<string, string | undefined>>
   /** The times that a write stores with its ids, so that a later owner can date them. */

@@ -14,10 +14,12 @@ import type { RunningCall, UserWork } from '../../../base/user-work.js'
 import { checkUpdate, type DurableSettings, type EntityChange, type UpdateOptions } from '../options.js'
 import { committedEntity } from './committed-entity.js'
 import { aTurnOf, encodeInitial, encoderOfChange, isThenable, named, type ShapedState } from './encoding.js'
+import { EntityReads } from './entity-reads.js'
 import { EntityWrites, type WritesContext, type WritesOwner } from './entity-writes.js'
 import { deadlineOfIds, refusalOfNewId, storedOutcome } from './id-rules.js'
 import { LoopBudget } from './loop-budget.js'
-import type { MethodHooks } from './methods.js'
+import { type Demand, MemoryBudget } from './memory-budget.js'
+import type { MethodCall, MethodHooks } from './methods.js'
 import { charactersOfTimers } from './named-timers.js'
 import { currentState, ShapeRefusals } from './shapes.js'
 import type { EntityStorage, LoadedEntity } from './storage.js'
@@ -35,13 +37,14 @@ export interface QueueContext extends OutcomeContext, WritesContext {
 }
 
 export function queueContext(
-  given: Pick<QueueContext, 'runtime' | 'settings' | 'userWork' | 'warn' | 'countIrreversible'>,
+  given: Pick<QueueContext, 'runtime' | 'settings' | 'userWork' | 'stall' | 'warn' | 'countIrreversible'>,
   leaseMs: number,
 ): QueueContext {
   const { runtime } = given
   return {
     ...given,
     budget: new LoopBudget(runtime, leaseMs),
+    memory: new MemoryBudget(runtime, given.stall),
     failures: new FailingCalls(runtime, leaseMs),
     shapeRefusals: new ShapeRefusals(runtime),
     deadlines: new Deadlines(runtime, (pending) => pending.giveUp()),
@@ -65,6 +68,11 @@ class CallScope {
   call: Call | undefined
 }
 
+/** Whether the running code was called from the function of a turn that has not returned. */
+export function runsInTurn(): boolean {
+  return innermostOwner(CallScope)?.call !== undefined
+}
+
 /** The method from which the running code was called, if it has not returned. */
 export function runningMethod(): MethodHooks | undefined {
   return innermostOwner(CallScope)?.call?.update.method
@@ -82,6 +90,8 @@ interface PendingFunction extends RunningCall {
 }
 
 const maxWaiting = 10_000
+/** An input or a state of this size takes no more memory than its call. */
+const smallBytes = 4_096
 
 /** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
 const charactersInTurn = 1_000_000
@@ -90,7 +100,14 @@ export class TurnQueue implements WritesOwner {
   readonly storage: EntityStorage
   readonly #context: QueueContext
   readonly #writes: EntityWrites
+  #reads: EntityReads | undefined
   #waiting: Call[] = []
+  /** Set while the queue waits in the `MemoryBudget`. */
+  #resume: (() => void) | undefined
+  /** The `MemoryBudget` has admitted the queue. That lasts until it is empty, because its state stays in memory. */
+  #hasRoom = false
+  /** How much the pending function counts in the `MemoryBudget`. */
+  #runningBytes = 0
   /** Set while `#advance` runs, or will be called again. */
   #isRunning = false
   /** The write holds one message, on which no waiting update rests. */
@@ -160,7 +177,8 @@ export class TurnQueue implements WritesOwner {
       })
     }
     if (this.#overtakes(update)) return update.answer
-    this.#enqueue(update)
+    const call = this.#enqueue(update)
+    if (this.#resume !== undefined && isInner(call)) this.#context.memory.enqueue('inner', this.#resume)
     if (!this.#isRunning) this.#advance()
     else if (this.#pending !== undefined) this.#context.deadlines.add(this.#pending)
     if (caller.call !== undefined && !update.isApplied)
@@ -175,26 +193,10 @@ export class TurnQueue implements WritesOwner {
     })
   }
 
-  /**
-   * Calls `use` with a copy of a committed state that was the newest at some time during this call. It waits for no
-   * turn.
-   */
-  async read<T>(use: (state: object) => T): Promise<T> {
-    const { settings, budget } = this.#context
-    const { storage } = this
-    await storage.commit([], [])
-    let { committed } = this.#writes
-    if (committed === undefined) {
-      // This load leaves out the ids, so no update may use it.
-      const loaded = await storage.load(Number.POSITIVE_INFINITY)
-      committed = this.#writes.committed ?? committedEntity(settings, storage.names, loaded)
-    }
-    while (!budget.admits(true)) await budget.nextTurn()
-    const state = currentState(settings, storage.names, committed.state)
-    if (!(state instanceof Promise)) return use(state)
-    const decoded: object = await state
-    while (!budget.admits(true)) await budget.nextTurn()
-    return use(decoded)
+  /** Calls `use` with a copy of a committed state. It waits for no turn. */
+  read<T>(use: (state: object) => T, call: MethodCall): Promise<T> {
+    this.#reads ??= new EntityReads(this.#context, this.storage, this.#writes)
+    return this.#reads.read(use, call)
   }
 
   /** Never rejects. The update has taken effect, so a failure of the callback must not tell its caller otherwise. */
@@ -312,18 +314,58 @@ export class TurnQueue implements WritesOwner {
     )
   }
 
-  #enqueue(update: Update): void {
+  #enqueue(update: Update): Call {
     const scope = new CallScope()
     const outer = innermostOwner(CallScope)?.call
-    scope.call = { queue: this, update, scope, outer, tracked: trackCallback(scope, update.change) }
-    this.#waiting = appended(this.#waiting, scope.call)
+    const call = { queue: this, update, scope, outer, tracked: trackCallback(scope, update.change) }
+    scope.call = call
+    this.#waiting = appended(this.#waiting, call)
     // The caller of an update that is given up hears that it has no effect. So what it has asked for must not begin.
     if (outer !== undefined) update.dependOn(outer.update, () => this.#cancel(update, outer))
+    return call
   }
 
   #dequeue(update: Update): void {
     const index = this.#waiting.findIndex((call) => call.update === update)
     if (index >= 0) this.#waiting.splice(index, 1)
+    this.#restIfEmpty()
+  }
+
+  /** A queue that waited for memory without a call would keep its entity from being released. */
+  #restIfEmpty(): void {
+    if (this.#resume === undefined || this.#waiting.length > 0) return
+    this.#leaveMemoryQueue()
+    this.#isRunning = false
+  }
+
+  #leaveMemoryQueue(): void {
+    if (this.#resume !== undefined) this.#context.memory.leaveQueue(this.#resume)
+    this.#resume = undefined
+  }
+
+  /** False if the next call has to wait for memory. `#advance` is then called again. */
+  #findsRoom(): boolean {
+    const { memory } = this.#context
+    const call = this.#waiting[0]
+    if (this.#hasRoom || call === undefined || call.update.caller.delivery !== undefined) return true
+    const isHeavy = this.#writes.committed === undefined || inputBytesOf(call.update) > smallBytes
+    const demand: Demand = this.#waiting.some(isInner) ? 'inner' : isHeavy ? 'heavy' : 'light'
+    this.#hasRoom = memory.admits(demand)
+    if (!this.#hasRoom) this.#awaitRoom(call, demand)
+    return this.#hasRoom
+  }
+
+  #awaitRoom({ tracked }: Call, demand: Demand): void {
+    const { memory } = this.#context
+    if (this.#writes.isWriting) return void this.#writes.progress().then(() => this.#advance())
+    // Nothing else counts the states of the queues that wait.
+    if (memory.waiting * this.bytes > memory.maxBytes) this.#writes.committed = undefined
+    this.#resume = () => {
+      this.#leaveMemoryQueue()
+      this.#hasRoom = true
+      tracked.caller.runInAsyncScope(this.#advance, this)
+    }
+    memory.enqueue(demand, this.#resume)
   }
 
   #cancel(update: Update, outer: Call): void {
@@ -359,15 +401,16 @@ export class TurnQueue implements WritesOwner {
 
   /** Runs the waiting calls until one has to wait. Whatever it waits for calls this again. */
   #advance(isAdmitted = false): void {
-    const { budget } = this.#context
+    const { budget, memory } = this.#context
     this.#isRunning = true
     for (let mayBegin = isAdmitted; this.#pending === undefined; mayBegin = false) {
+      if (!this.#findsRoom()) return
       const obstacle = this.#obstacle()
       if (obstacle !== undefined) return void obstacle.then(() => this.#advance())
       const call = this.#waiting[0]
       const { state } = this.#writes
       if (call === undefined || state === undefined) {
-        this.#isRunning = false
+        this.#isRunning = this.#hasRoom = false
         this.#charactersCopied = 0
         return
       }
@@ -375,8 +418,13 @@ export class TurnQueue implements WritesOwner {
       // to one call at a time, because it may have made hundreds.
       const lender = call.outer?.update.hasLentPlace === false ? call.outer.update : undefined
       if (!mayBegin && !budget.admits(lender !== undefined)) {
-        // The queue has the async context of whoever has joined it first.
-        const begin = (): void => call.tracked.caller.runInAsyncScope(this.#advance, this, true)
+        const bytes = bytesInUse(call.update, state.encoded.length)
+        const begin = (): void => {
+          memory.hold(-bytes)
+          // The queue has the async context of whoever has joined it first.
+          call.tracked.caller.runInAsyncScope(this.#advance, this, true)
+        }
+        memory.hold(bytes)
         return void budget.enqueue(call.update.caller.delivery !== undefined, begin)
       }
       if (lender !== undefined) lender.hasLentPlace = true
@@ -411,6 +459,7 @@ export class TurnQueue implements WritesOwner {
 
   /** Returns a promise, which never rejects, only if a record has to be read. A failure rejects all waiting updates. */
   #load(calledAt: number, deadline?: number): Promise<void> | undefined {
+    const { memory } = this.#context
     const take = (loaded: LoadedEntity): void => {
       this.#writes.committed = committedEntity(this.#context.settings, this.storage.names, loaded)
     }
@@ -419,8 +468,15 @@ export class TurnQueue implements WritesOwner {
       this.#failUnreturned(error)
     }
     try {
-      const loading = this.storage.load(calledAt, deadline)
-      return loading instanceof Promise ? loading.then(take).catch(fail) : void take(loading)
+      const loading = this.#hasRoom
+        ? memory.load(this.storage, calledAt, deadline)
+        : this.storage.load(calledAt, deadline)
+      if (!(loading instanceof Promise)) return void take(loading)
+      const arrived = (loaded: LoadedEntity): void => {
+        if (this.#hasRoom && memory.isOverdrawn && (loaded.state?.value.length ?? 0) > smallBytes) this.#hasRoom = false
+        else take(loaded)
+      }
+      return loading.then(arrived).catch(fail)
     } catch (error) {
       return void fail(error)
     }
@@ -548,15 +604,23 @@ export class TurnQueue implements WritesOwner {
         this.#advance()
       }
     this.#pending = pending
+    if (this.#current !== undefined)
+      this.#holdRunning(bytesInUse(this.#current.update, this.#current.update.stateBytes))
     if (this.#current !== undefined) this.#current.update.overdueAt = pending.deadline
     userWork?.begin(pending)
     deadlines.add(pending)
     promise.then(after(fulfilled), after(rejected))
   }
 
+  #holdRunning(bytes: number): void {
+    this.#context.memory.holdRunning(bytes - this.#runningBytes)
+    this.#runningBytes = bytes
+  }
+
   /** Makes room for the next call. */
   #vacate(): void {
     this.#pending?.leave()
+    this.#holdRunning(0)
     if (this.#lender !== undefined) this.#lender.hasLentPlace = false
     this.#current = this.#pending = this.#lender = undefined
   }
@@ -591,6 +655,7 @@ export class TurnQueue implements WritesOwner {
   /** Empties the queue. Returns all calls whose function has not returned. */
   #takeUnreturned(): readonly Call[] {
     const waiting = this.#waiting.splice(0)
+    this.#restIfEmpty()
     return this.#current === undefined ? waiting : [this.#current, ...waiting]
   }
 
@@ -606,6 +671,19 @@ export class TurnQueue implements WritesOwner {
   #noteFailure(error: unknown, beganAt?: number): void {
     if (!isCallersDoing(error)) this.#context.failures.failed(this.#subject, error, beganAt)
   }
+}
+
+function isInner({ outer, update }: Call): boolean {
+  return outer !== undefined || update.caller.call?.isInner === true
+}
+
+function inputBytesOf({ caller }: Update): number {
+  return caller.call?.inputBytes ?? 0
+}
+
+/** A message counts in its slot instead. */
+function bytesInUse(update: Update, stateBytes: number): number {
+  return update.caller.delivery === undefined ? stateBytes + inputBytesOf(update) : 0
 }
 
 /** A caller that repeats at once then does not block the event loop. */

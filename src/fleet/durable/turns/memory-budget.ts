@@ -1,0 +1,144 @@
+/**
+ * Bounds the states and inputs that a member's calls, reads and updates have in use. Further ones wait before they
+ * begin, where a caller that gives up leaves nothing behind. Messages have a bound of their own, the slots.
+ *
+ * The first bound covers what waits for Kafka. That ends without any code of the user, so everybody may wait for it.
+ * The second covers functions that have not returned. They may await inner calls, so those never wait for it.
+ */
+import { heapLimitBytes } from '../../../base/heap.js'
+import { takeFirst } from '../../../base/maps.js'
+import { inNoCallersContext } from '../../../base/reentrancy.js'
+import type { Runtime, Timer } from '../../../base/runtime.js'
+import type { Stall } from '../../../client/internals.js'
+import type { EntityStorage, LoadedEntity } from './storage.js'
+
+/**
+ * - `inner`: made by a running function, which holds memory and has a deadline. It goes first.
+ * - `light`: a read, or a turn that adds little to what is in memory already.
+ * - `heavy`: a turn that brings a state or a large input. Only this kind waits for running functions.
+ */
+export type Demand = 'inner' | 'light' | 'heavy'
+
+/** A load's size is known only afterwards. */
+const leastLoadBytes = 32 * 1024
+/** A load stops counting after about so long, so that one slow partition does not hold up the others. */
+const periodMs = 1_000
+
+export class MemoryBudget {
+  /** Each of these bytes is on the heap about twice: as the committed state and as the new one. */
+  readonly maxBytes: number = heapLimitBytes() / 16
+  readonly #runtime: Runtime
+  readonly #stall: Stall
+  readonly #queues: Readonly<Record<Demand, Set<() => void>>> = { inner: new Set(), light: new Set(), heavy: new Set() }
+  #heldBytes = 0
+  #runningBytes = 0
+  /** The estimated size of the loads that began in this period. */
+  #loads = { bytes: 0 }
+  #meanLoadBytes = 0
+  #isTurnOfHeavy = false
+  #isAdmitting = false
+  #timer: Timer | undefined
+
+  constructor(runtime: Runtime, stall: Stall) {
+    this.#runtime = runtime
+    this.#stall = stall
+  }
+
+  get waiting(): number {
+    const { inner, light, heavy } = this.#queues
+    return inner.size + light.size + heavy.size
+  }
+
+  /** Set if the loads were far larger than expected. A state that arrives now should be dropped, and loaded later. */
+  get isOverdrawn(): boolean {
+    return this.#heldBytes >= 1.5 * this.maxBytes
+  }
+
+  admits(demand: Demand): boolean {
+    return !this.#isAdmitting && this.#hasRoomFor(demand)
+  }
+
+  /** Calls `begin` when there is room. It must `hold` or `load` at once what it needs. */
+  enqueue(demand: Demand, begin: () => void): void {
+    this.#queues[demand].add(begin)
+    this.#checkLater()
+  }
+
+  leaveQueue(begin: () => void): void {
+    for (const queue of Object.values(this.#queues)) queue.delete(begin)
+    this.#checkLater()
+  }
+
+  /** Counts bytes that wait for Kafka, or for the event loop. A negative number frees them. */
+  hold(bytes: number): void {
+    this.#heldBytes += bytes
+    if (bytes < 0) this.#admitSoon()
+  }
+
+  /** As `hold`, for a function that has not returned. */
+  holdRunning(bytes: number): void {
+    this.#runningBytes += bytes
+    if (bytes < 0) this.#admitSoon()
+  }
+
+  /** As `storage.load`, but counts the load while it waits for Kafka. */
+  load(storage: EntityStorage, calledAt: number, deadline?: number): LoadedEntity | Promise<LoadedEntity> {
+    const loading = storage.load(calledAt, deadline)
+    // The first read of a partition may take minutes, and is no stall.
+    if (loading instanceof Promise && storage.isIndexed !== false) this.#count(loading)
+    return loading
+  }
+
+  #count(loading: Promise<LoadedEntity>): void {
+    const [loads, bytes] = [this.#loads, Math.max(leastLoadBytes, Math.ceil(this.#meanLoadBytes))]
+    const end = (loaded?: LoadedEntity): void => {
+      loads.bytes -= bytes
+      if (loaded !== undefined) this.#meanLoadBytes += ((loaded.state?.value.length ?? 0) - this.#meanLoadBytes) / 8
+      this.#stall.end('load', loaded !== undefined)
+      this.#admitSoon()
+    }
+    loads.bytes += bytes
+    this.#stall.begin('load')
+    loading.then(end, () => end())
+  }
+
+  #hasRoomFor(demand: Demand): boolean {
+    if (this.#heldBytes + this.#loads.bytes >= this.maxBytes) return false
+    return demand !== 'heavy' || !this.#stall.isHeapFilledBy(this.#runningBytes)
+  }
+
+  /** Not at once, because whoever frees bytes is in the middle of its own work. */
+  #admitSoon(): void {
+    if (this.#isAdmitting || this.waiting === 0) return
+    this.#isAdmitting = true
+    void inNoCallersContext(() => Promise.resolve().then(() => this.#admit()))
+  }
+
+  #admit(): void {
+    for (let demand = this.#nextDemand(); demand !== undefined; demand = this.#nextDemand()) {
+      this.#isTurnOfHeavy = demand !== 'heavy'
+      takeFirst(this.#queues[demand])?.()
+    }
+    this.#isAdmitting = false
+    this.#checkLater()
+  }
+
+  #nextDemand(): Demand | undefined {
+    const order = this.#isTurnOfHeavy ? (['inner', 'heavy', 'light'] as const) : (['inner', 'light', 'heavy'] as const)
+    return order.find((demand) => this.#queues[demand].size > 0 && this.#hasRoomFor(demand))
+  }
+
+  /** The timer runs only while somebody waits. It also finds the room that a garbage collection has made. */
+  #checkLater(): void {
+    if (this.waiting === 0) {
+      this.#timer?.cancel()
+      this.#timer = undefined
+      return
+    }
+    this.#timer ??= this.#runtime.setTimer(periodMs, () => {
+      this.#timer = undefined
+      this.#loads = { bytes: 0 }
+      this.#admitSoon()
+    })
+  }
+}
