@@ -1,0 +1,261 @@
+/** What waits and what is refused when calls need much memory, with and without a stall of Kafka. */
+import { syncBuiltinESMExports } from 'node:module'
+import v8 from 'node:v8'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { deferred } from '../../src/base/deferred.js'
+import { defineEntity, type MethodTurn } from '../../src/entities/index.js'
+import { MemberStorage } from '../../src/fleet/durable/member-storage.js'
+import type { ClientOptions } from '../../src/index.js'
+import { joined, wallet } from '../fleet/durable/wallets.js'
+import { clock, cluster, failure, pause, until } from '../support/memory.js'
+import { processOf, timeoutAfter, useAccounts } from './accounts.js'
+
+const heap = { limit: 0, usedShare: 0 }
+
+useAccounts()
+
+const size = 10_000
+const text = 'x'.repeat(size)
+/** So many states or inputs fit into a sixteenth of the heap. */
+const fitting = 20
+const always = Number.POSITIVE_INFINITY
+const stallProblem = expect.stringContaining('Kafka stalls')
+let begun: number
+let hook: (turn: MethodTurn) => unknown
+
+beforeEach(() => {
+  Object.assign(heap, { limit: 16 * fitting * size, usedShare: 0.1 })
+  begun = 0
+  hook = () => undefined
+  const real = v8.getHeapStatistics()
+  vi.spyOn(v8, 'getHeapStatistics').mockImplementation(() => ({
+    ...real,
+    heap_size_limit: heap.limit,
+    used_heap_size: heap.usedShare * heap.limit,
+  }))
+  syncBuiltinESMExports()
+  return () => {
+    vi.restoreAllMocks()
+    syncBuiltinESMExports()
+  }
+})
+
+const Page = defineEntity({
+  name: 'pages',
+  initial: () => ({ text: '', calls: 0 }),
+  partitions: 2,
+  cacheBytes: 0,
+  methods: {
+    fill(state): void {
+      state.text = text
+    },
+    count(state, _input: string): number {
+      begun += 1
+      return ++state.calls
+    },
+    async run(_state, _input: string, turn): Promise<unknown> {
+      begun += 1
+      return await hook(turn)
+    },
+  },
+  reads: { length: (state, _input: string) => state.text.length },
+})
+
+const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
+const outcome = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'served',
+    (error) => (error.overloaded ? 'overloaded' : error.name === 'TimeoutError' ? 'gave up' : String(error)),
+  )
+const kindsOf = async (calls: Promise<unknown>[]): Promise<string[]> =>
+  [...new Set(await clock.settle(Promise.all(calls.map(outcome))))].sort()
+
+/** The member has `stored` large states in Kafka, and none in memory. */
+async function fleetWith(stored: number, options: Partial<ClientOptions> = {}) {
+  const { client } = processOf('writer')
+  const writer = await clock.settle(Page.serve({ client }))
+  await clock.settle(Promise.all(range(stored).map((at) => writer.get(`e${at}`).fill())))
+  await clock.settle(client.close())
+  const link = cluster.link()
+  const local = await clock.settle(
+    Page.serve({ client: processOf('a', { kafka: link, leaseMs: 30_000, ...options }).client }),
+  )
+  const remote = Page.connect({ client: processOf('caller', { leaseMs: 30_000 }).client })
+  await clock.settle(Promise.all(range(8).map((at) => remote.get(`first${at}`).length(''))))
+  return { local, remote, link }
+}
+
+/** Commits take so long, and reads go on. */
+const delayCommits = (ms: number, times = always) => cluster.rule({ api: 'EndTxn', times }, { do: 'delay', ms })
+
+const callers = ['local', 'remote'] as const
+
+test.each(callers)('calls of a %s caller to large states wait for memory, and all are served', async (caller) => {
+  const pages = (await fleetWith(300))[caller]
+  delayCommits(400)
+  let [ended, most] = [0, 0]
+  const end = (): void => {
+    most = Math.max(most, begun - ended++)
+  }
+  // The second call of an entity finds its state in memory.
+  const calls = range(600).map((at) =>
+    pages
+      .get(`e${at % 300}`)
+      .count('')
+      .then(end),
+  )
+  expect(await kindsOf(calls)).toEqual(['served'])
+  // The results of one round of entities may still be on their way when the next begins.
+  expect(most).toBeLessThanOrEqual(2 * 2 * (fitting + 1))
+})
+
+test('states that are far larger than those before them are not all kept', async () => {
+  heap.limit *= 10
+  const large = 'x'.repeat(20 * size)
+  const first = await joined('b')
+  for (const at of range(90))
+    await clock.settle((await wallet(first, `e${at}`)).update((state) => void Object.assign(state, { more: large })))
+  await clock.settle(first.client.close())
+  const second = await joined('c')
+  const handles = await clock.settle(Promise.all(range(90).map((at) => second.fleet.open(`e${at}`))))
+  delayCommits(2_000)
+  const updates = handles.map((handle) => handle.update((state) => (state.balance = ++begun)))
+  await clock.advance(1_900)
+  expect(begun).toBeLessThanOrEqual(fitting)
+  expect(await kindsOf(updates)).toEqual(['served'])
+})
+
+test.each(callers)('methods that fill the memory still get their %s inner calls served', async (caller) => {
+  const fleet = await fleetWith(200)
+  heap.usedShare = 0.9
+  let [running, most] = [0, 0]
+  hook = async ({ name }) => {
+    most = Math.max(most, ++running)
+    await pause(3_000)
+    const inner = fleet[caller].get(`e${100 + Number(name.slice(1))}`)
+    await Promise.all([inner.count(''), inner.length('')])
+    running -= 1
+  }
+  expect(await kindsOf(range(100).map((at) => fleet.local.get(`e${at}`).run('')))).toEqual(['served'])
+  expect(most).toBeLessThanOrEqual(3 * fitting)
+})
+
+test('methods that wait for each other all begin while the heap has room', async () => {
+  const { local } = await fleetWith(100)
+  const all = deferred<void>()
+  hook = () => (begun === 100 ? all.resolve() : all.promise)
+  expect(await kindsOf(range(100).map((at) => local.get(`e${at}`).run('')))).toEqual(['served'])
+})
+
+test.each(callers)('in a stall, a %s caller is refused as overloaded, and health says so', async (caller) => {
+  const fleet = await fleetWith(0, { maxBacklogBytes: 40 * size })
+  const pages = fleet[caller]
+  delayCommits(8_000, 1)
+  const waiting = range(30).map((at) => pages.get(`e${at}`).count(text))
+  await clock.advance(6_000)
+  expect(await kindsOf([pages.get('late').count(text), pages.get('late').length('')])).toEqual(['overloaded'])
+  expect(fleet.local.fleet.health()).toMatchObject({ isHealthy: false, problem: stallProblem })
+  expect(await kindsOf(waiting)).toEqual(['served'])
+  expect(await clock.settle(pages.get('late').count(text))).toBe(1)
+  expect(fleet.local.fleet.health().problem).toBeUndefined()
+})
+
+test('a member that has lost Kafka and its lease refuses its own calls beyond the bound', async () => {
+  const { local, link } = await fleetWith(0)
+  link.cut()
+  await clock.advance(40_000)
+  const signal = timeoutAfter(1_000)
+  const outcomes = await clock.settle(
+    Promise.all(range(100).map((at) => outcome(local.get(`e${at}`).count(text, { signal })))),
+  )
+  expect(new Set(outcomes.slice(0, fitting))).toEqual(new Set(['gave up']))
+  expect(new Set(outcomes.slice(2 * fitting))).toEqual(new Set(['overloaded']))
+})
+
+test.each(callers)('few calls of a %s caller that gives up in a stall begin', async (caller) => {
+  const pages = (await fleetWith(0))[caller]
+  delayCommits(4_000, 1)
+  for (const round of range(10)) {
+    const signal = timeoutAfter(300)
+    expect(await kindsOf(range(20).map((at) => pages.get(`e${round}-${at}`).count(text, { signal })))).toEqual([
+      'gave up',
+    ])
+  }
+  await clock.advance(5_000)
+  expect(begun).toBeLessThanOrEqual(fitting + 1)
+  expect(await clock.settle(pages.get('e9-0').count(''))).toBe(1)
+})
+
+test.each(callers)('reads of a %s caller that gives up in a stall leave few commits waiting', async (caller) => {
+  const fleet = await fleetWith(1)
+  const page = fleet[caller].get('e0')
+  const commits = vi.spyOn(MemberStorage.prototype, 'commit')
+  const stall = cluster.rule({ times: always }, { do: 'delay', ms: 4_000 })
+  for (const _ of range(20)) {
+    const signal = timeoutAfter(100)
+    expect(await kindsOf(range(25).map(() => page.length('', { signal })))).toEqual(['gave up'])
+  }
+  expect(commits.mock.calls.length).toBeLessThanOrEqual(50)
+  stall.remove()
+  expect(await clock.settle(page.length(''))).toBe(size)
+})
+
+test.each(callers)('a tiny maxBacklogBytes refuses no %s caller while slow commits flow', async (caller) => {
+  heap.limit *= 100
+  const pages = (await fleetWith(0, { maxBacklogBytes: 1_000 }))[caller]
+  delayCommits(2_000)
+  const loop = async (at: number): Promise<void> => {
+    await pause(37 * at)
+    for (const _ of range(4)) await Promise.all([pages.get(`e${at % 7}`).count(text), pages.get('e0').length('')])
+  }
+  expect(await kindsOf(range(100).map(loop))).toEqual(['served'])
+})
+
+test('a remote caller whose owner lacks memory without a stall is served later', async () => {
+  const { remote } = await fleetWith(0)
+  heap.usedShare = 0.9
+  delayCommits(300)
+  const results = await clock.settle(Promise.all(range(200).map((at) => remote.get(`e${at}`).count(text))))
+  expect(new Set(results)).toEqual(new Set([1]))
+})
+
+test.each([
+  ['while Kafka works', 0],
+  ['in a stall', 8_000],
+])('the backlog of a stuck entity gets no other call refused %s', async (_, stallMs) => {
+  const { local, remote } = await fleetWith(0)
+  const gate = deferred<void>()
+  hook = () => gate.promise
+  const stuck = range(150).map(() => local.get('stuck').run(text))
+  delayCommits(stallMs, 1)
+  const others = ['a', 'b'].map((name) => local.get(name).count(''))
+  await clock.advance(6_000)
+  heap.usedShare = 0.9
+  expect(await kindsOf([...others, local.get('c').count(text), remote.get('d').count(text)])).toEqual(['served'])
+  gate.resolve()
+  expect(await kindsOf(stuck)).toEqual(['served'])
+})
+
+test.each(['here', 'partition'] as const)(
+  'with the placement %s, updates are refused only in a stall that fills the heap',
+  async (placement) => {
+    heap.limit *= 100
+    const member = await joined('a', { fleet: { placement }, client: { leaseMs: 30_000 } })
+    const handles = await clock.settle(Promise.all(range(120).map((at) => member.fleet.open(`e${at}`))))
+    const other = await wallet(member)
+    const deposit = (handle = other) => handle.update((state) => ++state.balance)
+    heap.usedShare = 0.9
+    expect(await kindsOf([...handles, ...handles].map((handle) => deposit(handle)))).toEqual(['served'])
+
+    delayCommits(4_000, 1)
+    const waiting = handles.map((handle) => deposit(handle))
+    await clock.advance(2_000)
+    expect(await failure(deposit())).toMatchObject({ code: 'TRANSPORT', retriable: true, overloaded: true })
+    if (placement === 'here') expect(await kindsOf([member.fleet.open('new')])).toEqual(['overloaded'])
+    expect(member.fleet.health().problem).toEqual(stallProblem)
+    heap.usedShare = 0.1
+    expect(await clock.settle(deposit())).toBe(101)
+    expect(await kindsOf(waiting)).toEqual(['served'])
+    await until(() => member.fleet.health().isHealthy)
+  },
+)
