@@ -8,8 +8,12 @@
  */
 import { isCoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
-import type { Call } from './call.js'
 import type { TermView } from './term-view.js'
+
+interface TriedCall {
+  readonly storesProgress: boolean
+  readonly beganAt: number
+}
 
 export class SecondTry {
   /** The unsettled calls of `send` and `note` that store progress. */
@@ -19,8 +23,8 @@ export class SecondTry {
   readonly #runtime: Runtime
   readonly #term: TermView
   readonly #transactsAborted: AbortSignal
-  readonly #ranAgain = new WeakSet<Call>()
-  readonly #lookedUpAgain = new WeakSet<Call>()
+  readonly #ranAgain = new WeakSet<TriedCall>()
+  readonly #lookedUpAgain = new WeakSet<TriedCall>()
   /** From the failure of a second try until a send commits. Further second tries would only double each wait. */
   #isFutile = false
 
@@ -30,17 +34,17 @@ export class SecondTry {
     this.#transactsAborted = transactsAborted
   }
 
-  queued(call: Call): void {
+  queued(call: TriedCall): void {
     if (call.storesProgress) this.storing += 1
   }
 
-  settled(call: Call, isCommitted: boolean): void {
+  settled(call: TriedCall, isCommitted: boolean): void {
     if (call.storesProgress) this.storing -= 1
     if (isCommitted) this.#isFutile = false
   }
 
   /** Whether the calls of a transaction that has failed run again. */
-  grantsTransaction(calls: readonly Call[], error: unknown): boolean {
+  grantsTransaction(calls: readonly TriedCall[], error: unknown): boolean {
     if (!this.#isStall(error)) return false
     this.#isFutile ||= calls.some((call) => this.#ranAgain.has(call))
     if (this.#isFutile || !calls.some((call) => this.#mayBePassed(call))) return false
@@ -49,7 +53,7 @@ export class SecondTry {
   }
 
   /** A lookup gives up much sooner than a transaction, so it is repeated until the call is one lease old. */
-  grantsLookup(call: Call, error: unknown): boolean {
+  grantsLookup(call: TriedCall, error: unknown): boolean {
     if (!this.#isStall(error)) return false
     const ageMs = this.#runtime.monotonicNow() - call.beganAt
     this.#isFutile ||= this.#lookedUpAgain.has(call) && ageMs >= this.#term.won.policy.leaseMs
@@ -64,7 +68,7 @@ export class SecondTry {
     return isOfKafka && error.retriable !== false && this.#term.state.isUp
   }
 
-  #mayBePassed(call: Call): boolean {
+  #mayBePassed(call: TriedCall): boolean {
     return this.storing > (call.storesProgress ? 1 : 0) || (this.transacts > 0 && !this.#transactsAborted.aborted)
   }
 }
