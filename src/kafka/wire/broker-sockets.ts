@@ -56,7 +56,7 @@ export class BrokerSockets {
     return name === undefined || name === 'work' ? [...named, ...this.#further] : named
   }
 
-  /** An id keeps its socket, and so its order, while it has a request there. Otherwise it takes the least loaded one. */
+  /** An id keeps its socket, and so its order, while it has a request there. Otherwise it takes the least loaded. */
   channelFor(name: ChannelName, transactionalId: string | null = null, isRenewal = false): Channel {
     const first = entryOf(this.#named, name, () => this.#open(name, name === 'exit'))
     if (name !== 'work') return first
