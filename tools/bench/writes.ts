@@ -12,6 +12,7 @@ import { brokersAvailability } from '../brokers/requirements.js'
 import { BareMember } from './floor.js'
 import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
 import { type Place, placeOn } from './place.js'
+import { allocatedBytes } from './usage.js'
 
 /** Records that are written together, again and again. */
 export interface Load {
@@ -21,6 +22,8 @@ export interface Load {
   readonly isKeyed?: boolean
   /** Whether the Java client writes three headers like the library's stamp. */
   readonly hasHeaders?: boolean
+  /** If set, a round has so many writes, and its sample is the kB that one of them allocates. Only for single sends. */
+  readonly countedWrites?: number
 }
 
 /** Writes for about `ms`. Resolves with the time that each transaction took, in ms. */
@@ -71,6 +74,9 @@ export async function inSingleWrites(
   write: () => Promise<unknown>,
   close: () => Promise<void>,
 ): Promise<OpenSubject> {
+  const { inFlight, countedWrites } = load
+  if (countedWrites !== undefined)
+    return { round: async () => [await kBOfWrite(write, countedWrites, inFlight)], close }
   const writeOne = repeating(write)
   if (load.inFlight === 1) return await inTransactions(load, writeOne, close)
   const round = async (ms: number): Promise<readonly number[]> => {
@@ -80,6 +86,15 @@ export async function inSingleWrites(
   }
   await round(warmUpMs)
   return { round: () => round(roundMs), close }
+}
+
+async function kBOfWrite(write: () => Promise<unknown>, writes: number, inFlight: number): Promise<number> {
+  const before = allocatedBytes()
+  const writeShare = async (): Promise<void> => {
+    for (let done = 0; done < writes / inFlight; done++) await write()
+  }
+  await Promise.all(Array.from({ length: inFlight }, writeShare))
+  return (allocatedBytes() - before) / writes / 1_000
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
@@ -221,6 +236,13 @@ function withKeys(bytes: number): Measure {
   return { ...plain, name: `${plain.name}-keys`, title, subjects: [javaClient(load), mandate(load)] }
 }
 
+/** The machine's load does not change these figures, so they show small changes. */
+function allocations(name: string, inFlight: number, countedWrites: number): Measure {
+  const title = `Allocations for a fenced write of 200 bytes, ${inFlight} in flight`
+  const subjects = [mandate({ inFlight, bytes: 200, countedWrites })]
+  return { name, title, unit: 'kB', better: 'lower', warmUpRounds: 6, rounds: 5, subjects }
+}
+
 const single: Load = { inFlight: 1, bytes: 200 }
 
 export const writeMeasures: readonly Measure[] = [
@@ -235,4 +257,6 @@ export const writeMeasures: readonly Measure[] = [
   manyInFlight(512, 200),
   manyInFlight(512, 1_000),
   withKeys(1_000),
+  allocations('write-one-bytes', 1, 1_000),
+  allocations('write-512-bytes', 512, 51_200),
 ]
