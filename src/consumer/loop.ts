@@ -236,7 +236,7 @@ export class Loop {
 
   async #count(topic: string): Promise<void> {
     const { services } = this.#owner
-    const deadline = services.cluster.deadline(1, this.#signal)
+    const deadline = services.cluster.growingDeadline(1, this.#signal)
     // Every cached partition count is below Infinity, so it is used only if it is less than a second old.
     const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
     const count = await withSignal(counting, this.#signal).catch(throwAsReader)

@@ -1,9 +1,25 @@
-/** How long the requests of a leader may take. Pure. */
+/** How long requests may take. Pure. */
 import type { LeasePolicy } from '../election/policy.js'
 import type { Settings } from './settings.js'
 
 /** Kafka typically needs about 12 s to recover from a crashed broker. */
 const longestReplicationMs = 12_000
+
+/** One timeout may have to cover a dial with SASL, and the requests that are ahead on the same connection. */
+const responsesInTimeout = 20
+const longestDefaultMs = 30_000
+
+/** The settings, with a default `requestTimeoutMs` that grows with `responseMs`. A value that the user gave stays. */
+export function withGrowingTimeout(settings: Settings, responseMs: () => number): Settings {
+  if (settings.requestTimeoutIsFixed) return settings
+  return {
+    ...settings,
+    get requestTimeoutMs() {
+      const wantedMs = Math.min(Math.ceil(responsesInTimeout * responseMs()), longestDefaultMs)
+      return Math.max(settings.requestTimeoutMs, wantedMs)
+    },
+  }
+}
 
 /** The last part of a lease, in ms, which is kept for its renewal: nothing else may be in flight then. */
 export function renewalReserveMs({ leaseMs, renewIntervalMs }: LeasePolicy): number {

@@ -2,11 +2,12 @@
  * A cluster connection that refuses requests once it is closed, so that no flow outlives its client: `CLOSED` is never
  * repeated.
  *
- * It also reports which requests got an answer. It must not repeat or change a request.
+ * It also reports which requests got an answer, and how soon. It must not repeat or change a request.
  */
 import { coordinationError } from '../base/errors.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import { type ChannelName, type ClusterConnection, RequestFailure } from '../kafka/requests/connection.js'
+import type { ResponseTimes } from '../kafka/requests/response-times.js'
 
 /** Each method is called before the request settles. */
 export interface RequestObserver {
@@ -18,10 +19,16 @@ export interface RequestObserver {
   silent(broker: Node | 'seed', failure: RequestFailure, channel: ChannelName): void
 }
 
-export function closableConnection(cluster: ClusterConnection, observer: RequestObserver): ClusterConnection {
+export function closableConnection(
+  cluster: ClusterConnection,
+  observer: RequestObserver,
+  times: ResponseTimes,
+): ClusterConnection {
   let isClosed = false
   let hasAnswer = false
+  cluster.timeDials?.(() => times.timeDial())
   return {
+    responseMs: () => times.responseMs,
     request(given, givenChannel, request, options) {
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; create a new one', {}))
       const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
@@ -29,13 +36,17 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
       // A listed address may be dead or in another cluster, so it must not count as a broker.
       const watcher = node === 'seed' || node.id >= 0 ? observer : undefined
       watcher?.sent(node, channel, request.api)
+      // A broker holds a Fetch on purpose, so its time says nothing.
+      const endTiming = node === 'seed' ? times.timeLookup() : request.api === 'Fetch' ? undefined : times.timeOther()
       return cluster.request(node, channel, request, options).then(
         (answer) => {
           hasAnswer = true
+          endTiming?.(true)
           observer.answered(watcher ? node : 'seed', 'clusterId' in answer ? answer.clusterId : null)
           return answer
         },
         (error: unknown) => {
+          endTiming?.(false)
           if (!(error instanceof RequestFailure)) throw error
           // A listener that requires SASL accepts the connection of a client without it, and closes it at the first
           // request.

@@ -1,18 +1,33 @@
 /**
  * Remembers why requests to the cluster fail: as the cause of calls that get no answer in time, and to alert a program
- * that has waited for some seconds.
+ * that has waited for some seconds. A cluster that responds slowly is reported as slow, and not as silent.
  */
 import { advertisedHint, brokerName } from '../base/broker-list.js'
 import { isCoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
+import { WarningLimit } from '../base/warning-limit.js'
 import type { Node } from '../kafka/requests/api-table.js'
+import type { ResponseTimes } from '../kafka/requests/response-times.js'
+import type { Settings } from '../options/settings.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 
 const silentForMs = 5_000
+/** A renewal takes three responses, and may wait behind a write and a dial. */
+const responsesInLease = 12
+/** The advice leaves room for the other requests of a fleet's member, and for a dial with SASL. */
+const responsesInAdvice = 20
+const slowResponses = "Kafka's responses are slow"
+
+interface Pace {
+  readonly responseTimes: Pick<ResponseTimes, 'responseMs' | 'lastSlowMs'>
+  readonly settings: Pick<Settings, 'policy'>
+}
 
 export class RequestFailures {
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
+  readonly #pace: Pace
+  readonly #slowAlerts: WarningLimit
   #last: { readonly error: Error; readonly at: number } | undefined
   #failingSince: number | undefined
   /** The names of the brokers whose requests have failed since `#failingSince`. */
@@ -24,9 +39,11 @@ export class RequestFailures {
   /** The first advertised address that was asked; null once any has answered. */
   #unreached: Node | null | undefined
 
-  constructor(runtime: Runtime, diagnostics: Diagnostics) {
+  constructor(runtime: Runtime, diagnostics: Diagnostics, pace: Pace) {
     this.#runtime = runtime
     this.#diagnostics = diagnostics
+    this.#pace = pace
+    this.#slowAlerts = new WarningLimit({ runtime, everyMs: 60_000 })
   }
 
   /** Monotonic instant of the newest failure. */
@@ -39,10 +56,17 @@ export class RequestFailures {
     return this.#last !== undefined && this.#last.at >= instant ? this.#last.error : undefined
   }
 
-  /** Adds to a call's error that no advertised address has responded. A call can time out before its request fails. */
+  /**
+   * Adds to a call's error that responses are slow, or that no advertised address has responded. A call can time out
+   * before its request fails.
+   */
   explain(error: unknown): void {
-    if (!this.#unreached || !isCoordinationError(error, 'TRANSPORT') || error.message.includes(advertisedHint)) return
-    error.message += `; ${brokerName(this.#unreached)} has not responded${advertisedHint}`
+    if (!isCoordinationError(error, 'TRANSPORT') || error.message.includes(slowResponses)) return
+    const slowMs = this.#pace.responseTimes.lastSlowMs
+    if (slowMs !== undefined)
+      error.message += `; ${slowText(slowMs)}, so raise requestTimeoutMs or the call's timeoutMs`
+    else if (this.#unreached && !error.message.includes(advertisedHint))
+      error.message += `; ${brokerName(this.#unreached)} has not responded${advertisedHint}`
   }
 
   /** No advertised address has answered for some seconds, and the program was alerted. */
@@ -50,9 +74,10 @@ export class RequestFailures {
     return this.#hasAlerted
   }
 
-  /** Whether requests have waited for a second without any answer. It shows a frozen cluster before they time out. */
+  /** Whether requests have waited a second longer than usual. It shows a frozen cluster before they time out. */
   get isSilent(): boolean {
-    return this.#waitingSince !== undefined && this.#runtime.monotonicNow() - this.#waitingSince >= 1_000
+    if (this.#waitingSince === undefined) return false
+    return this.#runtime.monotonicNow() - this.#waitingSince >= 1_000 + this.#pace.responseTimes.responseMs
   }
 
   /** A Fetch does not count, because a healthy broker may hold it. */
@@ -67,11 +92,30 @@ export class RequestFailures {
     this.#last = { error, at: now }
     this.#failingSince ??= now
     if (to !== 'seed') this.#failing.add(brokerName(to))
-    if (now - this.#failingSince < silentForMs || this.#hasAlerted) return
+    const slowMs = this.#pace.responseTimes.lastSlowMs
+    const isLong = now - this.#failingSince >= silentForMs
+    // On a slow cluster, responses and timeouts alternate, so the failures need not last.
+    if (slowMs !== undefined && (isLong || this.#pace.responseTimes.responseMs > 0)) {
+      this.#alertSlow(slowMs)
+      return
+    }
+    if (!isLong || this.#hasAlerted) return
     this.#hasAlerted = true
     const seconds = Math.round((now - this.#failingSince) / 1_000)
     const named = `Kafka ${[...this.#failing].join(' and ')} ${this.#failing.size > 1 ? 'have' : 'has'} not`
     const message = `${this.#hasSeedAnswered ? named : 'No Kafka broker has'} answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
+    this.#diagnostics.alert({}, message)
+  }
+
+  /** Responses that are too slow for the lease can end each term without a single timeout. */
+  noteSlow(responseMs: number): void {
+    if (responsesInLease * responseMs > this.#pace.settings.policy.leaseMs) this.#alertSlow(responseMs)
+  }
+
+  #alertSlow(responseMs: number): void {
+    if (!this.#slowAlerts.allows()) return
+    const neededMs = Math.ceil((responsesInAdvice * responseMs) / 1_000) * 1_000
+    const message = `${slowText(responseMs)}. Check the load of the brokers and the network. If calls fail or terms end, raise leaseMs and requestTimeoutMs to ${neededMs}`
     this.#diagnostics.alert({}, message)
   }
 
@@ -89,4 +133,8 @@ export class RequestFailures {
     this.#unreached = null
     this.#waitingSince = undefined
   }
+}
+
+function slowText(responseMs: number): string {
+  return `${slowResponses}: the quickest recent one took ${(responseMs / 1_000).toFixed(1)} s`
 }

@@ -23,10 +23,12 @@ import type { Metadata } from '../kafka/requests/metadata.js'
 import type { Minting } from '../kafka/requests/mint.js'
 import type { RecordParts } from '../kafka/requests/record-types.js'
 import { RemovedBrokers } from '../kafka/requests/removed-brokers.js'
+import { ResponseTimes } from '../kafka/requests/response-times.js'
 import { SilentBrokers } from '../kafka/requests/silent-brokers.js'
 import { ensureTopic } from '../kafka/requests/topic.js'
 import type { TopicSpec } from '../kafka/requests/topic-creation.js'
 import type { Settings } from '../options/settings.js'
+import { withGrowingTimeout } from '../options/timeouts.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { CoordinationLog } from '../topics/coordination-log.js'
 import { NotesLog } from '../topics/notes-log.js'
@@ -36,7 +38,7 @@ import { Follower } from '../topics/read/follower.js'
 import { longPollMs } from '../topics/read/long-poll.js'
 import { LazyTopic } from '../topics/table/lazy-topic.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
-import { closableConnection } from './closable-connection.js'
+import { closableConnection, type RequestObserver } from './closable-connection.js'
 import { HealthRegistry } from './health.js'
 import { RequestFailures } from './request-failures.js'
 import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
@@ -86,18 +88,20 @@ export interface ClientServices extends Services {
 
 const shortestRoleMemoryMs = 60_000
 
-export function openServices(settings: Settings, opened: ClusterConnection, diagnostics: Diagnostics): ClientServices {
-  const { requestTimeoutMs, topic } = settings
+export function openServices(given: Settings, opened: ClusterConnection, diagnostics: Diagnostics): ClientServices {
   const closing = new AbortController()
-  const runtime = closableRuntime(settings.runtime, closing.signal)
-  const failures = new RequestFailures(runtime, diagnostics)
+  const runtime = closableRuntime(given.runtime, closing.signal)
+  const responseTimes: ResponseTimes = new ResponseTimes(runtime, (ms) => failures.noteSlow(ms))
+  const settings = withGrowingTimeout(given, () => responseTimes.responseMs)
+  const { topic } = settings
+  const failures = new RequestFailures(runtime, diagnostics, { responseTimes, settings })
   const forget = ({ id }: Node): void => {
     metadata.forgetNode(id)
     coordinators.forgetNode(id)
   }
   const removedBrokers = new RemovedBrokers({ runtime, cluster: () => cluster, removed: forget })
   const clusterIds = new Set<string>()
-  const connection: ClusterConnection = closableConnection(opened, {
+  const observer: RequestObserver = {
     inPlaceOfSeed: () => removedBrokers.answering,
     sent: (to, channel, api) => {
       failures.noteSent(api, to)
@@ -118,15 +122,22 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       // dead.
       if (broker !== 'seed') forget(broker)
     },
+  }
+  const connection = closableConnection(opened, observer, responseTimes)
+  const cluster: Cluster = clusterOf(connection, {
+    runtime,
+    get requestTimeoutMs() {
+      return settings.requestTimeoutMs
+    },
+    transactionTimeoutMs: settings.policy.transactionTimeoutMs,
+    expected: withGrowingTimeout(given, () => responseTimes.lastSlowMs ?? 0),
   })
-  const { transactionTimeoutMs } = settings.policy
-  const cluster: Cluster = clusterOf(connection, { runtime, requestTimeoutMs, transactionTimeoutMs })
   const { metadata, coordinators, minting } = cluster
   const memory = emptyRoleMemory()
   const followers = new Set<Follower>()
   /** By topic, so that several followers of one topic warn once. */
   const absentReplicas = new Map<string, AbsentReplicas>()
-  const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress))
+  const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress), cluster)
 
   async function follow(
     spec: TopicSpec,
@@ -165,7 +176,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor, deleteRetentionMs } = settings
     const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor, deleteRetentionMs }
-    const follower = await follow(spec, 'poll', cluster.deadline(2))
+    const follower = await follow(spec, 'poll', cluster.growingDeadline(2))
     return new CoordinationLog(follower, runtime, diagnostics, {
       afterMs: Math.max(shortestRoleMemoryMs, 10 * settings.policy.leaseMs),
       // Without its tombstone, the next campaign for a role of this client would need a second mint.
@@ -192,7 +203,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     removedBrokers,
     blockWarnings: new WarningLimit({ runtime, everyMs: 60_000 }),
     clockJumps: new ClockJumpDetector(runtime),
-    health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
+    health: new HealthRegistry(runtime, longPollMs + given.requestTimeoutMs),
     cluster,
     userWork: new UserWork(),
     backlog: new SendBacklog(runtime, settings.maxBacklogBytes),

@@ -2,6 +2,7 @@
 
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../kafka/requests/api-table.js'
 import type { ChannelName, ClusterConnection, RequestOptions } from '../kafka/requests/connection.js'
+import type { EndTiming } from '../kafka/requests/response-times.js'
 
 export class ForwardingConnection implements ClusterConnection {
   readonly #inner: ClusterConnection
@@ -17,6 +18,10 @@ export class ForwardingConnection implements ClusterConnection {
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
     return this.#inner.request<A>(node, channel, request, options)
+  }
+
+  timeDials(begin: () => EndTiming): void {
+    this.#inner.timeDials?.(begin)
   }
 
   resting(endRest: () => void): void {

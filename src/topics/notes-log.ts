@@ -42,7 +42,7 @@ export class NotesLog {
 
   constructor({ settings, cluster, diagnostics, follow }: NotesDependencies) {
     const open = async (create: boolean): Promise<Follower> =>
-      await follow(notesTopicSpec(settings, create), 'notes', cluster.deadline(2))
+      await follow(notesTopicSpec(settings, create), 'notes', cluster.growingDeadline(2))
     const topic = (): string => notesTopicSpec(settings, false).topic
     this.#runtime = cluster.runtime
     this.#diagnostics = diagnostics

@@ -1,5 +1,6 @@
 /** Some of three brokers are down, and the cluster has not noticed yet: how often a client dials them, and what it says. */
 import { describe, expect, test, vi } from 'vitest'
+import { leasePolicy } from '../../src/election/policy.js'
 import type { CoordinationClient } from '../../src/index.js'
 import { RequestFailures } from '../../src/services/request-failures.js'
 import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
@@ -80,7 +81,8 @@ describe('the warning about requests without an answer', () => {
     ['seed fails, seed answers, wait, 2 fails', []],
   ])('after "%s" is %j', async (steps, subjects) => {
     const warnings: string[] = []
-    const failures = new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)))
+    const pace = { responseTimes: { responseMs: 0, lastSlowMs: undefined }, settings: { policy: leasePolicy({}) } }
+    const failures = new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace)
     for (const [who, outcome] of steps.split(', ').map((step) => step.split(' '))) {
       const broker = who === 'seed' ? who : { id: Number(who), host: 'k', port: Number(who) }
       if (outcome === 'fails') failures.note(broker, new Error('refused'))

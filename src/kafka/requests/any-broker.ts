@@ -13,6 +13,8 @@ import type { ClusterConnection, RequestOptions } from './connection.js'
 const firstDelayMs = 500
 /** How long a slow answer counts. A broker that crashes later must cost only the first delay. */
 const slowForMs = 10_000
+/** A dial with SCRAM takes four responses and the question one. One more is the margin. */
+const responsesWithDial = 6
 
 /** The fastest answer to the last question of each connection, if even that one was slow. */
 const slowAnswers = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
@@ -20,9 +22,10 @@ const slowAnswers = new WeakMap<ClusterConnection, { readonly tookMs: number; re
 /** While all brokers are slow, a repetition only costs a new connection and delays the questions behind it. */
 function delayOf(connection: ClusterConnection, now: number, expiresAt: number): number {
   const slow = slowAnswers.get(connection)
-  if (slow === undefined || now - slow.at >= slowForMs) return firstDelayMs
+  const tookMs = slow === undefined || now - slow.at >= slowForMs ? 0 : slow.tookMs
+  const wantedMs = Math.max(2 * tookMs, responsesWithDial * (connection.responseMs?.() ?? 0))
   // The broker may have frozen since, so a healthy one must still have time to answer.
-  return Math.max(firstDelayMs, Math.min(2 * slow.tookMs, expiresAt - now - 2 * firstDelayMs))
+  return Math.max(firstDelayMs, Math.min(wantedMs, expiresAt - now - 2 * firstDelayMs))
 }
 
 /** A slow answer of the only broker that was asked says nothing about the others. */

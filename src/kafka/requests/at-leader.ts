@@ -50,14 +50,7 @@ export function listOffset(
 ): Promise<bigint> {
   const { topic, partition } = place
   return atLeader(cluster, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
-    const partitions = [{ partition, currentLeaderEpoch, at: at === 'stable' ? 'latest' : at }] as const
-    const request = {
-      api: 'ListOffsets',
-      ...(at === 'stable' && { isolation: 1 as const }),
-      topic,
-      partitions,
-    } as const
-    const answer = await cluster.connection.request(node, 'work', request, options)
+    const answer = await cluster.offsetRequests.ask(node, topic, { partition, currentLeaderEpoch, at }, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
     if (found !== undefined) checkCode(cluster, place, 'ListOffsets', found.errorCode)
     if (found === undefined || (found.offset < 0n && typeof at === 'string'))
@@ -172,16 +165,18 @@ export function checkCode({ metadata }: Cluster, place: TopicPartition, api: Api
 }
 
 export async function atLeader<T>(
-  { metadata, runtime, requestTimeoutMs }: Cluster,
+  cluster: Cluster,
   { topic, partition }: TopicPartition,
   deadline: Deadline,
   ask: (leader: PartitionLeader, options: RequestOptions) => Promise<T>,
 ): Promise<T> {
-  const options = { expiresAt: requestDeadline(runtime, requestTimeoutMs, deadline) }
+  const { metadata, runtime } = cluster
+  // Each step has its own timeout. Otherwise a slow lookup makes the request time out, which forgets the leader again.
+  const options = (): RequestOptions => ({ expiresAt: requestDeadline(runtime, cluster.requestTimeoutMs, deadline) })
   try {
-    const leader = await metadata.leaderOf(topic, partition, options)
+    const leader = await metadata.leaderOf(topic, partition, options())
     if (leader === undefined) throw new OperatingFailure(`partition ${partition} of topic '${topic}' has no leader`)
-    return await ask(leader, options)
+    return await ask(leader, options())
   } catch (error) {
     if (error instanceof RequestFailure) metadata.forget(topic, partition)
     throw error

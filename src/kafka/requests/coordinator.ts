@@ -52,14 +52,14 @@ interface Search {
 export class Coordinators {
   readonly #connection: ClusterConnection
   readonly #runtime: Runtime
-  readonly #requestTimeoutMs: number
+  readonly #requestTimeoutMs: () => number
   readonly #known = new Map<string, Node>()
   readonly #searches = new Map<string, Search>()
   readonly #lastErrorAt = new Map<string, number>()
   readonly #busySince = new Map<string, number>()
   #lastRefusal: { readonly error: CoordinationError; readonly at: number } | undefined
 
-  constructor(connection: ClusterConnection, runtime: Runtime, requestTimeoutMs: number) {
+  constructor(connection: ClusterConnection, runtime: Runtime, requestTimeoutMs: () => number) {
     this.#connection = connection
     this.#runtime = runtime
     this.#requestTimeoutMs = requestTimeoutMs
@@ -161,7 +161,7 @@ export class Coordinators {
 
   /** When a request sent now has to be answered. */
   requestDeadline(deadline: Deadline): number {
-    return requestDeadline(this.#runtime, this.#requestTimeoutMs, deadline)
+    return requestDeadline(this.#runtime, this.#requestTimeoutMs(), deadline)
   }
 
   /** Shares a request that is in flight, if that settles in time. */
@@ -246,7 +246,7 @@ export class Coordinators {
         }
         // A known coordinator is asked in this tick, so that the caller can work while the request is in flight.
         const node = this.#known.get(nameOf(key)) ?? (await this.find(key, attempted, deadline))
-        const timeoutMs = deadline.replicationTimeoutMs ?? this.#requestTimeoutMs
+        const timeoutMs = deadline.replicationTimeoutMs ?? this.#requestTimeoutMs()
         const response = await this.#connection.request<A>(node, channel, request, {
           expiresAt: requestDeadline(this.#runtime, timeoutMs, deadline),
           isRenewal: deadline.isRenewal,

@@ -7,7 +7,7 @@ import { OperatingFailure } from './failures.js'
 
 /** When a wait ends: at a monotonic instant, or earlier by a signal. */
 export interface Deadline {
-  /** Nothing more is sent after this monotonic instant. It moves to a later one in a deadline of `FirstReads`. */
+  /** Nothing more is sent after this monotonic instant. It moves to a later one in a deadline that uses `growingMs`. */
   readonly expiresAt: number
   /**
    * Until when a request that was sent before the deadline may still be answered; default: the deadline. A request that
@@ -31,6 +31,16 @@ export interface Deadline {
 /** A copy of `deadline` that expires no later than `limit`. */
 export function cappedAt(deadline: Deadline, limit: Deadline): Deadline {
   return { ...deadline, expiresAt: Math.min(deadline.expiresAt, limit.expiresAt) }
+}
+
+/** A function that returns `ms`, stretched as far as the request timeout has grown since. It never shrinks. */
+export function growingMs(timeouts: { readonly requestTimeoutMs: number }, ms: number): () => number {
+  const first = timeouts.requestTimeoutMs
+  let longest = first
+  return () => {
+    longest = Math.max(longest, timeouts.requestTimeoutMs)
+    return ms * (longest / first)
+  }
 }
 
 /** When a request that is sent now has to be answered. */

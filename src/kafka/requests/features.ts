@@ -14,9 +14,9 @@ import { SharedRequests } from './shared-requests.js'
  * The function retries until the deadline, and throws as `retryRequest`.
  */
 export function transactionVersionAsker(cluster: Cluster): (deadline: Deadline) => Promise<number> {
-  const { connection, runtime, requestTimeoutMs } = cluster
+  const { connection, runtime } = cluster
   const requests = new SharedRequests(runtime, (_, deadline) => {
-    const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
+    const expiresAt = requestDeadline(runtime, cluster.requestTimeoutMs, deadline)
     return askAnyBroker(connection, runtime, { api: 'ApiVersions' }, { expiresAt })
   })
   const attempted = { operation: 'Describe', resource: 'the cluster' }

@@ -265,10 +265,12 @@ export class Survey {
       deadline.signal?.throwIfAborted()
       try {
         const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
+        // On a slow cluster, a renewal has no time to wait behind these requests.
+        const channel = (connection.responseMs?.() ?? 0) > 0 ? 'probe' : 'work'
         const asked =
           node === 'seed'
             ? askAnyBroker<A>(connection, runtime, request, { expiresAt })
-            : connection.request<A>(node, 'work', request, { expiresAt })
+            : connection.request<A>(node, channel, request, { expiresAt })
         const response = await withinTime(runtime, asked, deadline)
         const errorCode = errorCodeOf(response)
         const outcome = outcomeOfCode(request.api, errorCode, attempted)

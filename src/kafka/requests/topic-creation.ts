@@ -100,10 +100,10 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
   const { connection, metadata, runtime } = cluster
   let warnings: readonly string[] = []
   const describe = { operation: 'Describe', resource: `topic '${spec.topic}'` }
+  const options = () => ({ expiresAt: requestDeadline(runtime, cluster.requestTimeoutMs, deadline) })
   let asked = false
   const found = await retryRequest(runtime, describe, deadline, async () => {
-    const expiresAt = requestDeadline(runtime, cluster.requestTimeoutMs, deadline)
-    const lookup = await metadata.fetchMetadata(spec.topic, { expiresAt })
+    const lookup = await metadata.fetchMetadata(spec.topic, options())
     if (lookup.kind === 'found') {
       const leaderless = lookup.topic.partitions.filter(({ leaderId }) => leaderId < 0)
       if (asked && leaderless.length > 0)
@@ -133,21 +133,21 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       connection,
       runtime,
       { api: 'Metadata', topics: [] },
-      { expiresAt },
+      options(),
     )
     if (brokers.length === 0) throw new OperatingFailure("the cluster's metadata lists no brokers yet")
-    const plan = await planReplication(cluster, spec.replicationFactor, brokers.length, { expiresAt })
+    const plan = await planReplication(cluster, spec.replicationFactor, brokers.length, options())
     let replicationFactor = plan.most
     const create = async (configs: ReadonlyMap<string, string>): Promise<ApiResponse<'CreateTopics'>> => {
       const { topic, partitions } = spec
       const timeoutMs = cluster.requestTimeoutMs
       const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
-      const answer = await connection.request('seed', 'work', request, { expiresAt })
+      const answer = await connection.request('seed', 'work', request, options())
       // With ZooKeeper only the controller makes topics. With KRaft any broker does, and `controllerId` is a random
       // one.
       const controller = brokers.find(({ id }) => id === controllerId)
       if (dispositionOf('CreateTopics', answer.errorCode) !== 'find-again' || controller === undefined) return answer
-      return await connection.request(controller, 'work', request, { expiresAt })
+      return await connection.request(controller, 'work', request, options())
     }
     const compromises: string[] = []
     let created = await create(settingsFor(spec, replicationFactor))

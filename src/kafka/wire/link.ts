@@ -14,6 +14,7 @@ import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.j
 import type { ApiRange, Node } from '../requests/api-table.js'
 import { RequestFailure } from '../requests/connection.js'
 import { isLogInRefusal } from '../requests/error-table.js'
+import type { EndTiming } from '../requests/response-times.js'
 import { closedByBroker, limitHint, saslHint, socketHint, wasTurnedAway } from './first-contact.js'
 import {
   connectionOf,
@@ -43,6 +44,8 @@ export interface Sending {
 
 export interface LinkObserver {
   readonly isFirstContact: () => boolean
+  /** Called when the socket is connected, and the first request is about to be sent. */
+  readonly timeDial: () => EndTiming | undefined
   /** The link went down by itself; called once, also while it is dialled, and before `open` rejects. */
   readonly onDown: (cause: Error) => void
   /** The broker asked for a pause of so many milliseconds while the link was dialled. */
@@ -50,6 +53,8 @@ export interface LinkObserver {
 }
 
 const metadataApiKey = 3
+/** For ApiVersions and SASL together. */
+const longestGreetingMs = 30_000
 
 export class Link {
   readonly #brokers: KafkajsBrokerPool
@@ -64,6 +69,7 @@ export class Link {
   #connectTimer: Timer | undefined
   #connectBy = Number.NEGATIVE_INFINITY
   #connectedAt = Number.POSITIVE_INFINITY
+  #endTiming: EndTiming | undefined
   #address: string
   #downBecause: Error | undefined
   /** Kept here, because kafkajs passes on only the message of what a socket factory throws. */
@@ -92,6 +98,15 @@ export class Link {
   /** How long the dial may go on: until `connectionTimeout`, but only `greetingMs` once the socket is connected. */
   dialMsLeft(greetingMs: number): number {
     return Math.min(this.#connectBy, this.#connectedAt + greetingMs) - this.#runtime.monotonicNow()
+  }
+
+  /**
+   * How long the dial may go on after its request has waited for `waitedMs` in vain. A timed dial of a bootstrap broker
+   * gets longer, because only its late response can tell a slow cluster from a silent one.
+   */
+  slowDialMsLeft(waitedMs: number): number {
+    if (this.#destination !== 'seed' || this.#endTiming === undefined) return this.dialMsLeft(waitedMs)
+    return this.#connectedAt + longestGreetingMs - this.#runtime.monotonicNow()
   }
 
   /** Dials. Rejects with a `RequestFailure` whose `written` is false; the link is down then. */
@@ -205,6 +220,7 @@ export class Link {
     if (this.#downBecause !== undefined) return
     this.#downBecause = cause
     this.#connectTimer?.cancel()
+    this.#endTiming?.(false)
     this.#queue?.rejectAll(cause)
     this.#queue?.destroy()
     // With an error, so that kafkajs sees it: it has no handler for 'close', and its connection timer would stay.
@@ -257,6 +273,7 @@ export class Link {
       // A Kafka response begins with its length, and four printable characters would mean over 500 MB.
       const text = !this.#connection && !connection.bytesBuffered && /^[ -~]{4,40}/.exec(chunk.toString('latin1'))
       if (text) return this.#fail(new Error(`this port speaks another protocol ('${text[0]}'); check it`))
+      this.#endTiming?.(true)
       try {
         // The answers of the dial are decoded later, by kafkajs, which needs bytes of its own.
         const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
@@ -292,6 +309,7 @@ export class Link {
       stage = 'greeting'
       this.#connectedAt = this.#runtime.monotonicNow()
       this.#connectTimer?.cancel()
+      if (this.#downBecause === undefined) this.#endTiming ??= this.#observer.timeDial()
       options.onConnect()
     }
     const socket = create({ ...options, onConnect })

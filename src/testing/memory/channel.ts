@@ -14,6 +14,7 @@ import {
   type RequestTimes,
   resetCostsAnother,
 } from '../../kafka/requests/connection.js'
+import type { EndTiming } from '../../kafka/requests/response-times.js'
 import { seamVersions } from './seam-versions.js'
 import type { ServedName, ServedOutcome, ServedRequest, ServedResponse, ServingCluster } from './served.js'
 
@@ -63,9 +64,17 @@ export class MemoryChannel {
   readonly #waiting: MemoryExchange[] = []
   readonly #inFlight = new Set<MemoryExchange>()
   #wire: Wire | 'dialling' | undefined
+  readonly #timeDial: () => EndTiming | undefined
   #dials = 0
+  #endTiming: EndTiming | undefined
 
-  constructor(nodeId: number, name: ChannelName, options: MemoryConnectionOptions) {
+  constructor(
+    nodeId: number,
+    name: ChannelName,
+    options: MemoryConnectionOptions,
+    timeDial: () => EndTiming | undefined,
+  ) {
+    this.#timeDial = timeDial
     this.nodeId = nodeId
     this.#name = name
     this.#options = options
@@ -104,6 +113,7 @@ export class MemoryChannel {
     if (this.#wire instanceof Wire) this.#wire.close()
     this.#wire = undefined
     this.#dials += 1
+    this.#endTiming?.(false)
     for (const exchange of failed) fail(exchange, kind, message)
   }
 
@@ -146,6 +156,7 @@ export class MemoryChannel {
     this.#wire = 'dialling'
     this.#dials += 1
     const dial = this.#dials
+    this.#endTiming = this.#timeDial()
     const settle = (step: () => void): void =>
       network.enter(() => {
         if (this.#wire === 'dialling' && this.#dials === dial) step()
@@ -156,6 +167,7 @@ export class MemoryChannel {
         this.nodeId,
         () =>
           settle(() => {
+            this.#endTiming?.(true)
             this.#wire = new Wire(this.nodeId, this.#name, this.#options, () => this.wireLost())
             this.#advance()
           }),

@@ -4,6 +4,7 @@
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import type { ChannelName, ClusterConnection, RequestOptions } from '../../kafka/requests/connection.js'
+import type { EndTiming } from '../../kafka/requests/response-times.js'
 import { adapted } from './adapted-requests.js'
 import { failure, MemoryChannel, type MemoryConnectionOptions, type Passage } from './channel.js'
 import type { ServingCluster } from './served.js'
@@ -78,6 +79,7 @@ export class MemoryConnection implements ClusterConnection {
   /** The keys of the `exit` channels that outlast `close`. */
   readonly #kept = new Set<string>()
   #closed = false
+  #timeDial: (() => EndTiming) | undefined
   #seed = 0
 
   constructor(options: MemoryConnectionOptions) {
@@ -99,7 +101,8 @@ export class MemoryConnection implements ClusterConnection {
     const key = `${node === 'seed' ? 'seed' : 'node'} ${nodeId} ${channelName}`
     if (this.#closed && !this.#kept.has(key))
       throw failure('closed', `${request.api} was not sent: the connection to the cluster was closed`)
-    const channel = this.#channels.get(key) ?? new MemoryChannel(nodeId, channelName, this.#options)
+    const channel =
+      this.#channels.get(key) ?? new MemoryChannel(nodeId, channelName, this.#options, () => this.#timeDial?.())
     this.#channels.set(key, channel)
     const { request: served, adapt } = adapted(request)
     try {
@@ -108,6 +111,10 @@ export class MemoryConnection implements ClusterConnection {
       if (node === 'seed') this.#seed += 1
       throw error
     }
+  }
+
+  timeDials(begin: () => EndTiming): void {
+    this.#timeDial = begin
   }
 
   leaveSeed(): void {

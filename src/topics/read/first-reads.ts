@@ -5,7 +5,8 @@
  * deadline that moves with the progress.
  */
 import type { Runtime } from '../../base/runtime.js'
-import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
+import { type Deadline, growingMs } from '../../kafka/requests/deadline.js'
 
 /** How far a process has read a topic from its start. */
 export interface ReadProgress {
@@ -46,14 +47,16 @@ const leastBytesPerOffset = 40
 export class FirstReads {
   readonly #runtime: Runtime
   readonly #report: (progress: ReadProgress) => void
+  readonly #timeouts: Pick<Cluster, 'requestTimeoutMs'>
   readonly #topics = new Map<string, TopicRead>()
   /** The last progress of the reads that move a single deadline. */
   readonly #progressOfOne = new WeakMap<Deadline, number>()
   #progressAt = Number.NEGATIVE_INFINITY
 
   /** `report` is called while a slow read goes on, and when it is complete. */
-  constructor(runtime: Runtime, report: (progress: ReadProgress) => void) {
+  constructor(runtime: Runtime, report: (progress: ReadProgress) => void, timeouts: Pick<Cluster, 'requestTimeoutMs'>) {
     this.#runtime = runtime
+    this.#timeouts = timeouts
     this.#report = report
   }
 
@@ -63,10 +66,15 @@ export class FirstReads {
     return all.filter(({ elapsedMs }) => elapsedMs >= slowMs)
   }
 
-  /** A deadline `ms` after now, or after the last progress of a first read. A copy of it stays where it is. */
+  /**
+   * A deadline `ms` after now, or after the last progress of a first read. `ms` grows with the request timeout. A copy
+   * of the deadline stays where it is.
+   */
   deadline<Rest extends Omit<Deadline, 'expiresAt'>>(ms: number, rest: Rest): Rest & Deadline {
     const madeAt = this.#runtime.monotonicNow()
-    const expiresAt = (): number => Math.max(madeAt, this.#progressAt, this.#progressOfOne.get(deadline) ?? madeAt) + ms
+    const grownMs = growingMs(this.#timeouts, ms)
+    const expiresAt = (): number =>
+      Math.max(madeAt, this.#progressAt, this.#progressOfOne.get(deadline) ?? madeAt) + grownMs()
     const deadline: Rest & Deadline = {
       ...rest,
       get expiresAt() {

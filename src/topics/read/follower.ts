@@ -324,11 +324,7 @@ export class Follower {
       followed.reading = reading
       this.#cluster.connection.dialAhead?.(leader.node, this.#options.channel ?? 'poll', this.#cluster.deadline(1))
       reading.endAskedAt = this.#cluster.runtime.monotonicNow()
-      // One socket carries both, so the broker answers them in this order.
-      const [earliest, latest] = await Promise.all([
-        this.#offsetOf(followed, 'earliest', this.#cluster.deadline(1)),
-        this.#offsetOf(followed, 'latest', this.#cluster.deadline(1)),
-      ])
+      const [earliest, latest] = await this.#startAndEndOf(followed)
       if (earliest === undefined || latest === undefined || !this.#isFollowed(followed)) return false
       if (followed.readBefore !== undefined && latest < followed.readBefore) {
         this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${followed.readBefore}` })
@@ -356,6 +352,15 @@ export class Follower {
     followed.assigning = false
     this.#join(leader.node, followed)
     return true
+  }
+
+  async #startAndEndOf(followed: Followed): Promise<readonly (bigint | undefined)[]> {
+    const ask = (at: 'earliest' | 'latest') => this.#offsetOf(followed, at, this.#cluster.deadline(1))
+    // One socket carries both, so the broker answers them in this order.
+    if (followed.attempts <= 1) return await Promise.all([ask('earliest'), ask('latest')])
+    // One timeout may have been too short for a dial and both requests.
+    const earliest = await ask('earliest')
+    return [earliest, earliest === undefined ? undefined : await ask('latest')]
   }
 
   #readFromEarliest(): ReadFromEarliest {

@@ -1,0 +1,86 @@
+/**
+ * Sockets to a cluster in memory that wait on its virtual clock. Unlike with `MemoryLink`, a client runs its real dials,
+ * log-ins and frames. As on a broker, the requests of one connection take their time one after the other.
+ */
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import type { Kafka, SASLOptions } from 'kafkajs'
+import { sleep } from '../../../src/base/runtime.js'
+import { converse } from '../../../src/testing/dev-broker/conversation.js'
+import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
+import { logInAnswer } from '../../support/frame-log-ins.js'
+import { kafkaAt } from '../../support/kafkajs.js'
+import { silentLogger } from '../../support/logger.js'
+import { clock, cluster } from '../../support/memory.js'
+import { apiName, FrameSplitter, framed, WireWriter } from '../../support/wire.js'
+import { versionsAnswer } from './scripted-broker.js'
+
+/** How long a request takes. Infinity is silence. */
+export type Delay = (request: { readonly nodeId: number; readonly api: string | undefined }) => number
+
+const [saslHandshake, saslAuthenticate] = [17, 36]
+
+/** A mechanism with as many steps as SCRAM. */
+const sasl = {
+  mechanism: 'two-steps',
+  authenticationProvider: ({ saslAuthenticate: send }: { saslAuthenticate: (step: object) => Promise<unknown> }) => ({
+    async authenticate() {
+      for (let step = 0; step < 2; step++) await send({ request: { encode: () => Buffer.alloc(4) } })
+    },
+  }),
+} as unknown as SASLOptions
+
+export function virtualKafka(delayOf: Delay, { hasSasl = false } = {}): Kafka {
+  const brokers = cluster.nodes.map(({ id }) => `broker:${id}`)
+  return kafkaAt(brokers, {
+    ...(hasSasl && { sasl }),
+    socketFactory: ({ port, onConnect }) => {
+      clock.setTimer(1, onConnect)
+      return socketTo(port, delayOf)
+    },
+  })
+}
+
+function socketTo(nodeId: number, delayOf: Delay): Socket {
+  const frames = new FrameSplitter()
+  let served = Promise.resolve()
+  const serve = async (frame: Buffer): Promise<void> => {
+    const ms = delayOf({ nodeId, api: apiName(frame.readInt16BE(0)) })
+    await (Number.isFinite(ms) ? sleep(clock, ms) : new Promise(() => {}))
+    const body = greetingOf(frame)
+    if (body === undefined) broker.push(framed(frame))
+    else client.push(framed(Buffer.concat([frame.subarray(4, 8), body])))
+  }
+  const client: Duplex = new Duplex({
+    read() {},
+    write(chunk: Buffer, _, done) {
+      for (const frame of frames.push(Buffer.from(chunk))) served = served.then(() => serve(frame))
+      done()
+    },
+  })
+  const broker: Duplex = new Duplex({
+    read() {},
+    write(chunk: Buffer, _, done) {
+      client.push(chunk)
+      done()
+    },
+  })
+  client.on('close', () => broker.push(null))
+  void converse(broker as Socket, {
+    nodeId,
+    cluster,
+    log: silentLogger,
+    advertised: ({ id }) => ({ id, host: 'broker', port: id }),
+  })
+  return Object.assign(client, { setNoDelay() {}, unref() {} }) as unknown as Socket
+}
+
+/** The responses of a dial. The dev broker has no SASL. */
+function greetingOf(frame: Buffer): Buffer | undefined {
+  const [apiKey, version] = [frame.readInt16BE(0), frame.readInt16BE(2)]
+  if (apiKey === saslAuthenticate) return logInAnswer()
+  if (apiKey === saslHandshake) return new WireWriter().int16(0).int32(1).string('TWO-STEPS').toBuffer()
+  if (apiName(apiKey) !== 'ApiVersions' || version > 2) return undefined
+  const ranges = servedApis.map((api) => [api.apiKey, api.minVersion, api.maxVersion] as const)
+  return versionsAnswer([...ranges, [saslHandshake, 0, 1], [saslAuthenticate, 0, 1]])
+}
