@@ -141,7 +141,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       expect(long.remainingMs()).toBeGreaterThan(0)
       expect((await describeRoles(bootstrap, long.role)).producerId).toBe(long.token.producerId)
       if (isLongForm) {
-        // A known failure: `atLeader` gives Metadata, ApiVersions and ListOffsets one timeout, and they take 6 s here.
+        // This timeout does not grow, and covers only a dial and one request.
         const newcomer = openClient(proxy.bootstrap, {
           memberId: 'newcomer',
           leaseMs: 60_000,
