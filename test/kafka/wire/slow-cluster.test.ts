@@ -16,7 +16,7 @@ import {
   withOrders,
   written,
 } from '../../support/memory.js'
-import { type Delay, virtualKafka } from './virtual-sockets.js'
+import { type Delay, type Dials, virtualKafka } from './virtual-sockets.js'
 
 const settle = <T>(task: Promise<T>): Promise<T> => clock.settle(task, { withinMs: 300_000 })
 const slow =
@@ -29,17 +29,16 @@ const Counter = defineEntity({
   methods: { add: (state) => ++state.count },
 })
 
-interface Setup {
+interface Setup extends Dials {
   readonly ms: number
   readonly brokers?: number
-  readonly hasSasl?: boolean
   /** The requests that take no time. */
   readonly quick?: readonly string[]
 }
 
-function slowClient({ ms, brokers = 1, hasSasl = false, quick = [] }: Setup, options: Partial<ClientOptions> = {}) {
+function slowClient({ ms, brokers = 1, quick = [], ...dials }: Setup, options: Partial<ClientOptions> = {}) {
   freshCluster({ ...withOrders, brokers })
-  const kafka = virtualKafka(({ api = '' }) => (quick.includes(api) ? 0 : ms), { hasSasl })
+  const kafka = virtualKafka(({ api = '' }) => (quick.includes(api) ? 0 : ms), dials)
   return watchedClient({ kafka, ...options })
 }
 
@@ -56,6 +55,7 @@ describe.each<Setup>([
   { ms: 2_500, brokers: 3, quick: ['Fetch'] },
   { ms: 1_500, hasSasl: true },
   { ms: 1_500, brokers: 3, hasSasl: true },
+  { ms: 1_500, brokers: 3, hasSasl: true, connectMs: 3_000 },
   // A broker's network threads serve a log-in, so it is quick even if the broker's request queue is long.
   { ms: 2_500, hasSasl: true, quick: ['ApiVersions', 'SaslHandshake', 'SaslAuthenticate'] },
 ])('with %j, a new client with defaults', (setup) => {

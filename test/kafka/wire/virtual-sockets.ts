@@ -30,12 +30,19 @@ const sasl = {
   }),
 } as unknown as SASLOptions
 
-export function virtualKafka(delayOf: Delay, { hasSasl = false } = {}): Kafka {
+export interface Dials {
+  readonly hasSasl?: boolean
+  /** The time of the TCP and TLS handshakes. */
+  readonly connectMs?: number
+}
+
+export function virtualKafka(delayOf: Delay, { hasSasl = false, connectMs = 1 }: Dials = {}): Kafka {
   const brokers = cluster.nodes.map(({ id }) => `broker:${id}`)
   return kafkaAt(brokers, {
+    connectionTimeout: 10_000,
     ...(hasSasl && { sasl }),
     socketFactory: ({ port, onConnect }) => {
-      clock.setTimer(1, onConnect)
+      clock.setTimer(connectMs, onConnect)
       return socketTo(port, delayOf)
     },
   })
