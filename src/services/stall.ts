@@ -41,10 +41,17 @@ export class Stall {
   }
 
   /** Set from a refusal until Kafka serves the entities again. */
-  get problem(): string | undefined {
+  get refusalProblem(): string | undefined {
     const isOver = this.#progressAt >= this.#refusedAt || this.#runtime.monotonicNow() - this.#refusedAt > problemMs
     if (isOver) return undefined
     return 'Kafka stalls, and the waiting calls have filled their memory, so further calls are refused as overloaded; check the brokers'
+  }
+
+  /** Also set if nothing is refused, because callers that give up fail without any error of the library. */
+  get waitProblem(): string | undefined {
+    const ms = Math.round(this.msFor(false))
+    if (ms < problemMs) return undefined
+    return `Kafka stalls: the entities have waited ${ms} ms for a commit or a load; check the brokers`
   }
 
   begin(wait: KafkaWait): void {
@@ -87,7 +94,7 @@ export class Stall {
     return stalledMs >= urgentStallMs && usedHeapShare() >= fullHeapShare
   }
 
-  /** Records a refusal for `problem`, and returns the message of its error. */
+  /** Records a refusal for `refusalProblem`, and returns the message of its error. */
   refusalOf(subject: string): string {
     this.#refusedAt = this.#runtime.monotonicNow()
     return `${subject} was refused, because Kafka stalls and too many calls wait for it; retry later`

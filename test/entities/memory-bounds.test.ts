@@ -160,6 +160,17 @@ test.each(callers)('in a stall, a %s caller is refused as overloaded, and health
   expect(fleet.local.fleet.health().problem).toBeUndefined()
 })
 
+test('health reports a long stall in which callers only give up', async () => {
+  const { local } = await fleetWith(0, { leaseMs: 120_000 })
+  const stall = cluster.rule({ times: always }, { do: 'delay', ms: 11_000 })
+  const signal = timeoutAfter(100)
+  expect(await kindsOf(range(2).map(() => local.get('e0').length('', { signal })))).toEqual(['gave up'])
+  await clock.advance(10_000)
+  expect(local.fleet.health().problem).toEqual(stallProblem)
+  stall.remove()
+  await until(() => local.fleet.health().isHealthy, 30_000)
+})
+
 test('a member that has lost Kafka and its lease refuses its own calls beyond the bound', async () => {
   const { local, link } = await fleetWith(0)
   link.cut()

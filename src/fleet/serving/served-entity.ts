@@ -483,7 +483,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
-  /** A refusal would fail the `start`, `finish` or turn that has made the update, and those have bounds of their own. */
+  /** A refusal would fail the `start`, `finish` or turn that has made the update, and those have their own bounds. */
   refusalOfUpdate(handle: Handle<unknown>): Promise<never> | undefined {
     const { stall } = this.#keeper
     if (!stall.refusesUpdate(this.#updates, this.#keeper.membership)) return undefined
