@@ -25,6 +25,8 @@ export interface WriterContext extends Pick<FeedPlan, 'topic' | 'read'> {
 /** The messages of a record, or the cause of its dead letter. */
 type Result = { readonly record: FedRecord; readonly output: NonNullable<FedMessages> } | BadRecord
 
+/** Bounds the memory of a function that returns many or large messages for each record. */
+const maxUnsent = { messages: 5_000, bytes: 2 * 1024 * 1024 }
 /** Kafka's codes for a record that is corrupt, too large or invalid. */
 const refusalsOfRecord: ReadonlySet<unknown> = new Set([2, 10, 18, 32, 87])
 
@@ -35,6 +37,7 @@ export class FeedWriter {
   readonly #context: WriterContext
   readonly #shard: Shard
   #results: Result[] = []
+  #bytes = 0
 
   constructor(context: WriterContext, shard: Shard) {
     this.stall = new StallReport(context.services, context.fleet)
@@ -42,9 +45,14 @@ export class FeedWriter {
     this.#shard = shard
   }
 
+  get isFull(): boolean {
+    return this.size >= maxUnsent.messages || this.#bytes >= maxUnsent.bytes
+  }
+
   /** @throws as `countOf` */
   add(result: Result): void {
     this.size += 'output' in result ? countOf(result.output) : 1
+    if ('output' in result) this.#bytes += bytesOf(result.output)
     this.#results.push(result)
   }
 
@@ -55,7 +63,7 @@ export class FeedWriter {
   commit(next: string): Promise<void> {
     const results = this.#results
     this.#results = []
-    this.size = 0
+    this.size = this.#bytes = 0
     return this.#commit(results, next)
   }
 
@@ -137,6 +145,14 @@ export function countOf(output: FedMessages): number {
     isList ? output.find((one) => !isRecord(one)) : output,
     'a message, a list of messages, or nothing',
   )
+}
+
+/** The size of the values. Those of another type than text or bytes count as nothing, and are checked by `send`. */
+function bytesOf(output: NonNullable<FedMessages>): number {
+  let bytes = 0
+  if (!('messages' in output)) for (const record of output) bytes += bytesOf(record)
+  else if (Array.isArray(output.messages)) for (const message of output.messages) bytes += message?.value?.length || 0
+  return bytes
 }
 
 function isRecord(value: unknown): boolean {

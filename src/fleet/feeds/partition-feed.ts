@@ -22,8 +22,6 @@ type Failure = Omit<BadRecord, 'record'> & { readonly fault: FeedFault }
 
 /** A slow function must not hold back the messages of a batch's first records until it has seen thousands more. */
 const commitEveryMs = 1_000
-/** Bounds the memory of a function that returns many messages for each record. */
-const maxUnsent = 5_000
 /**
  * If a service fails only some requests, a probe succeeds while a good record fails. A further try mostly succeeds too.
  */
@@ -65,7 +63,7 @@ export class PartitionFeed {
     const { budget } = this.#context
     this.#commitAt = this.#now + commitEveryMs
     for (const message of messages) {
-      if (this.#writer.size >= maxUnsent || this.#now >= this.#commitAt) await this.#commit(message.offset)
+      if (this.#writer.isFull || this.#now >= this.#commitAt) await this.#commit(message.offset)
       while (!budget.admits(true)) await budget.nextTurn()
       if (this.#shard.signal.aborted) return await this.#commit(message.offset)
       const record = fedRecordOf(topic, partition, message)

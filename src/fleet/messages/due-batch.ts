@@ -5,6 +5,7 @@
  * failure leaves no gap.
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
+import { bytesOfSends, noStamp } from '../../client/internals.js'
 import { utf8 } from '../../format/bytes.js'
 import { type Attempts, encodeAttemptsKey, type PolicyProgress } from '../../format/fleet/attempts.js'
 import { decodeMessageValue } from '../../format/fleet/message.js'
@@ -80,6 +81,9 @@ export class DueBatch implements Delivery {
   #calls = 0
   #last: Update | undefined
   #returns = 0
+  /** The size of the state and the body of the last call. */
+  #givenBytes = 0
+  #sentBytes = 0
   #beganAt = 0
   #methodsMs = 0
   #firstRejected: { readonly index: number; readonly error: unknown } | undefined
@@ -129,10 +133,30 @@ export class DueBatch implements Delivery {
     })
   }
 
+  takesState(bytes: number): boolean {
+    const { slots } = this.#context
+    // A suspect must run, because its attempt is announced.
+    const isTaken = this.#owner.trial !== undefined || !slots.isOverdrawnFor(this.#owner)
+    if (isTaken) slots.hold(this.#owner, bytes)
+    return isTaken
+  }
+
   returned(): void {
-    if (this.#returns < this.#calls) this.#methodsMs += this.#context.runtime.monotonicNow() - this.#beganAt
+    if (this.#returns < this.#calls) this.#noteReturn()
     if (++this.#returns === this.#messages.length)
       this.#context.slots.noteWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
+  }
+
+  /** A method may write far more than it was given. */
+  #noteReturn(): void {
+    const { runtime, slots } = this.#context
+    this.#methodsMs += runtime.monotonicNow() - this.#beganAt
+    if (this.#last === undefined) return
+    const { stateBytes, sends } = this.#last
+    const sentBytes = bytesOfSends(sends, noStamp)
+    if (stateBytes + sentBytes > 2 * this.#givenBytes) slots.noteBytes(this.#owner, stateBytes + sentBytes)
+    this.#sentBytes += sentBytes
+    slots.hold(this.#owner, stateBytes + this.#sentBytes)
   }
 
   #mayReceive(index: number, message: LoadedMessage, turn: EntityTurn): boolean {
@@ -171,7 +195,8 @@ export class DueBatch implements Delivery {
     this.#owner.lastRun = ++this.#context.inbox.runs
     this.#owner.lastRunId = update.messageId = message.id
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
-    slots.noteBytes(this.#owner, update.stateBytes + (stored?.length ?? 0))
+    this.#givenBytes = update.stateBytes + (stored?.length ?? 0)
+    slots.noteBytes(this.#owner, this.#givenBytes)
     this.#delete(message, update)
     // An earlier update has cancelled or replaced the named timer.
     if (stored === undefined) return undefined

@@ -71,6 +71,7 @@ const nextMicrotask = Promise.resolve()
 export class Mailbox implements BatchOwner {
   readonly entity: EntityName
   bytes = 0
+  heldBytes = 0
   isReceiving = false
   isSlow = false
   standstills = 0
@@ -81,6 +82,10 @@ export class Mailbox implements BatchOwner {
   readonly #due: DueMessages
   /** Set during an attempt: when it began, by the brokers' clock. */
   #borrowedAt: number | undefined
+  /** Set while it reads messages and their attempts. */
+  #isReading = false
+  /** Set while a batch runs. */
+  #handle: Handle<unknown> | undefined
   #batchSize = firstBatchSize
   /** Set from a failure or a postponement until the next success. */
   #failure: MessageFailure | undefined
@@ -96,6 +101,14 @@ export class Mailbox implements BatchOwner {
     this.entity = entity
     this.#context = context
     this.#due = context.inbox.dueOf(entity)
+  }
+
+  get partition(): number {
+    return this.#context.partition
+  }
+
+  get isLoading(): boolean {
+    return this.#isReading || (this.isReceiving && this.#handle?.hasLoadedState === false)
   }
 
   get trial(): Trial | undefined {
@@ -241,6 +254,7 @@ export class Mailbox implements BatchOwner {
     const { erasures } = inbox
     let left = this.#due.lend(size)
     this.#borrowedAt = membership.brokerNow()
+    this.#isReading = true
     try {
       const loading = loadMessages(this.#context, this.entity, left)
       const loaded = loading instanceof Promise ? await loading : loading
@@ -249,9 +263,12 @@ export class Mailbox implements BatchOwner {
       const next = loaded.length > size ? loaded.slice(0, size) : loaded
       const reading = log.load(next)
       if (reading !== undefined) await reading
+      this.#isReading = false
       if (next[0] === undefined || this.isClosed) return void this.#setFailure(undefined)
       // All bodies stay in memory, also while the entity's `start` hangs.
       this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+      if (slots.isOverdrawnFor(this) && this.trial === undefined) return nextTurn
+      slots.hold(this, this.bytes)
       const before = log.of(next[0])
       if (isPausing(before, membership.brokerNow())) {
         await log.storeAgain(next[0])
@@ -277,7 +294,8 @@ export class Mailbox implements BatchOwner {
       const failure = { error, isOfFirst: false, isCaused: false }
       return await this.#afterFailure(left[0], failure, Math.min(size, left.length))
     } finally {
-      this.#borrowedAt = undefined
+      this.#borrowedAt = this.#handle = undefined
+      this.#isReading = false
       this.#due.takeBack(left.some(({ isNamed }) => isNamed))
     }
   }
@@ -322,6 +340,7 @@ export class Mailbox implements BatchOwner {
     const run = (handle: Handle<unknown>): Promise<BatchResult> => {
       // `open` may have waited for an erasure that has deleted these messages, or for a later term of the partition.
       const isVoid = inbox.erasures !== erasures || this.isClosed
+      this.#handle = handle
       return isVoid ? handle.close().then(() => ({ received: 0 })) : batch.run(handle)
     }
     const opening = open(this.entity)

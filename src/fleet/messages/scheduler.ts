@@ -38,7 +38,9 @@ export class Scheduler {
     const { runtime, budget, search, settings } = options
     this.health = new MessageHealth(options, () => this.mailboxes)
     this.#options = options
-    this.#slots = new Slots({ runtime, search, budget, concurrency: settings.concurrency, freed: () => this.wake() })
+    const { concurrency } = settings
+    const [partitions, freed] = [() => this.#queue.size, () => this.wake()]
+    this.#slots = new Slots({ runtime, search, budget, concurrency, partitions, freed })
     const newName = (): string => Buffer.from(runtime.randomBytes(8)).toString('hex')
     this.#process = { name: newName(), rename: () => void Object.assign(this.#process, { name: newName() }) }
   }
@@ -120,13 +122,18 @@ export class Scheduler {
       // The next slot that is freed begins another round.
       if (!this.#slots.takesNew) return
       if (!mailboxes.endPauses(now, stepsPerPartition)) this.wake()
+      if (this.#slots.holdsBack(mailboxes.partition)) continue
       const taken = mailboxes.wakeDue(now, stepsPerPartition)
       if (taken > 0 && this.#queue.delete(mailboxes)) this.#queue.add(mailboxes)
       steps += taken
       if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
       if (steps >= stepsPerTurn) return
     }
-    const nextAt = indexed.reduce((at, { nextWakeAt }) => Math.min(at, nextWakeAt), Number.POSITIVE_INFINITY)
+    // A partition that is held back has timers in the past, which must not hide the next timer of the others.
+    const nextAt = indexed.reduce(
+      (at, { partition, nextWakeAt }) => (this.#slots.holdsBack(partition) ? at : Math.min(at, nextWakeAt)),
+      Number.POSITIVE_INFINITY,
+    )
     if (nextAt === Number.POSITIVE_INFINITY || nextAt <= now) return
     const clock = membership.testTime ?? runtime
     this.#timer = clock.setTimer(Math.min(nextAt - now, longestSleepMs), () => this.#round())

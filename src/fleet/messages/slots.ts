@@ -4,8 +4,12 @@
  *
  * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
  * Only the option `concurrency` still counts it.
+ *
+ * The size of a load is known only when it arrives. So while a load is *overdue*, each partition gets only its share of
+ * the slots, and its overdue loads count towards that. A partition that stalls then neither piles up loads, nor stops
+ * the others.
  */
-import { takeFirst } from '../../base/maps.js'
+import { entryOf, takeFirst } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { LoopBudget } from '../durable/turns/loop-budget.js'
@@ -13,8 +17,13 @@ import { ExpiryList } from '../serving/expiry-list.js'
 import type { Search, SearchedFleet } from './search.js'
 
 export interface SlotHolder {
+  readonly partition: number
   /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
   bytes: number
+  /** Its part of the bytes that all holders have in memory. Only `Slots` changes it. */
+  heldBytes: number
+  /** Set while it waits for Kafka to give it bodies or a state. */
+  readonly isLoading: boolean
   /** Set while its batch may run methods. They count towards `concurrency` also during the grace of a handover. */
   isReceiving: boolean
   /** Called at its turn. It must `take` its slot at once. */
@@ -35,6 +44,8 @@ export interface SlotsOptions {
   readonly concurrency: number
   /** While functions use up the event loop, further mailboxes would only wait for it. */
   readonly budget: Pick<LoopBudget, 'isBusy'>
+  /** How many partitions share the slots. */
+  partitions(): number
   /** Called when `takesNew` or `takesCommand` may have become true. */
   freed(): void
 }
@@ -53,6 +64,8 @@ const floorOfBatch = { messages: 64, bytes: 2 * 1024 * 1024, bytesIfUnknown: 128
 const slowAfterMs = 1_000
 const maxSlow = 10_000
 const maxSlowBytes = 64 * 1024 * 1024
+/** A write keeps the old state, the new one and its request. In a stall, all mailboxes soon wait for one. */
+const copiesInWrite = 3
 /** A retry that succeeds does not count, so that a member recovers at full speed once the cause is gone. */
 const retriesPerSecond = 100
 
@@ -63,7 +76,13 @@ export class Slots implements SearchedFleet {
   readonly #calling = new Set<SlotHolder>()
   /** Those that count towards `concurrency`: slow ones too, but none that only carries out a command. */
   readonly #running = new Set<SlotHolder>()
-  readonly #slow = new Map<SlotHolder, number>()
+  readonly #slow = new Set<SlotHolder>()
+  /** The slow holders that were loading at the last look. */
+  readonly #overdue: ExpiryList<SlotHolder>
+  /** By partition, how many holders are calling or overdue. */
+  readonly #active: number[] = []
+  /** By partition, the holders whose turn has come while their partition had its share. */
+  readonly #deferred = new Map<number, Set<SlotHolder>>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
     turn: new Set(),
     suspect: new Set(),
@@ -73,6 +92,8 @@ export class Slots implements SearchedFleet {
   /** Those in the queue that `admit` has added. The others have no bound, or they could keep new ones out. */
   readonly #new = new Set<SlotHolder>()
   readonly #allQueues = [this.#new, ...Object.values(this.#queues)]
+  #heldBytes = 0
+  /** The part of `#heldBytes` that the slow holders have. */
   #slowBytes = 0
   /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
   #meanBytes = 1_000_000
@@ -84,6 +105,7 @@ export class Slots implements SearchedFleet {
   constructor(options: SlotsOptions) {
     this.#options = options
     this.#holders = new ExpiryList(options.runtime, slowAfterMs, (holder) => this.#expire(holder))
+    this.#overdue = new ExpiryList(options.runtime, slowAfterMs, (holder) => this.#checkOverdue(holder))
   }
 
   get hasRoom(): boolean {
@@ -92,6 +114,17 @@ export class Slots implements SearchedFleet {
 
   get takesNew(): boolean {
     return this.#new.size < maxNewInQueue
+  }
+
+  /** Whether the partition's due entities should stay in its inbox, because it has its share of the slots. */
+  holdsBack(partition: number): boolean {
+    if (this.#overdue.size === 0) return false
+    return (this.#active[partition] ?? 0) >= Math.min(maxCalling, this.#limit) / this.#options.partitions()
+  }
+
+  /** Whether the other holders have far more than was expected, so that this one should drop what it has loaded. */
+  isOverdrawnFor({ heldBytes }: SlotHolder): boolean {
+    return this.#heldBytes - heldBytes >= maxBytesInSlots + maxSlowBytes
   }
 
   /** An operator's command runs no method, so it passes those that wait for `concurrency`. */
@@ -112,7 +145,10 @@ export class Slots implements SearchedFleet {
   /** Set while so many mailboxes are slow that further ones keep their slots. */
   get problem(): string | undefined {
     if (this.#hasRoomForSlow || !this.#isFull) return undefined
-    return `${this.#slow.size} entities with ${this.#slowBytes} bytes have been processing messages for over a second, so other messages wait; give what they await a timeout, or lower the option timeoutMs`
+    const entities = `${this.#slow.size} entities with ${this.#slowBytes} bytes`
+    if ([...this.#slow].some((holder) => this.#running.has(holder) && !holder.isLoading))
+      return `${entities} have been processing messages for over a second, so other messages wait; give what they await a timeout, or lower the option timeoutMs`
+    return `${entities} have waited for Kafka for over a second, so other messages wait; check the brokers, and the topics to which those entities send`
   }
 
   get isQuiet(): boolean {
@@ -121,7 +157,7 @@ export class Slots implements SearchedFleet {
 
   /** A slow commit runs no code of the user, so it cannot be what ends the process. */
   get hasSlow(): boolean {
-    return [...this.#slow.keys()].some((holder) => this.#running.has(holder))
+    return [...this.#slow].some((holder) => this.#running.has(holder))
   }
 
   /** Gives the holder a slot, also if there is no room. One that may run no method keeps its place in the queue. */
@@ -129,6 +165,7 @@ export class Slots implements SearchedFleet {
     if (!this.#isAtBound) this.leaveQueue(holder)
     this.#holders.add(holder)
     this.#calling.add(holder)
+    this.#countActive(holder, 1)
   }
 
   /**
@@ -149,11 +186,13 @@ export class Slots implements SearchedFleet {
 
   /** Frees the holder's slot. */
   release(holder: SlotHolder): void {
-    this.#slowBytes -= this.#slow.get(holder) ?? 0
-    this.#slow.delete(holder)
+    this.#heldBytes -= holder.heldBytes
+    if (this.#slow.delete(holder)) this.#slowBytes -= holder.heldBytes
+    holder.heldBytes = 0
+    this.#endOverdue(holder)
     if (!holder.isReceiving) this.#running.delete(holder)
     this.#holders.delete(holder)
-    this.#calling.delete(holder)
+    if (this.#calling.delete(holder)) this.#countActive(holder, -1)
     this.grant()
   }
 
@@ -162,7 +201,7 @@ export class Slots implements SearchedFleet {
    * `concurrency`.
    */
   admit(holder: SlotHolder, mayPass: () => boolean): void {
-    if (this.hasRoom && (this.#isAtBound ? mayPass() : this.#queues.turn.size === 0)) return void holder.resume()
+    if (this.hasRoom && (this.#isAtBound ? mayPass() : this.#queues.turn.size === 0)) return void this.#offer(holder)
     this.#queues.turn.add(holder)
     this.#new.add(holder)
   }
@@ -174,11 +213,24 @@ export class Slots implements SearchedFleet {
 
   leaveQueue(holder: SlotHolder): void {
     for (const queue of this.#allQueues) queue.delete(holder)
+    this.#deferred.get(holder.partition)?.delete(holder)
   }
 
+  /** Call it with the size of a state and one message. */
   noteBytes(holder: SlotHolder, bytes: number): void {
     holder.bytes = Math.max(holder.bytes, bytes)
     this.#meanBytes += (bytes - this.#meanBytes) / 8
+    this.hold(holder, bytes)
+  }
+
+  /** Counts at least `bytes` for the holder, until its release. */
+  hold(holder: SlotHolder, bytes: number): void {
+    const more = bytes - holder.heldBytes
+    // A method can outlast the release of a closed mailbox.
+    if (more <= 0 || !(this.#holders.has(holder) || this.#slow.has(holder))) return
+    holder.heldBytes = bytes
+    this.#heldBytes += more
+    if (this.#slow.has(holder)) this.#slowBytes += more
   }
 
   retrySucceeded(): void {
@@ -188,6 +240,7 @@ export class Slots implements SearchedFleet {
   /** Cancels the timers. Call it when no mailbox is left. */
   rest(): void {
     this.#holders.clear()
+    this.#overdue.clear()
     this.#timer?.cancel()
     this.#timer = undefined
   }
@@ -197,7 +250,9 @@ export class Slots implements SearchedFleet {
   }
 
   get #isFull(): boolean {
-    return this.#calling.size >= maxCalling || this.#holders.size >= this.#limit
+    if (this.#calling.size >= maxCalling || this.#holders.size >= this.#limit) return true
+    // Slow holders exceed their limit by what they load or write after they have given up their slots.
+    return this.#heldBytes - Math.min(this.#slowBytes, maxSlowBytes) >= maxBytesInSlots
   }
 
   get #isAtBound(): boolean {
@@ -209,16 +264,59 @@ export class Slots implements SearchedFleet {
   }
 
   #endCalling(holder: SlotHolder, ms: number): void {
-    if (this.#calling.delete(holder)) this.#meanMethodMs += (ms - this.#meanMethodMs) / 64
+    if (!this.#calling.delete(holder)) return
+    this.#countActive(holder, -1)
+    this.#meanMethodMs += (ms - this.#meanMethodMs) / 64
+  }
+
+  #countActive({ partition }: SlotHolder, change: 1 | -1): void {
+    this.#active[partition] = (this.#active[partition] ?? 0) + change
   }
 
   #expire(holder: SlotHolder): void {
     if (!this.#hasRoomForSlow || this.#options.budget.isBusy) return void this.#holders.add(holder)
+    const isWriting = !this.#calling.has(holder)
     this.#endCalling(holder, slowAfterMs)
-    this.#slow.set(holder, holder.bytes)
-    this.#slowBytes += holder.bytes
-    this.noteBytes(holder, holder.bytes)
+    this.#slow.add(holder)
+    this.#slowBytes += holder.heldBytes
+    if (isWriting) this.hold(holder, copiesInWrite * holder.heldBytes)
+    if (holder.isLoading) this.#beginOverdue(holder)
+    else this.noteBytes(holder, holder.bytes)
     this.grant()
+  }
+
+  #beginOverdue(holder: SlotHolder): void {
+    this.#overdue.add(holder)
+    this.#countActive(holder, 1)
+  }
+
+  #endOverdue(holder: SlotHolder): void {
+    if (!this.#overdue.has(holder)) return
+    this.#overdue.delete(holder)
+    this.#countActive(holder, -1)
+  }
+
+  #checkOverdue(holder: SlotHolder): void {
+    if (holder.isLoading) return void this.#overdue.add(holder)
+    this.#countActive(holder, -1)
+    this.grant()
+  }
+
+  #offer(holder: SlotHolder): void {
+    if (!this.holdsBack(holder.partition)) return void holder.resume()
+    this.leaveQueue(holder)
+    entryOf(this.#deferred, holder.partition, () => new Set()).add(holder)
+  }
+
+  get #grantsMore(): boolean {
+    return this.hasRoom && !this.#isAtBound
+  }
+
+  #grantDeferred(): void {
+    for (const [partition, holders] of this.#deferred) {
+      while (holders.size > 0 && this.#grantsMore && !this.holdsBack(partition)) takeFirst(holders)?.resume()
+      if (holders.size === 0) this.#deferred.delete(partition)
+    }
   }
 
   grant(): void {
@@ -230,8 +328,12 @@ export class Slots implements SearchedFleet {
       if (holder !== undefined) turn.add(holder)
     }
     if (retry.size + stuck.size > 0) this.#grantLater()
-    while (suspect.size + turn.size > 0 && this.hasRoom && !this.#isAtBound)
-      takeFirst(suspect.size > 0 ? suspect : turn)?.resume()
+    while (suspect.size > 0 && this.#grantsMore) takeFirst(suspect)?.resume()
+    if (this.#deferred.size > 0) this.#grantDeferred()
+    while (turn.size > 0 && this.#grantsMore) {
+      const holder = takeFirst(turn)
+      if (holder !== undefined) this.#offer(holder)
+    }
     if (this.takesNew || this.takesCommand) this.#options.freed()
   }
 

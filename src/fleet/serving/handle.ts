@@ -81,6 +81,8 @@ export interface DurableEntity<Stored, State = undefined> extends OwnedEntity<St
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
+  /** 0 unless the durable state is in memory. */
+  readonly heldBytes?: number
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
   read<T>(use: (state: object) => T, call: MethodCall): Promise<T>
@@ -133,6 +135,10 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
     this.#controller ??= new AbortController()
     this.#abortIfStopped()
     return this.#controller.signal
+  }
+
+  get hasLoadedState(): boolean {
+    return this.#tools.heldBytes !== 0
   }
 
   get hasSignal(): boolean {

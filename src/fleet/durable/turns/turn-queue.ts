@@ -461,6 +461,7 @@ export class TurnQueue implements WritesOwner {
   #load(calledAt: number, deadline?: number): Promise<void> | undefined {
     const { memory } = this.#context
     const take = (loaded: LoadedEntity): void => {
+      if (this.#skipsMessages(loaded)) return
       this.#writes.committed = committedEntity(this.#context.settings, this.storage.names, loaded)
     }
     const fail = (error: unknown): void => {
@@ -480,6 +481,15 @@ export class TurnQueue implements WritesOwner {
     } catch (error) {
       return void fail(error)
     }
+  }
+
+  /** True if only messages wait for the state, and they have no memory for it. Their mailbox tries again. */
+  #skipsMessages({ state }: LoadedEntity): boolean {
+    const delivery = this.#waiting[0]?.update.caller.delivery
+    if (delivery === undefined || state === undefined || delivery.takesState(state.value.length)) return false
+    if (this.#waiting.some(({ update }) => update.caller.delivery !== delivery)) return false
+    for (const { update } of this.#waiting.splice(0)) update.resolve(undefined)
+    return true
   }
 
   /** Leaves `#pending` set if the codec or the function has returned a promise. */
@@ -578,6 +588,7 @@ export class TurnQueue implements WritesOwner {
     update.isApplied = !update.isSettled && outcome.kind === 'wrote'
     if (update.isApplied) this.#isWritingAlone = delivery?.commitsAlone === true
     if (update.isApplied && update.holdsMessages) this.#holder = update
+    update.stateBytes = Math.max(update.stateBytes, outcome.state?.encoded.length ?? 0)
     if (!update.isSettled) delivery?.returned()
   }
 

@@ -30,6 +30,8 @@ export interface Delivery {
   readonly round: number
   /** No other update of the entity shares the write, so none is aborted with it. */
   readonly commitsAlone: boolean
+  /** Called when the entity's state is loaded. False if there is no memory for it, so that no update may run. */
+  takesState(bytes: number): boolean
   /** Called when the function of one of its updates has returned or thrown. */
   returned(): void
 }
@@ -66,7 +68,7 @@ export class Update {
   isApplied = false
   /** The error that the update's function threw, or the error of its timeout. */
   fault: { readonly error: unknown } | undefined
-  /** The size of the encoded state and the named timers that its function got. */
+  /** The size of the encoded state and the named timers that its function got, or of a larger state that it left. */
   stateBytes = 0
   /** Set if its id was known, so that it resolves with the stored response. */
   isReplay = false

@@ -2,7 +2,6 @@
 import { Agent, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Partitioners } from 'kafkajs'
 import { kafkaAt } from '../../../support/kafkajs.js'
 import type { Deliveries } from '../rows.js'
 import { client, inputTopic, obey, secret, setup, Thing, watchHealth } from './shared.js'
@@ -38,15 +37,13 @@ async function send({ kind, bodyBytes }: Deliveries): Promise<void> {
     inLoops(Math.ceil(entities / perSend), 16, (at) =>
       write(Array.from({ length: Math.min(perSend, entities - at * perSend) }, (_, index) => at * perSend + index)),
     )
-  if (kind === 'feed') {
-    const kafka = kafkaAt(setup.brokers)
-    const [admin, producer] = [kafka.admin(), kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })]
-    await admin.createTopics({ topics: [{ topic: inputTopic, numPartitions: 16 }], waitForLeaders: false })
-    await producer.connect()
-    const record = (index: number) => ({ key: String(index), value: text })
-    return await inSends((indexes) => producer.send({ topic: inputTopic, messages: indexes.map(record) }))
-  }
   const leadership = await client.acquire('sender')
+  if (kind === 'feed') {
+    const admin = kafkaAt(setup.brokers).admin()
+    await admin.createTopics({ topics: [{ topic: inputTopic, numPartitions: 16 }], waitForLeaders: false })
+    const record = (index: number) => ({ key: String(index), value: text })
+    return await inSends((indexes) => leadership.send({ topic: inputTopic, messages: indexes.map(record) }))
+  }
   // The first timer starts the stall, in which the others fall due.
   const optionsOf = (index: number) => (kind === 'timer' ? { afterMs: index === 0 ? 1_000 : 2_000 } : {})
   const message = (index: number) => Thing.message(`e${index}`, optionsOf(index)).deliver({ index, text })
