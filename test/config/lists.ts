@@ -35,6 +35,8 @@ export const gate: readonly string[] = [
   // A transaction commits whole or not at all, and a refused record fails only its own call.
   'test/producer/transact.live.test.ts',
   'test/producer/limits.live.test.ts',
+  // A stall of Kafka does not fill a member's heap.
+  'test/fleet/stall/gate.live.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
   'test/system/terms/epochs.live.test.ts',
@@ -84,6 +86,7 @@ export const computing: readonly string[] = [
   'test/fleet/growth/growth.process.test.ts',
   'test/fleet/routing/as-direct.process.test.ts',
   'test/fleet/shards/churn.process.test.ts',
+  'test/fleet/stall/gate.live.test.ts',
   'test/jobs/crontab.process.test.ts',
   'test/project/docs/api.process.test.ts',
   'test/project/docs/exported-types.process.test.ts',
