@@ -73,11 +73,14 @@ export class BrokerSockets {
   }
 
   /**
-   * If a renewal would queue behind a write or a stall on `socket` while another socket is being dialled, resolves when
-   * either has moved on. That wait is never longer than the one in the queue.
+   * If a request would queue behind a stall on `socket`, or a renewal behind a write, while another socket is being
+   * dialled, resolves when either has moved on. It gives no wait once all that `socket` had `waitedMs` ago is answered,
+   * so the waits together are never longer than the one in the queue.
    */
-  betterChoice(socket: Channel, transactionalId: string): Promise<void> | undefined {
-    if (socket.pending.has(transactionalId) || loadOf(socket, rolesPerWrite.few) < blockedLoad) return undefined
+  betterChoice(socket: Channel, id: string, isRenewal: boolean, waitedMs: number): Promise<void> | undefined {
+    if (socket.pending.size === 0 || socket.pending.has(id)) return undefined
+    const load = isRenewal ? loadOf(socket, rolesPerWrite.few) : socket.waitedMs / msPerRole
+    if (load < blockedLoad || socket.waitedMs < waitedMs) return undefined
     const dialled = this.#further.find(({ isDialling }) => isDialling)
     return dialled && Promise.race([socket.changed.wait(), dialled.changed.wait()])
   }

@@ -138,6 +138,43 @@ describe('the sockets for transactions', () => {
     expect([await hold('writer'), await hold('idle')]).toEqual([0, 1])
   })
 
+  test.each(['idle-earlier', 'other-writer'])(
+    "a renewal still waits for that socket after the response to '%s', which was ahead of the write",
+    async (earlier) => {
+      const { hold, held, commit, greeting, broker, clock } = await setUp()
+      await hold(earlier)
+      await broker.taken('ApiVersions')
+      greeting.next = 'ignore'
+      expect(await hold('writer')).toBe(0)
+      const dial = await broker.taken('ApiVersions')
+      await clock.advance(1)
+      void commit('idle')
+      held[0]?.request.answer(endTxnAnswer(0))
+      await held[0]?.outcome
+      await clock.advance(1)
+      answerVersions(dial)
+      expect(broker.sockets.indexOf((await broker.taken('EndTxn')).socket)).toBe(1)
+    },
+  )
+
+  test('a renewal does not wait for that socket behind writes that came after it', async () => {
+    const { hold, held, commit, greeting, broker, clock } = await setUp()
+    await hold('writer')
+    greeting.next = 'ignore'
+    void commit('idle')
+    await clock.advance(1)
+    await hold('later-writer')
+    held[0]?.request.answer(endTxnAnswer(0))
+    expect(broker.sockets.indexOf((await broker.taken('EndTxn')).socket)).toBe(0)
+  })
+
+  test('a write waits for a second socket if the only one has stalled, because its renewal is behind it', async () => {
+    const { hold, clock } = await setUp()
+    await hold('writer')
+    await clock.advance(200)
+    expect(await hold('other-writer')).toBe(1)
+  })
+
   test.each(['refuse', 'ignore'] as const)(
     'a renewal goes on if the broker will %s that second socket',
     async (next) => {
