@@ -109,7 +109,8 @@ function rejectIfFailed(call: Call): boolean {
   if (wait?.failure === undefined) return false
   const { error } = wait.failure
   if (call.caller.secondTry?.grantsLookup(call, error) === true) {
-    call.wait = undefined
+    // Without a wait, the call would ask from within the lane, and a silent broker would hold up the renewal.
+    call.wait = wait.repeat()
     return false
   }
   call.fail(refused !== undefined && isCoordinationError(error, 'REFUSED') ? refused.error : error)

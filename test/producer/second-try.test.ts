@@ -114,6 +114,16 @@ test('after a second try has failed, nothing is repeated until a send commits', 
   expect(await failsAfterMs()).toBe(47)
 })
 
+test.each([0, 400, 800, 1_200, 1_600])('a repeated lookup holds up no renewal (+%i ms)', async (laterMs) => {
+  const leadership = await lead({ leaseMs: 6_000 })
+  cluster.rule({ api: 'Metadata', when: namesOrders, times: 1e6 }, { do: 'drop' })
+  const first = outcomeOf(leadership.send(record('1')))
+  await clock.advance(6_000 + laterMs)
+  await clock.settle(leadership.renew())
+  const second = outcomeOf(leadership.send(audit('2'), { note: '2' }))
+  expect(await clock.settle(Promise.all([first, second]))).toMatchObject([{ code: 'TRANSPORT' }, 'committed'])
+})
+
 test('a call that is made during the renewal before a second try is no part of that try', async () => {
   const leadership = await lead()
   stallWrites()
