@@ -65,11 +65,12 @@ export function say(event: string, fields: object = {}): void {
 
 /** Carries out each command `{ do: NAME }` of the test, and answers with its result. */
 export function obey(commands: Readonly<Record<string, (argument: never) => unknown>>): void {
+  const answer = async (line: string): Promise<void> => {
+    const command = JSON.parse(line)
+    say('answer', { id: command.id, result: await commands[command.do]?.(command.with as never) })
+  }
   createInterface({ input: process.stdin })
-    .on('line', async (line) => {
-      const command = JSON.parse(line)
-      say('answer', { id: command.id, result: await commands[command.do]?.(command.with as never) })
-    })
+    .on('line', (line) => void answer(line))
     .once('close', () => process.exit())
 }
 
