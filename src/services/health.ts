@@ -146,11 +146,15 @@ interface TrackedRole {
   failingSince: number | undefined
   /** The last term's lease expired, and no step has succeeded since. So the trouble has lasted for a lease. */
   isCutOff?: boolean | undefined
+  /** The work of `lead` has ended in this campaign's term. So `lead` only resigns, or pauses before the next. */
+  hasWorkEnded?: boolean
   lastError: { readonly error: unknown; readonly at: number } | undefined
   term: (() => TermHealth) | undefined
 }
 
 export interface LeadHealth {
+  /** The work of a term has settled, or was given up. */
+  workEnded(): void
   /** The work threw and the role was given up, after a term with leases of `leaseMs`. */
   workThrew(error: unknown, leaseMs: number): void
   /** The call has settled. `wasAsked`: its caller has aborted it. */
@@ -235,6 +239,10 @@ export class HealthRegistry {
   lead(role: Role): LeadHealth {
     this.#leads.set(role, (this.#leads.get(role) ?? 0) + 1)
     return {
+      workEnded: () => {
+        const entry = this.#entries.get(role)
+        if (entry?.term !== undefined) entry.hasWorkEnded = true
+      },
       workThrew: (error, leaseMs) => {
         this.#recordIn(this.#failingWorks, role, leaseMs).failed('attempts of its work', error)
         // Another call may have begun to campaign for the role.
@@ -323,7 +331,7 @@ export class HealthRegistry {
     if (!this.#leads.has(role)) {
       return this.#report({ role, activity: 'stopped', ...lastError }, stoppedProblem)
     }
-    const isSlow = forMs > Math.max(entry.leaseMs, longestPauseMs)
+    const isSlow = entry.hasWorkEnded !== true && forMs > Math.max(entry.leaseMs, longestPauseMs)
     const problem = isSlow
       ? `its term ended ${Math.round(forMs)} ms ago, but its work still runs; stop the work when its signal aborts`
       : cutOff(entry)

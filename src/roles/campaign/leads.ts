@@ -55,6 +55,7 @@ export class Leads {
     let tracked = trackCallback(lead, work)
     const run = (one: Leadership): Promise<T> =>
       tracked.run(one).finally(() => {
+        health.workEnded()
         if (termOf(one).hang === undefined) return
         // If the hung function wakes and calls `close`, that must still wait for the function of a later term.
         tracked.end()

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { sleep } from '../../../src/base/runtime.js'
 import { gracefulShutdown, type Leadership, type LeadOptions } from '../../../src/index.js'
+import { termOf } from '../../../src/roles/term/leadership.js'
 import { fakeLeadership } from '../../../src/testing/index.js'
 import { warningsTo, withCause } from '../../support/logger.js'
 import { clock, cluster, failure, newClient, pause, record, until, withDelays, written } from '../../support/memory.js'
@@ -241,6 +242,16 @@ describe('at the timeout', () => {
 })
 
 describe('a function that was given up', () => {
+  test('does not count for health in the pause after a lost role', async () => {
+    const { client, first } = await leader(never, { progressTimeoutMs: 10_000, leaseMs: 3_000 })
+    await clock.settle(newClient().depose('r'))
+    await clock.advance(8_000)
+    expect(client.health().roles).toMatchObject([{ problem: expect.stringContaining('its work still runs') }])
+    await until(() => termOf(first).hang !== undefined)
+    await clock.advance(1)
+    expect(client.health().roles).toMatchObject([{ activity: 'between-terms', isHealthy: true }])
+  })
+
   test('does not count at a later shutdown', async () => {
     const { client, terms } = await leader(never, { onError: 'retry' })
     await until(() => terms.length === 2)
