@@ -37,7 +37,7 @@ async function send({ kind, bodyBytes }: Deliveries): Promise<void> {
     inLoops(Math.ceil(entities / perSend), 16, (at) =>
       write(Array.from({ length: Math.min(perSend, entities - at * perSend) }, (_, index) => at * perSend + index)),
     )
-  const leadership = await client.acquire('sender')
+  const leadership = await client.acquire(`${setup.name}-sender`)
   if (kind === 'feed') {
     const admin = kafkaAt(setup.brokers).admin()
     await admin.createTopics({ topics: [{ topic: inputTopic, numPartitions: 16 }], waitForLeaders: false })
