@@ -17,20 +17,38 @@ export interface Setup {
 
 export const setup: Setup = JSON.parse(process.argv[2] ?? '')
 export const secret = 'the secret of the stall test'
-export const inputTopic = `${setup.name}-input`
+export const inputTopic: string = `${setup.name}-input`
 
 const { CoordinationClient }: typeof Core = await import(`${setup.library}/index.js`)
 const { defineEntity }: typeof Entities = await import(`${setup.library}/entities/index.js`)
 
-export const client = new CoordinationClient({
+export const client: Core.CoordinationClient = new CoordinationClient({
   kafka: kafkaAt(setup.brokers),
   topic: `${setup.name}-coordination`,
   logger: silentLogger,
 })
 
+interface State {
+  text: string
+  calls: number
+  deliveries: number
+  sum: number
+}
+
+interface Methods {
+  fill(state: State, bytes: number): void
+  call(state: State, input: string): number
+  deliver(state: State, input: { index: number; text: string }, turn: Entities.MethodTurn): void
+  count(state: State, index: number): void
+}
+
+interface Reads {
+  tally(state: State): { deliveries: number; sum: number }
+}
+
 let hasDelivered = false
 
-export const Thing = defineEntity({
+export const Thing: Entities.EntityDefinition<State, Methods, Reads> = defineEntity({
   name: setup.name,
   initial: () => ({ text: '', calls: 0, deliveries: 0, sum: 0 }),
   methods: {
