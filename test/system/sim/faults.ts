@@ -357,7 +357,8 @@ const moveCoordinator: Fault = (world) => {
 const exhaustEpoch: Fault = (world) => {
   const role = someRole(world)
   const known = world.cluster.transactionalId(role)
-  if (known === undefined || isUnfinished(known)) return undefined
+  // A fence can raise the epoch to 32,767, which is past the last one that a producer gets.
+  if (known === undefined || isUnfinished(known) || known.producerEpoch > 32_766) return undefined
   world.noteForce()
   world.cluster.ageTransactionalId(role, Math.max(known.producerEpoch, 32_762 + Math.floor(world.random() * 5)))
   world.tell(`the epoch of ${role} is near its end`)

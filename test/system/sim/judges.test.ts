@@ -2,15 +2,17 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import type { NamedTurn } from '../../../src/fleet/index.js'
-import type { Leadership } from '../../../src/index.js'
+import { encodeKey, encodeLease, FencingToken, type Leadership, parseMemberId, parseRole } from '../../../src/index.js'
 import type { Passage } from '../../../src/testing/memory/channel.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
+import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { clock, cluster, useCluster } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 import { Counts } from './counts.js'
 import { Updater } from './fleet/updates.js'
 import { History } from './history.js'
 import { type LifeOptions, MemberLife } from './member-life.js'
+import { isCommittedByRole } from './raw-lease.js'
 import { SimulatedNetwork } from './simulated-network.js'
 
 useCluster({ topics: ['orders'] })
@@ -80,3 +82,26 @@ test('a response that a blind member has missed arrives as soon as the member ca
   await clock.advance(1)
   expect(arrive).toHaveBeenCalledOnce()
 })
+
+test.each([
+  ['commit', 4n, true],
+  ['abort', 4n, false],
+  ['commit', 9n, false],
+])(
+  "a port's first lease after a rotation, with a %s marker of producer id %i, counts: %s",
+  (control, producerId, counts) => {
+    const key = encodeKey({ kind: 'lease', role: parseRole('orders') })
+    const value = encodeLease({
+      member: parseMemberId('port'),
+      token: FencingToken.of(3n, 32_766),
+      grantedAt: 0n,
+      deadline: 3_000n,
+    })
+    const batches = [
+      { producerId, transactional: true, records: [{ key, value }] },
+      { producerId, control },
+    ]
+    const claimed = { role: 'orders', token: '3:32766', deadline: 3_000 }
+    expect(isCommittedByRole(batches as unknown as StoredBatch[], claimed, (_, id) => id === 4n)).toBe(counts)
+  },
+)

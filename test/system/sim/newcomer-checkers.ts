@@ -7,7 +7,7 @@
 import { leasesOf } from './checkers.js'
 import { coordinationTopic } from './names.js'
 import type { IdEntry, Newcomers, Sighting } from './newcomers.js'
-import type { CommittedLease } from './raw-lease.js'
+import { type CommittedLease, isCommittedByRole } from './raw-lease.js'
 import type { World } from './world.js'
 
 /** The lease of a sighting, as it truly was and as the coordinators' clocks may show it. */
@@ -28,6 +28,12 @@ const precisionMs = 1_000
 /** Within this time of a lease's end, an estimate need not settle on either state. */
 const closeMs = 500
 
+function isFirstAfterRotation(world: World, claimed: Parameters<typeof isCommittedByRole>[1]): boolean {
+  const isNewId = (role: string, id: bigint): boolean =>
+    !claimed.token.startsWith(`${id}:`) && world.history.producerIds.some((one) => one.role === role && one.id === id)
+  return isCommittedByRole(world.logs.of(coordinationTopic, world.partitionOf(claimed.role)), claimed, isNewId)
+}
+
 export function falseSightings(world: World, { sightings, ids, unsettled }: Newcomers): string[] {
   const leases = leasesOf(world)
   const violations = sightings.flatMap((sighting) => {
@@ -40,7 +46,11 @@ export function falseSightings(world: World, { sightings, ids, unsettled }: Newc
         one.token === String(token) && one.deadline === Number(status.lease?.deadline) && one.decidedAt <= sighting.to,
     )
     const told = `${call} told ${name} that ${token} of ${role} is ${state}`
-    if (lease === undefined) return [`${told}, by a lease that was not committed`]
+    if (lease === undefined) {
+      const claimed = { role, token: String(token), deadline: Number(status.lease.deadline) }
+      const isKnown = ofRole.some((one) => one.token === claimed.token)
+      return !isKnown && isFirstAfterRotation(world, claimed) ? [] : [`${told}, by a lease that was not committed`]
+    }
     const truth = truthOf(world, sighting, lease, ids.get(role) ?? [])
     const isSkewed = world.brokerClocks.differ ? ", brokers' clocks differ" : ''
     world.counts.note(`newcomer: ${state}${state === 'unproven' ? `, ${truth.doubt}` : isSkewed}`)

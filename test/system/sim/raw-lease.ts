@@ -78,6 +78,24 @@ export function committedLeases(
   return leases
 }
 
+/**
+ * Whether one of the role's producer ids has committed this lease, whichever pair it claims. An observer that finds no earlier
+ * lease accepts such a one, as when the abort of a port's first lease has rotated its id (I7, proven lease).
+ */
+export function isCommittedByRole(
+  batches: readonly StoredBatch[],
+  wanted: Pick<CommittedLease, 'role' | 'token' | 'deadline'>,
+  hasHadId: (role: string, producerId: bigint) => boolean,
+): boolean {
+  return [...decided(batches)].some(({ batch, marker }) => {
+    if (marker?.control !== 'commit' || !hasHadId(wanted.role, batch.producerId)) return false
+    const leases = batch.records.map(({ key, value }) => leaseOf(key, value))
+    return leases.some(
+      (one) => one?.role === wanted.role && one.token === wanted.token && one.deadline === wanted.deadline,
+    )
+  })
+}
+
 /** The role's newest lease in the log as it is now; undefined where there is none, or a tombstone. */
 export function newestLease(batches: readonly StoredBatch[], role: string): CommittedLease | undefined {
   const newest = committedLeases(batches, () => true).findLast((lease) => lease.role === role)
