@@ -10,7 +10,9 @@ import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
 import { Notifier } from '../base/notifier.js'
 import { sleep } from '../base/runtime.js'
 import { thrownText } from '../base/thrown.js'
-import { partitionCountOf } from '../kafka/requests/partition-count.js'
+import { cappedAt } from '../kafka/requests/deadline.js'
+import { askPartitionCount } from '../kafka/requests/partition-count.js'
+import { retryRequest } from '../kafka/requests/retry.js'
 import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/requests/source.js'
 import { Cursor, offsetsOf } from './cursor.js'
 import { FetchBuffer, type TimedRecord } from './fetch/fetch-buffer.js'
@@ -236,9 +238,13 @@ export class Loop {
 
   async #count(topic: string): Promise<void> {
     const { services } = this.#owner
-    const deadline = services.cluster.growingDeadline(1, this.#signal)
-    // Every cached partition count is below Infinity, so it is used only if it is less than a second old.
-    const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
+    const { cluster, metadata, runtime } = services
+    // This may be the client's first request. A silent bootstrap broker or a slow dial then uses up one whole timeout.
+    const deadline = cluster.growingDeadline(2, this.#signal)
+    const counting = retryRequest(runtime, { operation: 'Describe', resource: `topic '${topic}'` }, deadline, () =>
+      // Every cached partition count is below Infinity, so it is used only if it is less than a second old.
+      askPartitionCount(metadata, topic, Number.POSITIVE_INFINITY, cappedAt(deadline, cluster.deadline(1)), 'Read'),
+    )
     const count = await withSignal(counting, this.#signal).catch(throwAsReader)
     if (!this.#exceedsShards(count)) this.#owner.counted?.(topic, count, true)
     const missing = this.#plan.partitions?.find((partition) => partition >= count)
