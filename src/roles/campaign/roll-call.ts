@@ -32,7 +32,7 @@ export function othersInQueue(state: RoleState | undefined, self: MemberId): rea
 }
 
 /**
- * Removes the other members' registrations one by one, and resolves with true as soon as a member registers or writes
+ * Removes the other members' registrations one by one, and resolves with true if a member registers or writes
  * a lease. `news` resolves at the role's next record, or when the signal aborts.
  *
  * @throws the failures of the cluster; the signal's reason.
@@ -47,9 +47,15 @@ export async function findsLiveMember(
   const queue = othersInQueue(log.stateOf(role), settings.memberId)
   const known = new Set(log.stateOf(role)?.registrations.map(({ offset }) => offset))
   const lastLease = log.newestLeaseOffset(role)
+  const hasNewLease = (): boolean => log.newestLeaseOffset(role) !== lastLease
   const hasSignOfLife = (): boolean =>
-    log.newestLeaseOffset(role) !== lastLease ||
-    log.stateOf(role)?.registrations.some(({ offset }) => !known.has(offset)) === true
+    hasNewLease() || log.stateOf(role)?.registrations.some(({ offset }) => !known.has(offset)) === true
+  const waitFor = async (isDone: () => boolean, until: number): Promise<void> => {
+    while (!isDone() && runtime.monotonicNow() < until) {
+      signal.throwIfAborted()
+      await waitAtMost(runtime, until - runtime.monotonicNow(), news())
+    }
+  }
   const waitMs = Math.max(shortestWaitMs, settings.requestTimeoutMs)
   const gapMs = Math.min(longestGapMs, waitMs / queue.length)
   const [topic, partition] = [settings.topic, log.partitionOf(role)]
@@ -57,13 +63,14 @@ export async function findsLiveMember(
     const records = [registrationTombstone(role, entry.member, runtime)]
     const what = `the removal of member '${entry.member}' from the queue`
     await appendPlain(cluster, what, [{ topic, partition, records }], cluster.deadline(2, signal))
-    const until = runtime.monotonicNow() + (entry === queue.at(-1) ? waitMs : gapMs)
-    while (!hasSignOfLife() && runtime.monotonicNow() < until) {
-      signal.throwIfAborted()
-      await waitAtMost(runtime, until - runtime.monotonicNow(), news())
-    }
+    const removedAt = runtime.monotonicNow()
+    await waitFor(hasSignOfLife, removedAt + (entry === queue.at(-1) ? waitMs : gapMs))
     await log.readToEnd(role, cluster.deadline(2, signal))
-    if (hasSignOfLife()) return true
+    if (!hasSignOfLife()) continue
+    // The sign may come from another `forget`, while a removed standby is still on its way back. If this call left
+    // the queue now, either call could find it empty.
+    await waitFor(hasNewLease, removedAt + waitMs)
+    return true
   }
   return false
 }

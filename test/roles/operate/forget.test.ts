@@ -1,6 +1,7 @@
 /** `forget` removes what dead members have left of a role, and takes nothing from live ones. */
 import { describe, expect, test } from 'vitest'
 import type { Leadership, LeaseOptions } from '../../../src/index.js'
+import { virtualKafka } from '../../kafka/wire/virtual-sockets.js'
 import { clock, cluster, failure, newClient, watchedClient, withDelays } from '../../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
 
@@ -199,3 +200,23 @@ test('two calls at once do not take each other for live standbys for good', asyn
   expect(await clock.settle(Promise.all(both))).toContain('removed')
   expect(await listed()).toEqual([])
 })
+
+test.each([1, 2].flatMap((dead) => [300, 900, 1_400].map((gapMs) => ({ dead, gapMs }))))(
+  'two calls $gapMs ms apart leave the note to a distant standby behind $dead dead',
+  async ({ dead, gapMs }) => {
+    const lease = { leaseMs: 120_000 }
+    const { process, leadership } = await startLeader(true, lease)
+    for (let index = 0; index < dead; index++) killProcess((await startStandby(`dead-${index}`, lease)).process)
+    const distant = watchedClient({ memberId: 'live', kafka: virtualKafka(() => 450, { hasSasl: true }) }).client
+    const won = distant.acquire(role, lease)
+    await clock.advance(45_000)
+    await clock.settle(leadership.renew())
+    killProcess(process)
+    await clock.settle(newClient().depose(role))
+    const first = newClient().forget(role)
+    await clock.advance(gapMs)
+    expect(await clock.settle(Promise.all([first, newClient().forget(role)]))).toEqual(['not-free', 'not-free'])
+    await clock.settle(won)
+    expect((await clock.settle(newClient().describe(role, { notes: true }))).note?.text).toBe('page 3')
+  },
+)
