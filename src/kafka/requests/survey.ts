@@ -278,7 +278,7 @@ export class Survey {
         if (outcome.kind !== 'unanswered') return this.#noted(outcome)
         last = outcome
       } catch (error) {
-        last = outcomeOf(error, deadline, attempted)
+        last = this.#withPace(outcomeOf(error, deadline, attempted))
         // Another attempt at `seed` asks the next broker of the list; a named broker would only be asked again.
         const mayBeAnother = node === 'seed' || (error instanceof RequestFailure && error.kind === 'closed')
         if (last.kind !== 'unanswered' || !mayBeAnother) return this.#noted(last)
@@ -286,6 +286,12 @@ export class Survey {
       await pause(runtime, backoffMs(runtime, attempt), deadline)
     }
     return last
+  }
+
+  /** A check's deadline does not grow, so on a slow cluster a sound broker can miss it. */
+  #withPace(outcome: NotAnswered): NotAnswered {
+    if (outcome.kind !== 'unanswered' || !this.#cluster.connection.responseMs?.()) return outcome
+    return { ...outcome, reason: `${outcome.reason}; Kafka's responses are slow, so give the check a longer timeout` }
   }
 
   #noted(outcome: NotAnswered): NotAnswered {

@@ -79,6 +79,35 @@ describe.each<Setup>([
   })
 })
 
+test.each<Setup>([
+  { ms: 2_500, connectMs: 2_500 },
+  { ms: 1_500, hasSasl: true, connectMs: 4_500 },
+])('with %j, a new client reads, although its first request times out before any response', async (setup) => {
+  const { client } = slowClient(setup)
+  await clock.settle((await clock.settle(newClient().acquire('role'))).send(record('a')))
+  const { value: batch } = await settle(client.read('orders', { from: 'earliest' }).next())
+  expect(batch.messages).toHaveLength(1)
+})
+
+test('verify blames slow responses for a broker that it could not reach in time, and its advice works', async () => {
+  const unreachable = async (options = {}) => {
+    const { client } = slowClient({ ms: 1_500, hasSasl: true })
+    await clock.settle(newClient().acquire('role'))
+    return (await settle(client.verify(options))).filter(({ code }) => code === 'broker-unreachable')
+  }
+  expect(await unreachable()).toMatchObject([{ found: expect.stringMatching(/responses are slow.* timeout/) }])
+  expect(await unreachable({ timeoutMs: 90_000 })).toEqual([])
+})
+
+test("a new client's read passes a silent bootstrap broker", async () => {
+  freshCluster({ ...withOrders, brokers: 3 })
+  await clock.settle((await clock.settle(newClient().acquire('role'))).send(record('a')))
+  cluster.stopBroker(1)
+  const kafka = virtualKafka(({ nodeId }) => (nodeId === 1 ? Number.POSITIVE_INFINITY : 0))
+  const { value: batch } = await settle(newClient({ kafka }).read('orders', { from: 'earliest' }).next())
+  expect(batch.messages).toHaveLength(1)
+})
+
 test('a client leads also if the time is spent in the network', async () => {
   freshCluster({ ...withOrders, brokers: 3 })
   await leadsAndWrites(watchedClient({ kafka: distantKafka(clock, cluster, 2_500) }).client)

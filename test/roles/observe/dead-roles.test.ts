@@ -1,5 +1,6 @@
 /** Roles that are dead or change hands do not spoil `roles` for the others. */
 import { expect, test } from 'vitest'
+import { virtualKafka } from '../../kafka/wire/virtual-sockets.js'
 import { distantKafka } from '../../support/distant-kafka.js'
 import { clock, cluster, newClient } from '../../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
@@ -8,7 +9,16 @@ useProcesses({ topics: ['orders'] })
 
 const namesOf = (kind: string, count: number): string[] => Array.from({ length: count }, (_, at) => `${kind}-${at}`)
 
-test.each([20, 100])('roles lists %i dead roles among 51 live ones at a round trip of 200 ms', async (count) => {
+const slowKafkas = {
+  network: () => distantKafka(clock, cluster, 200),
+  broker: () => virtualKafka(() => 200),
+}
+
+test.each([
+  [20, 'network'],
+  [100, 'network'],
+  [20, 'broker'],
+] as const)('roles lists %i dead roles among 51 live ones if the %s takes 200 ms a request', async (count, slow) => {
   const [live, dead] = [startProcess('live'), startProcess('dead')]
   await clock.settle(Promise.all(namesOf('live', 51).map((role) => live.client.acquire(role))))
   const leaderships = await clock.settle(Promise.all(namesOf('dead', count).map((role) => dead.client.acquire(role))))
@@ -22,7 +32,7 @@ test.each([20, 100])('roles lists %i dead roles among 51 live ones at a round tr
   await clock.advance(1_000)
   killProcess(dead)
   await clock.advance(65_000)
-  const statuses = await clock.settle(newClient({ kafka: distantKafka(clock, cluster, 200) }).roles())
+  const statuses = await clock.settle(newClient({ kafka: slowKafkas[slow]() }).roles())
   const withAuthority = (wanted: string): number => statuses.filter(({ authority }) => authority === wanted).length
   expect([withAuthority('current'), withAuthority('superseded')]).toEqual([51, count])
 })
