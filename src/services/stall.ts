@@ -3,6 +3,7 @@
  *
  * Calls that wait for Kafka keep their inputs. Without a stall they soon end, so nothing is refused here.
  */
+import { AwakeClock } from '../base/awake-clock.js'
 import { overloadError } from '../base/errors.js'
 import { heapLimitBytes, usedHeapShare } from '../base/heap.js'
 import { nextTurnOf, type Runtime } from '../base/runtime.js'
@@ -27,22 +28,29 @@ export class Stall {
   /** The bytes that waiting calls may take in a stall. */
   readonly maxBytes: number
   readonly #runtime: Runtime
+  readonly #clock: AwakeClock
   readonly #heapBytes = heapLimitBytes()
   readonly #waits = { commit: 0, load: 0 }
-  /** Since when one wait, and since when two, have seen no progress. In monotonic ms. */
+  /** Since when one wait, and since when two, have seen no progress. By `#clock`, as are the other times. */
   #since = 0
   #sharedSince = 0
   #progressAt = Number.NEGATIVE_INFINITY
   #refusedAt = Number.NEGATIVE_INFINITY
+  /** How long Kafka has recently needed for progress, and when that was measured. */
+  #usualMs = 0
+  #usualAt = Number.NEGATIVE_INFINITY
+  /** When a call first found the fleet's log overdue. */
+  #overdue = { monotonicAt: Number.NEGATIVE_INFINITY, at: 0 }
 
   constructor(runtime: Runtime, maxBacklogBytes: number) {
     this.#runtime = runtime
+    this.#clock = new AwakeClock(runtime, () => this.#count > 0)
     this.maxBytes = Math.min(maxBacklogBytes / 4, this.#heapBytes / 8)
   }
 
   /** Set from a refusal until Kafka serves the entities again. */
   get refusalProblem(): string | undefined {
-    const isOver = this.#progressAt >= this.#refusedAt || this.#runtime.monotonicNow() - this.#refusedAt > problemMs
+    const isOver = this.#progressAt >= this.#refusedAt || this.#clock.now - this.#refusedAt > problemMs
     if (isOver) return undefined
     return 'Kafka stalls, and the waiting calls have filled their memory, so further calls are refused as overloaded; check the brokers'
   }
@@ -56,15 +64,23 @@ export class Stall {
 
   begin(wait: KafkaWait): void {
     this.#waits[wait] += 1
-    if (this.#count === 1) this.#since = this.#runtime.monotonicNow()
-    else if (this.#count === 2) this.#sharedSince = this.#runtime.monotonicNow()
+    this.#clock.watch()
+    if (this.#count === 1) this.#since = this.#clock.now
+    else if (this.#count === 2) this.#sharedSince = this.#clock.now
   }
 
   end(wait: KafkaWait, hasSucceeded: boolean): void {
     this.#waits[wait] -= 1
     // While a follower is frozen, loads succeed and commits do not.
     if (!hasSucceeded || (wait === 'load' && this.#waits.commit > 0)) return
-    this.#since = this.#sharedSince = this.#progressAt = this.#runtime.monotonicNow()
+    const { now } = this.#clock
+    const ms = now - this.#since
+    // The waits that share a commit end together, and only the first of them shows its duration.
+    if (ms < stallMs && (ms > this.#usualMs || now - this.#usualAt > urgentStallMs)) {
+      this.#usualMs = ms
+      this.#usualAt = now
+    }
+    this.#since = this.#sharedSince = this.#progressAt = now
   }
 
   /**
@@ -73,12 +89,24 @@ export class Stall {
    */
   msFor(isCrowded: boolean): number {
     if (this.#count < (isCrowded ? 1 : 2)) return 0
-    return this.#runtime.monotonicNow() - (isCrowded ? this.#since : this.#sharedSince)
+    return this.#clock.now - (isCrowded ? this.#since : this.#sharedSince)
+  }
+
+  /**
+   * For how long a view of a fleet's log has been overdue, without progress of the entities. Its age `staleMs` is no
+   * measure, because it includes a long poll and any block of the event loop.
+   */
+  overdueMs(staleMs: number): number {
+    if (staleMs === 0) return 0
+    const monotonicAt = this.#runtime.monotonicNow()
+    this.#clock.watch()
+    if (monotonicAt - staleMs > this.#overdue.monotonicAt) this.#overdue = { monotonicAt, at: this.#clock.now }
+    return this.#clock.now - Math.max(this.#overdue.at, this.#progressAt)
   }
 
   /** For a call beyond `maxBytes`. `bytes` is the size of all waiting calls. */
   refusesCall(stalledMs: number, bytes: number): boolean {
-    return stalledMs >= (bytes >= this.#heapBytes / 3 ? urgentStallMs : stallMs)
+    return stalledMs >= (bytes >= this.#heapBytes / 3 ? this.#urgentMs : stallMs)
   }
 
   /** Whether waiting calls of this size leave the heap little room, with or without a stall. */
@@ -91,12 +119,12 @@ export class Stall {
     if (this.updates < manyUpdates) return false
     const stalledMs = Math.max(member.leaselessMs, this.msFor(own >= manyUpdates))
     if (stalledMs >= stallMs && this.updates * bytesPerCall >= this.maxBytes) return true
-    return stalledMs >= urgentStallMs && usedHeapShare() >= fullHeapShare
+    return stalledMs >= this.#urgentMs && usedHeapShare() >= fullHeapShare
   }
 
   /** Records a refusal for `refusalProblem`, and returns the message of its error. */
   refusalOf(subject: string): string {
-    this.#refusedAt = this.#runtime.monotonicNow()
+    this.#refusedAt = this.#clock.now
     return `${subject} was refused, because Kafka stalls and too many calls wait for it; retry later`
   }
 
@@ -105,6 +133,11 @@ export class Stall {
     const message = this.refusalOf(subject)
     await nextTurnOf(this.#runtime)
     throw overloadError(message)
+  }
+
+  /** A commit that takes as long as those before it is no stall. */
+  get #urgentMs(): number {
+    return Math.min(stallMs, Math.max(urgentStallMs, 2 * this.#usualMs))
   }
 
   get #count(): number {

@@ -5,6 +5,7 @@ import { beforeEach, expect, test, vi } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
 import { defineEntity, type MethodTurn } from '../../src/entities/index.js'
 import { MemberStorage } from '../../src/fleet/durable/member-storage.js'
+import { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import type { ClientOptions } from '../../src/index.js'
 import { joined, wallet } from '../fleet/durable/wallets.js'
 import { clock, cluster, failure, pause, until } from '../support/memory.js'
@@ -270,3 +271,68 @@ test.each(['here', 'partition'] as const)(
     await until(() => member.fleet.health().isHealthy)
   },
 )
+
+test.each([
+  ['while commits wait', 2],
+  ['while nothing waits', 0],
+])('a blocked event loop is no stall, %s', async (_, commits) => {
+  const { local } = await fleetWith(0, { maxBacklogBytes: 1_000, leaseMs: 120_000 })
+  delayCommits(100)
+  const before = range(commits).map((at) => local.get(`before${at}`).count(''))
+  await clock.advance(50)
+  clock.leap(12_000)
+  const after = range(30).map((at) => local.get(`e${at}`).count(text))
+  expect(local.fleet.health().problem).toBeUndefined()
+  expect(await kindsOf([...before, ...after])).toEqual(['served'])
+})
+
+test('a loop that computes between its updates gets none refused, although the heap is full', async () => {
+  heap.limit *= 100
+  const member = await joined('a', { client: { leaseMs: 30_000 } })
+  const handles = await clock.settle(Promise.all(range(300).map((at) => member.fleet.open(`e${at}`))))
+  heap.usedShare = 0.9
+  delayCommits(100)
+  const first = handles.slice(0, 2).map((handle) => handle.update((state) => ++state.balance))
+  await clock.advance(50)
+  const updates = handles.map((handle) => {
+    clock.leap(10)
+    return handle.update((state) => ++state.balance)
+  })
+  expect(await kindsOf([...first, ...updates])).toEqual(['served'])
+})
+
+test('slow commits that flow get no update refused, although the heap is full', async () => {
+  heap.limit *= 100
+  const member = await joined('a', { client: { leaseMs: 30_000 } })
+  delayCommits(1_500)
+  const handles = await clock.settle(Promise.all(range(200).map((at) => member.fleet.open(`e${at}`))))
+  heap.usedShare = 0.9
+  const updates = handles.map((handle, at) => pause(20 * at).then(() => handle.update((state) => ++state.balance)))
+  const bursts = handles.map((handle) => handle.update((state) => ++state.balance))
+  expect(await kindsOf([...updates, ...bursts])).toEqual(['served'])
+})
+
+test("late responses to the reads of the fleet's log get no call refused while commits flow", async () => {
+  heap.limit *= 100
+  const { local } = await fleetWith(0, { maxBacklogBytes: 1_000, leaseMs: 120_000 })
+  const round = () => kindsOf(range(20).map((at) => local.get(`e${at}`).count(text)))
+  await round()
+  const heardAt = clock.monotonicNow() - 5_500
+  vi.spyOn(FleetLog.prototype, 'staleMs', 'get').mockImplementation(() => clock.monotonicNow() - heardAt)
+  for (const _ of range(15)) {
+    expect(await round()).toEqual(['served'])
+    await clock.advance(500)
+  }
+})
+
+test("a caller that cannot read the fleet's log is refused beyond the bound", async () => {
+  const { link } = await fleetWith(0)
+  const pages = Page.connect({ client: processOf('cut', { kafka: link, leaseMs: 30_000 }).client })
+  await clock.settle(pages.get('e0').count(''))
+  link.cut()
+  await clock.advance(8_000)
+  for (const at of range(100)) void outcome(pages.get(`e${at}`).count(text))
+  await clock.advance(5_000)
+  expect(await kindsOf([pages.get('late').count(text)])).toEqual(['overloaded'])
+  expect(pages.fleet.health().isHealthy).toBe(false)
+})
