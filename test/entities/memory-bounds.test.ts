@@ -5,6 +5,7 @@ import { beforeEach, expect, test, vi } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
 import { defineEntity, type MethodTurn } from '../../src/entities/index.js'
 import { MemberStorage } from '../../src/fleet/durable/member-storage.js'
+import { StateStore } from '../../src/fleet/durable/store/state-store.js'
 import { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import type { ClientOptions } from '../../src/index.js'
 import { joined, wallet } from '../fleet/durable/wallets.js'
@@ -335,4 +336,42 @@ test("a caller that cannot read the fleet's log is refused beyond the bound", as
   await clock.advance(5_000)
   expect(await kindsOf([pages.get('late').count(text)])).toEqual(['overloaded'])
   expect(pages.fleet.health().isHealthy).toBe(false)
+})
+
+test('methods that never return stop counting when their member loses its lease', async () => {
+  const { local, link } = await fleetWith(0, { leaseMs: 6_000 })
+  hook = () => new Promise(() => undefined)
+  const signal = timeoutAfter(1_000)
+  await kindsOf(range(3 * fitting).map((at) => local.get(`e${at}`).run(text, { signal })))
+  link.cut()
+  await clock.advance(8_000)
+  link.heal()
+  await clock.advance(120_000)
+  heap.usedShare = 0.9
+  expect(await kindsOf([local.get('late').count('')])).toEqual(['served'])
+})
+
+test('slow methods whose loads arrive together do not all begin', async () => {
+  const { local } = await fleetWith(300)
+  heap.usedShare = 0.9
+  // Loads do not count during the first read of their partition, so all of them begin.
+  const gate = deferred<void>()
+  const { newest } = StateStore.prototype
+  let loads = 0
+  vi.spyOn(StateStore.prototype, 'isIndexed').mockImplementation(() => loads >= 300)
+  vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
+    await gate.promise.then(() => pause(10 * loads++))
+    return await newest.apply(this, given)
+  })
+  let [running, most] = [0, 0]
+  hook = async () => {
+    most = Math.max(most, ++running)
+    await pause(3_000)
+    running -= 1
+  }
+  const calls = range(300).map((at) => local.get(`e${at}`).run(''))
+  await clock.advance(100)
+  gate.resolve()
+  expect(await kindsOf(calls)).toEqual(['served'])
+  expect(most).toBeLessThanOrEqual(4 * fitting)
 })

@@ -81,8 +81,8 @@ export interface DurableEntity<Stored, State = undefined> extends OwnedEntity<St
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
-  /** 0 unless the durable state is in memory. */
-  readonly heldBytes?: number
+  /** Whether the durable state is in memory. */
+  readonly isLoaded?: boolean
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   update(change: EntityChange<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
   read<T>(use: (state: object) => T, call: MethodCall): Promise<T>
@@ -138,7 +138,7 @@ export class Handle<State> implements DurableEntity<never, State>, UpdateCaller 
   }
 
   get hasLoadedState(): boolean {
-    return this.#tools.heldBytes !== 0
+    return this.#tools.isLoaded !== false
   }
 
   get hasSignal(): boolean {

@@ -211,6 +211,10 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return this.#phase === 'serving' && this.#queue?.current !== undefined
   }
 
+  get isLoaded(): boolean {
+    return this.#queue?.isLoaded === true
+  }
+
   /** How many callers wait for the term to begin or end. */
   get waiting(): number {
     return this.#waiters?.size ?? 0

@@ -167,3 +167,15 @@ test('a feed whose function makes large messages stops early while its commit st
   stopped.abort()
   await clock.settle(feeding)
 })
+
+test('slow methods of entities whose codec makes no bytes do not hold up their partition', async () => {
+  const codec = { encode: () => Buffer.alloc(0), decode: () => ({ balance: 0 }) }
+  const receive: Receive = (state, body, turn) =>
+    body === 'slow' ? new Promise(() => undefined) : note(state, body, turn)
+  const a = await receiving('a', { codec, receive })
+  const [good = '', ...slow] = namesIn(1, 300)
+  await setTimers(a, slow, 'slow', 0)
+  await setTimers(a, [good], 'good', 5_000)
+  await until(() => values().length === 1, 6_000)
+  expect(values()).toEqual([`${good}:good`])
+})

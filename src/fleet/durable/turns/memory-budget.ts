@@ -23,6 +23,8 @@ export type Demand = 'inner' | 'light' | 'heavy'
 const leastLoadBytes = 32 * 1024
 /** A load stops counting after about so long, so that one slow partition does not hold up the others. */
 const periodMs = 1_000
+/** The loads that were admitted together may exceed a bound by this factor. */
+const overdraft = 1.5
 
 export class MemoryBudget {
   /** Each of these bytes is on the heap about twice: as the committed state and as the new one. */
@@ -49,9 +51,10 @@ export class MemoryBudget {
     return inner.size + light.size + heavy.size
   }
 
-  /** Set if the loads were far larger than expected. A state that arrives now should be dropped, and loaded later. */
-  get isOverdrawn(): boolean {
-    return this.#heldBytes >= 1.5 * this.maxBytes
+  /** Whether far more has been loaded than expected. A state that arrives now should be dropped, and loaded later. */
+  isOverdrawnFor(demand: Demand): boolean {
+    if (this.#heldBytes >= overdraft * this.maxBytes) return true
+    return demand === 'heavy' && this.#stall.isHeapFilledBy(this.#runningBytes / overdraft)
   }
 
   admits(demand: Demand): boolean {

@@ -141,6 +141,10 @@ export class TurnQueue implements WritesOwner {
     return !this.#isRunning && !this.#writes.isWriting
   }
 
+  get isLoaded(): boolean {
+    return this.#writes.committed !== undefined
+  }
+
   /** Whether a load would have to read id records besides the state. */
   get hasIdRecords(): boolean {
     return this.#writes.committed?.ids.hasRecords === true
@@ -343,13 +347,19 @@ export class TurnQueue implements WritesOwner {
     this.#resume = undefined
   }
 
+  get #demand(): Demand {
+    if (this.#waiting.some(isInner)) return 'inner'
+    const next = this.#waiting[0]
+    const hasLargeInput = next !== undefined && inputBytesOf(next.update) > smallBytes
+    return this.#writes.committed === undefined || hasLargeInput ? 'heavy' : 'light'
+  }
+
   /** False if the next call has to wait for memory. `#advance` is then called again. */
   #findsRoom(): boolean {
     const { memory } = this.#context
     const call = this.#waiting[0]
     if (this.#hasRoom || call === undefined || call.update.caller.delivery !== undefined) return true
-    const isHeavy = this.#writes.committed === undefined || inputBytesOf(call.update) > smallBytes
-    const demand: Demand = this.#waiting.some(isInner) ? 'inner' : isHeavy ? 'heavy' : 'light'
+    const demand = this.#demand
     this.#hasRoom = memory.admits(demand)
     if (!this.#hasRoom) this.#awaitRoom(call, demand)
     return this.#hasRoom
@@ -474,7 +484,8 @@ export class TurnQueue implements WritesOwner {
         : this.storage.load(calledAt, deadline)
       if (!(loading instanceof Promise)) return void take(loading)
       const arrived = (loaded: LoadedEntity): void => {
-        if (this.#hasRoom && memory.isOverdrawn && (loaded.state?.value.length ?? 0) > smallBytes) this.#hasRoom = false
+        const isLarge = (loaded.state?.value.length ?? 0) > smallBytes
+        if (this.#hasRoom && isLarge && memory.isOverdrawnFor(this.#demand)) this.#hasRoom = false
         else take(loaded)
       }
       return loading.then(arrived).catch(fail)
@@ -661,6 +672,8 @@ export class TurnQueue implements WritesOwner {
     if (this.#pending === undefined) return
     this.#context.userWork?.giveUp(this.#pending)
     this.#context.deadlines.delete(this.#pending)
+    // The function may never return, and the budget outlives this queue.
+    this.#holdRunning(0)
   }
 
   /** Empties the queue. Returns all calls whose function has not returned. */
