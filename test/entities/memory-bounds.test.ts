@@ -173,6 +173,19 @@ test('health reports a long stall in which callers only give up', async () => {
   await until(() => local.fleet.health().isHealthy, 30_000)
 })
 
+test.each(callers)('health reports that a %s caller has no permits left, while no call is served', async (caller) => {
+  heap.limit *= 1_000
+  const pages = (await fleetWith(0))[caller]
+  delayCommits(3_000, 1)
+  const calls = range(10_800).map(() => outcome(pages.get('e0').length('')))
+  await clock.advance(500)
+  expect(pages.fleet.health().problem).toBeUndefined()
+  await clock.advance(1_000)
+  expect(pages.fleet.health().problem).toMatch(/refused as overloaded.*Too many calls/)
+  expect(new Set(await clock.settle(Promise.all(calls)))).toEqual(new Set(['served', 'overloaded']))
+  expect(pages.fleet.health().problem).toBeUndefined()
+})
+
 test('a member that has lost Kafka and its lease refuses its own calls beyond the bound', async () => {
   const { local, link } = await fleetWith(0)
   link.cut()

@@ -183,7 +183,7 @@ export class Caller {
     const name = named({ fleet: this.#fleet, entity })
     if (isStalled) throw overloadError(stall.refusalOf(`A call to ${name}`))
     const why = `Too many calls of this process wait for ${name} or for its owner; limit how many calls are in flight`
-    this.#internals.participation.calls.noteFailed(entity, why, runtime.monotonicNow())
+    this.#internals.participation.calls.noteRefused(entity, why)
     throw overloadError(why)
   }
 

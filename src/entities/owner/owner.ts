@@ -211,7 +211,7 @@ export class Owner {
 
   #overload(request: CallRequest): CallOutcome {
     const why = `Too many calls wait for ${named(this.#invoker.namesOf(request))} or for its owner; retry later`
-    this.#participation.calls.noteFailed(request.entity, why, this.#services.runtime.monotonicNow())
+    this.#participation.calls.noteRefused(request.entity, why)
     return overloaded(request, why)
   }
 

@@ -9,6 +9,10 @@ import type { Services } from '../../client/internals.js'
 import type { Delivery } from './destination.js'
 import { hasBrokenOff } from './exchange.js'
 
+/** A burst that a working owner soon serves is no problem. */
+const refusedMs = 1_000
+const refusalMemoryMs = 10_000
+
 export class CallHealth {
   readonly #runtime: Runtime
   // Each kind of call has its own record. A request that the router has delivered may still end with 502.
@@ -16,6 +20,8 @@ export class CallHealth {
   readonly #deliveries: FailingCalls
   readonly #answers: FailingCalls
   readonly #methods: FailingCalls
+  /** The calls that have got no permit since an owner last ended a call. In monotonic ms. */
+  #refusals: { readonly since: number; readonly lastAt: number; readonly why: string } | undefined
 
   constructor({ runtime, settings }: Services) {
     this.#runtime = runtime
@@ -26,16 +32,33 @@ export class CallHealth {
   }
 
   get problem(): string | undefined {
-    return this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem ?? this.#methods.problem
+    const failures = this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem ?? this.#methods.problem
+    return failures ?? this.#refusalProblem
   }
 
-  /** Call it when a call of a method has reached its deadline, or has got no permit. */
+  get #refusalProblem(): string | undefined {
+    if (this.#refusals === undefined) return undefined
+    const { since, lastAt, why } = this.#refusals
+    const now = this.#runtime.monotonicNow()
+    if (now - since < refusedMs || now - lastAt > refusalMemoryMs) return undefined
+    return `Calls are refused as overloaded, and none has been served for ${Math.round(now - since)} ms: ${why}`
+  }
+
+  /** Call it when a call of a method has got no permit. */
+  noteRefused(entity: string, why: string): void {
+    const lastAt = this.#runtime.monotonicNow()
+    this.#refusals = { since: this.#refusals?.since ?? lastAt, lastAt, why }
+    this.noteFailed(entity, why, lastAt)
+  }
+
+  /** Call it when a call of a method has reached its deadline. */
   noteFailed(entity: string, why: string, beganAt: number): void {
     this.#methods.failed(attemptsFor(entity), why, beganAt)
   }
 
   /** Call it when an owner has ended a call of a method. A local call does not pass `deliver`. */
   noteResponded(entity: string): void {
+    this.#refusals = undefined
     this.#deliveries.succeeded(() => requestsFor(entity))
     this.#methods.succeeded(() => attemptsFor(entity))
   }
