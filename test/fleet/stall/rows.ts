@@ -4,7 +4,7 @@
 export interface Requests {
   readonly kind: 'call' | 'read' | 'forward'
   readonly loops: number
-  /** How many requests a loop makes at most. It also ends with the stall. */
+  /** How many requests a loop makes at most. After its first, it also ends with the stall. */
   readonly tries: number
   readonly inputBytes: number
   /** Undefined for callers that wait. */

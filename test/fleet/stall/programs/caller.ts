@@ -1,16 +1,23 @@
 /** Stores the states, sends the deliveries and makes the requests of a row. Its heap has no cap. */
 import { Agent, request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { kafkaAt } from '../../../support/kafkajs.js'
 import type { Deliveries } from '../rows.js'
-import { client, inputTopic, obey, secret, setup, Thing, watchHealth } from './shared.js'
+import { client, inputTopic, newClient, obey, secret, setup, Thing, watchHealth } from './shared.js'
 
 /** How many requests have ended in each way: `served`, `gave up`, `overloaded`, or with the text of another error. */
 export type Outcomes = Record<string, number>
 
 const { entities, stateBytes, requests } = setup.row
 const things = Thing.connect({ client, secret })
+/** One client would refuse further calls itself, and the member would never get them. */
+const loopsPerClient = 5_000
+/** A call's timeout would pass before it is sent, if all loops began in one turn of the event loop. */
+const bytesPerTurn = 1_000_000
+const callers = Array.from({ length: Math.ceil(requests.loops / loopsPerClient) }, (_, index) =>
+  index === 0 ? things : Thing.connect({ client: newClient(), secret }),
+)
 const input = 'x'.repeat(requests.inputBytes)
 const body = Buffer.from(input)
 const agent = new Agent({ keepAlive: true })
@@ -62,16 +69,13 @@ function post(url: string, signal: AbortSignal | undefined): Promise<number> {
   })
 }
 
-async function outcomeOf(entity: string, gateway: string, timeoutMs: number | undefined): Promise<string> {
+async function outcomeOf(loop: number, entity: string, gateway: string, timeoutMs?: number): Promise<string> {
+  const thing = (callers[loop % callers.length] ?? things).get(entity)
   const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
   try {
-    if (requests.kind === 'read')
-      return await things
-        .get(entity)
-        .tally(undefined, { signal })
-        .then(() => 'served')
+    if (requests.kind === 'read') return await thing.tally(undefined, { signal }).then(() => 'served')
     const length = await (requests.kind === 'call'
-      ? things.get(entity).call(input, { signal })
+      ? thing.call(input, { signal })
       : post(`${gateway}/${entity}`, signal))
     return length === input.length ? 'served' : `a wrong result: ${length}`
   } catch (error) {
@@ -83,17 +87,21 @@ async function outcomeOf(entity: string, gateway: string, timeoutMs: number | un
 async function ask({ gateway = '', loops = 1, tries = 1, timeoutMs = undefined }): Promise<Outcomes> {
   const outcomes: Outcomes = {}
   isStopped = false
-  await inLoops(loops, loops, async (loop) => {
-    for (let tried = 0; tried < tries && !isStopped; tried++) {
-      const outcome = await outcomeOf(`e${(tried * loops + loop) % entities}`, gateway, timeoutMs)
+  const run = async (loop: number): Promise<void> => {
+    for (let tried = 0; tried < tries && (tried === 0 || !isStopped); tried++) {
+      const outcome = await outcomeOf(loop, `e${(tried * loops + loop) % entities}`, gateway, timeoutMs)
       outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
       if (outcome !== 'gave up' && tried + 1 < tries) await sleep(timeoutMs)
     }
-  })
+  }
+  const running: Promise<void>[] = []
+  const loopsPerTurn = Math.ceil(bytesPerTurn / input.length)
+  for (let loop = 0; loop < loops; loop++) if (running.push(run(loop)) % loopsPerTurn === 0) await nextTurn()
+  await Promise.all(running)
   return outcomes
 }
 
-watchHealth(things.fleet)
+for (const { fleet } of callers) watchHealth(fleet)
 obey({
   fill,
   send,

@@ -22,11 +22,12 @@ export const inputTopic: string = `${setup.name}-input`
 const { CoordinationClient }: typeof Core = await import(`${setup.library}/index.js`)
 const { defineEntity }: typeof Entities = await import(`${setup.library}/entities/index.js`)
 
-export const client: Core.CoordinationClient = new CoordinationClient({
-  kafka: kafkaAt(setup.brokers),
-  topic: `${setup.name}-coordination`,
-  logger: silentLogger,
-})
+export function newClient(): Core.CoordinationClient {
+  const topic = `${setup.name}-coordination`
+  return new CoordinationClient({ kafka: kafkaAt(setup.brokers), topic, logger: silentLogger })
+}
+
+export const client: Core.CoordinationClient = newClient()
 
 interface State {
   text: string
