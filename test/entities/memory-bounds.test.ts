@@ -388,3 +388,37 @@ test('slow methods whose loads arrive together do not all begin', async () => {
   expect(await kindsOf(calls)).toEqual(['served'])
   expect(most).toBeLessThanOrEqual(4 * fitting)
 })
+
+/** Each load first awaits `delay`. Returns the most that were under way at once. */
+function watchLoads(delay: () => Promise<unknown>): { most: number } {
+  const { newest } = StateStore.prototype
+  const loads = { now: 0, most: 0 }
+  vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
+    loads.most = Math.max(loads.most, ++loads.now)
+    await delay()
+    loads.now -= 1
+    return await newest.apply(this, given)
+  })
+  return loads
+}
+
+test('loads do not pile up in a member that completes them slowly', async () => {
+  const { local } = await fleetWith(100)
+  let last: Promise<unknown> = Promise.resolve()
+  const loads = watchLoads(() => (last = last.then(() => pause(400))))
+  expect(await kindsOf(range(100).map((at) => local.get(`e${at}`).count('')))).toEqual(['served'])
+  expect(loads.most).toBeGreaterThan(1)
+  expect(loads.most).toBeLessThanOrEqual(fitting)
+})
+
+test('loads that hang do not hold up the others for long', async () => {
+  const { local } = await fleetWith(100)
+  const gate = deferred<void>()
+  let count = 0
+  watchLoads(async () => count++ < fitting && gate.promise)
+  const calls = range(100).map((at) => local.get(`e${at}`).count(''))
+  await clock.advance(5_000)
+  expect(begun).toBe(100 - fitting)
+  gate.resolve()
+  expect(await kindsOf(calls)).toEqual(['served'])
+})

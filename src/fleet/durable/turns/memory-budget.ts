@@ -21,7 +21,10 @@ export type Demand = 'inner' | 'light' | 'heavy'
 
 /** A load's size is known only afterwards. */
 const leastLoadBytes = 32 * 1024
-/** A load stops counting after about so long, so that one slow partition does not hold up the others. */
+/**
+ * If no load has ended for so long, those under way stop counting, so that one stalled partition does not hold up the
+ * others. While loads end, further ones would only queue behind them until they time out.
+ */
 const periodMs = 1_000
 /** The loads that were admitted together may exceed a bound by this factor. */
 const overdraft = 1.5
@@ -34,8 +37,9 @@ export class MemoryBudget {
   readonly #queues: Readonly<Record<Demand, Set<() => void>>> = { inner: new Set(), light: new Set(), heavy: new Set() }
   #heldBytes = 0
   #runningBytes = 0
-  /** The estimated size of the loads that began in this period. */
+  /** The estimated size of the loads that count. */
   #loads = { bytes: 0 }
+  #hasLoadEnded = false
   #meanLoadBytes = 0
   #isTurnOfHeavy = false
   #isAdmitting = false
@@ -96,6 +100,7 @@ export class MemoryBudget {
     const [loads, bytes] = [this.#loads, Math.max(leastLoadBytes, Math.ceil(this.#meanLoadBytes))]
     const end = (loaded?: LoadedEntity): void => {
       loads.bytes -= bytes
+      this.#hasLoadEnded = true
       if (loaded !== undefined) this.#meanLoadBytes += ((loaded.state?.value.length ?? 0) - this.#meanLoadBytes) / 8
       this.#stall.end('load', loaded !== undefined)
       this.#admitSoon()
@@ -140,7 +145,8 @@ export class MemoryBudget {
     }
     this.#timer ??= this.#runtime.setTimer(periodMs, () => {
       this.#timer = undefined
-      this.#loads = { bytes: 0 }
+      if (!this.#hasLoadEnded) this.#loads = { bytes: 0 }
+      this.#hasLoadEnded = false
       this.#admitSoon()
     })
   }
