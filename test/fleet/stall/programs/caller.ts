@@ -34,7 +34,7 @@ async function inLoops(count: number, loops: number, work: (index: number) => Pr
 
 async function fill(): Promise<void> {
   await things.get('tally').fill(0)
-  if (stateBytes > 0) await inLoops(entities, 64, (index) => things.get(`e${index}`).fill(stateBytes))
+  if (stateBytes > 0) await inLoops(entities, 256, (index) => things.get(`e${index}`).fill(stateBytes))
 }
 
 async function send({ kind, bodyBytes }: Deliveries): Promise<void> {
