@@ -4,6 +4,7 @@
  *
  * It knows nothing of Kafka. All of its chance comes from the seed.
  */
+import { deferred } from '../../src/base/deferred.js'
 import type { Runtime, Timer } from '../../src/base/runtime.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
@@ -21,6 +22,7 @@ export class SimulatedProcess implements Runtime {
   readonly #random: () => number
   readonly #alarms = new Set<Alarm>()
   readonly #lastActs = new Set<() => void>()
+  readonly #ended = deferred<void>()
   #state: 'running' | 'stopped' | 'suspended' | 'dead' = 'running'
   #wasPaused = false
   #suspendedMs = 0
@@ -113,7 +115,13 @@ export class SimulatedProcess implements Runtime {
     this.kill()
   }
 
+  /** Resolves when the process has ended. Its own calls never settle from then on. */
+  get ended(): Promise<void> {
+    return this.#ended.promise
+  }
+
   kill(): void {
+    this.#ended.resolve()
     this.#state = 'dead'
     for (const alarm of this.#alarms) alarm.timer?.cancel()
     this.#alarms.clear()

@@ -9,6 +9,7 @@ import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { clock, cluster, useCluster } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 import { Counts } from './counts.js'
+import { FleetLife } from './fleet/life.js'
 import { Updater } from './fleet/updates.js'
 import { History } from './history.js'
 import { type LifeOptions, MemberLife } from './member-life.js'
@@ -105,3 +106,11 @@ test.each([
     expect(isCommittedByRole(batches as unknown as StoredBatch[], claimed, (_, id) => id === 4n)).toBe(counts)
   },
 )
+
+test('a step after the faults does not wait for the drain of a process that an update has killed', async () => {
+  const { process } = machine()
+  const life = { process, call: (_: string, call: Promise<void>) => call } as unknown as FleetLife
+  const drained = FleetLife.prototype.operate.call(life, 'drain', () => new Promise(() => {}))
+  process.kill()
+  await expect(clock.settle(drained)).resolves.toBeUndefined()
+})

@@ -151,9 +151,9 @@ export class FleetLife {
     return this.call('open', this.fleet.open(entity, options))
   }
 
-  /** Asks as an operator, and goes on if that is refused. */
+  /** Asks as an operator, and goes on if that is refused, or if this process dies. */
   async operate(what: string, ask: (fleet: FleetLife['fleet']) => Promise<void>): Promise<void> {
-    await this.call(what, ask(this.fleet))
+    await Promise.race([this.call(what, ask(this.fleet)), this.process.ended])
   }
 
   /** Resolves with whether the record was acknowledged. */
