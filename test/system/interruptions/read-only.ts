@@ -5,7 +5,7 @@ const of = (owner: string, ...names: readonly string[]): readonly string[] => na
 export const readOnly: readonly string[] = [
   ...of('CoordinationClient.', 'runs', 'describe', 'roles', 'history', 'watch', 'read', 'table', 'checkToken'),
   ...of('CoordinationClient.', 'health', 'isLeading', 'verify'),
-  ...of('Leadership.', 'remainingMs', 'table', 'lastNote'),
+  ...of('Leadership.', 'remainingMs', 'progress', 'table', 'lastNote'),
   ...of('LeaseStore.', 'owners', 'members', 'health'),
   ...of('Fleet.', 'messages', 'backlog', 'health', 'describe', 'history', 'entities', 'stored', 'members', 'plan'),
   ...of('Fleet.', 'watch', 'leftovers'),
@@ -27,6 +27,7 @@ export const readOnly: readonly string[] = [
 export const untried: readonly string[] = [
   // They send no request to Kafka.
   ...of('CoordinationClient.', 'health', 'isLeading'),
+  'Leadership.progress',
   ...['Leadership.remainingMs', 'LeaseStore.health', 'Fleet.health', 'Ownership.remainingMs', 'EntityTurn.timer'],
   ...of('FencingToken.', 'supersedes', 'equals', 'toString'),
   ...of('StaleTermGuard.', 'admit', 'admitTerm'),
