@@ -6,7 +6,8 @@
  */
 import { waitAtMost } from '../../base/runtime.js'
 import { holderHasReturned } from '../../election/head-start.js'
-import type { RegistrationEntry, RoleState } from '../../election/role-state.js'
+import { seenAt } from '../../election/receipt.js'
+import { type RegistrationEntry, type RoleState, registrationOf } from '../../election/role-state.js'
 import { holderOf, roster } from '../../election/succession.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
@@ -29,6 +30,19 @@ export function othersInQueue(state: RoleState | undefined, self: MemberId): rea
   const holder = holderOf(state)
   if (holder === undefined || holder.member === self) return standbys
   return standbys.length > 0 || holderHasReturned(state) ? [...standbys, holder] : []
+}
+
+/**
+ * Since when the only other member of the queue has been first in line for a vacant role, in monotonic ms. That turn
+ * comes at once, whatever the member's lease and stagger are. Infinity if there is no such member.
+ */
+function turnOfOnlyStandby(state: RoleState | undefined, self: MemberId): number {
+  const [only, ...more] = othersInQueue(state, self)
+  const own = state && registrationOf(state, self)
+  const lease = state?.lease
+  const isFirst = only !== undefined && own !== undefined && more.length === 0 && only.offset < own.offset
+  if (!isFirst || (lease !== undefined && lease.kind !== 'tombstone')) return Number.POSITIVE_INFINITY
+  return Math.max(seenAt(only, own), seenAt(lease ?? only, own))
 }
 
 /**
@@ -56,7 +70,10 @@ export async function findsLiveMember(
       await waitAtMost(runtime, until - runtime.monotonicNow(), news())
     }
   }
-  const waitMs = Math.max(shortestWaitMs, settings.requestTimeoutMs)
+  const fullWaitMs = Math.max(shortestWaitMs, settings.requestTimeoutMs)
+  const missedMs = runtime.monotonicNow() - turnOfOnlyStandby(log.stateOf(role), settings.memberId)
+  // A member that has let such a turn pass for a whole lease has already had its time.
+  const waitMs = missedMs > Math.max(fullWaitMs, settings.policy.leaseMs) ? longestGapMs : fullWaitMs
   const gapMs = Math.min(longestGapMs, waitMs / queue.length)
   const [topic, partition] = [settings.topic, log.partitionOf(role)]
   for (const entry of queue) {
