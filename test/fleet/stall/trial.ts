@@ -3,8 +3,6 @@
  *
  * `MANDATE_TEST_SCALE` multiplies the numbers of `rows.ts`; the long form takes 10. `MANDATE_TEST_LAST_RELEASE=1` runs
  * the last release in place of this tree. Choose rows with vitest's `-t`.
- *
- * At scale 10, the row 'loads, no stall' fails on two cores: the member does not serve all calls within their deadline.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
