@@ -42,6 +42,17 @@ async function receiveSmall(pod: Pod): Promise<void> {
 }
 
 describe('while commits stall, timers take a bounded number of bytes', () => {
+  async function expectBoundAfterSmallStates(a: Parameters<typeof receiveSmall>[0], largeCalls: () => number) {
+    await receiveSmall(a)
+    await setTimers(a, names(250), 'large', 1_000)
+    const stall = cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 9_000 })
+    await clock.advance(8_000)
+    expect(largeCalls() * large.length).toBeLessThan(100 * MiB)
+    stall.remove()
+    await until(() => values().length >= 450, 120_000)
+    expect(new Set(values()).size).toBe(values().length)
+  }
+
   test.each<[string, Receive]>([
     ['in the states that they make', (state) => void Object.assign(state, { more: large })],
     [
@@ -58,14 +69,7 @@ describe('while commits stall, timers take a bounded number of bytes', () => {
       write(state, body, turn)
     }
     const a = await receiving('a', { receive })
-    await receiveSmall(a)
-    await setTimers(a, names(250), 'large', 1_000)
-    const stall = cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 9_000 })
-    await clock.advance(8_000)
-    expect(calls * large.length).toBeLessThan(100 * MiB)
-    stall.remove()
-    await until(() => values().length >= 450, 120_000)
-    expect(new Set(values()).size).toBe(values().length)
+    await expectBoundAfterSmallStates(a, () => calls)
   })
 
   test('in the states that they load, although the member expects small ones', patient, async () => {
@@ -74,14 +78,7 @@ describe('while commits stall, timers take a bounded number of bytes', () => {
       if (body !== 'small') calls += 1
       note(state, body, turn)
     })
-    await receiveSmall(a)
-    await setTimers(a, names(250), 'large', 1_000)
-    const stall = cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 9_000 })
-    await clock.advance(8_000)
-    expect(calls * large.length).toBeLessThan(100 * MiB)
-    stall.remove()
-    await until(() => values().length >= 450, 120_000)
-    expect(new Set(values()).size).toBe(values().length)
+    await expectBoundAfterSmallStates(a, () => calls)
   })
 
   test('in the states that they find, and health names Kafka', patient, async () => {
