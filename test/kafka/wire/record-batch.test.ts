@@ -157,6 +157,16 @@ describe('an encoded batch', () => {
     expect(decodeBatches(encodeBatch(shared))[0]?.records.map((it) => it.headers.length)).toEqual([1, 1, 0, 0, 1, 1])
   })
 
+  test('gives a record that is asked for by its offset without the rest of its batch, or of its frame', () => {
+    const values = ['a', 'b', 'c'].map((letter) => Buffer.alloc(100_000, letter))
+    const records = values.map((value) => ({ ...one.records[0], value }))
+    const frame = encodeBatch({ ...one, records } as ProducedBatch)
+    const [found] = decodeBatches(frame, { bytes: 0 }, [1n])[0]?.records ?? []
+    frame.fill(0)
+    expect(found).toEqual({ offset: 1n, key: Buffer.from('k'), value: values[1], headers: [['h', null]] })
+    expect(found?.value?.buffer.byteLength).toBeLessThan(101_000)
+  })
+
   test('needs a record', () => {
     expect(() => encodeBatch({ ...one, records: [] })).toThrow('without records')
   })

@@ -162,8 +162,10 @@ function decodeBatch(
   const wanted = typeof needs === 'object' && 'length' in needs ? deltasOf(needs, baseOffset, lastOffset) : needs
   if (Array.isArray(wanted) && wanted.length === 0) return unreadBatch(baseOffset, lastOffset)
   const marker = markerAt(view, at, end)
-  const own = marker === undefined ? checkedBytes(bytes, view, at, end, isInPlace) : undefined
   const attributes = view.getInt16(at + attributesAt)
+  // Single records are copied as they are read. Each 64 MB of copied batches would cost a full garbage collection.
+  const copiesRecords = Array.isArray(wanted) && (attributes & compressionMask) <= gzip
+  const own = marker === undefined ? checkedBytes(bytes, view, at, end, isInPlace || copiesRecords) : undefined
   const isControl = (attributes & controlBit) !== 0
   const {
     records,
