@@ -74,6 +74,19 @@ test.each([
   expect(await valuesAfterReads(a, 7)).toEqual(new Set([Buffer.from(text).toString('hex')]))
 })
 
+test.each([
+  ['a long text', 'x'.repeat(20_000)],
+  ['many short values', Array.from({ length: 10_000 }, () => 0)],
+])('large JSON of another writer, with %s, stays until it is changed', async (_, more) => {
+  const a = await joined('a')
+  const text = JSON.stringify({ balance: 7, more }, null, 1)
+  await overwrite('acme', text)
+  expect(await valuesAfterReads(a, 7)).toEqual(new Set([Buffer.from(text).toString('hex')]))
+  await clock.settle(a.client.close())
+  expect(await outcomes([(await wallet(await joined('b'))).update(debit(1))])).toEqual([6])
+  expect((await stored()).get('acme')).toBe(JSON.stringify({ balance: 6, more }))
+})
+
 describe('a class with private fields', () => {
   class Hidden {
     #balance: number

@@ -9,7 +9,7 @@ import { encodeTimers, type StoredTimer } from '../../../format/fleet/timers.js'
 import type { DurableSettings } from '../options.js'
 import { jsonFaultIn, maxPathLength, stateJson } from './json-faults.js'
 import { migrateDown } from './migrate-down.js'
-import { matches, snapshotOf } from './snapshot.js'
+import { matches, type Snapshot, snapshotOf } from './snapshot.js'
 
 /** State is kept encoded. Each function gets a copy of its own, so that neither a throw nor an answer can change it. */
 export type Encoded = string | Uint8Array
@@ -129,8 +129,10 @@ export function encoderOfChange(
   before: ShapedState,
 ): () => ShapedState {
   const isMigrated = before.shape !== settings.migrations.length
-  const isStable = settings.codec === undefined && !isMigrated && (!before.isLoaded || isOwnJson(state, before))
-  const snapshot = isStable ? undefined : snapshotOf(state)
+  const isJson = settings.codec === undefined && !isMigrated
+  const cheapSnapshot = isJson && before.isLoaded ? snapshotOfLongTexts(state, before) : undefined
+  const isStable = isJson && cheapSnapshot === undefined && (!before.isLoaded || isOwnJson(state, before))
+  const snapshot = isStable ? undefined : (cheapSnapshot ?? snapshotOf(state))
   let unchanged = isMigrated ? undefined : before.encoded
   try {
     if (!isStable && snapshot === undefined) unchanged = encodeState(settings, names, state)
@@ -144,6 +146,11 @@ export function encoderOfChange(
     const stored = inOwnShape(settings, after)
     return isMigrated && stored.shape === before.shape && stored.encoded === before.encoded ? before : stored
   }
+}
+
+/** A snapshot shares the texts of the state. So if a few texts make the state large, it costs less than encoding. */
+function snapshotOfLongTexts(state: object, { encoded }: ShapedState): Snapshot | undefined {
+  return encoded.length < 10_000 ? undefined : snapshotOf(state, encoded.length / 200)
 }
 
 /**

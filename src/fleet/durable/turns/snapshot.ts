@@ -7,10 +7,13 @@ export type Snapshot = readonly unknown[]
 const maxDepth = 200
 const end = Symbol('end of an object')
 
-/** Undefined if the state may hold data that cannot be seen from outside, such as the private fields of a class. */
-export function snapshotOf(state: unknown): Snapshot | undefined {
+/**
+ * Undefined if the state may hold data that cannot be seen from outside, such as the private fields of a class, or if
+ * it has more than `maxParts` keys and values.
+ */
+export function snapshotOf(state: unknown, maxParts: number = Number.POSITIVE_INFINITY): Snapshot | undefined {
   const parts: unknown[] = []
-  return add(parts, state, 0) ? parts : undefined
+  return add(parts, state, 0, maxParts) ? parts : undefined
 }
 
 export function matches(snapshot: Snapshot, state: unknown): boolean {
@@ -18,7 +21,8 @@ export function matches(snapshot: Snapshot, state: unknown): boolean {
   return now?.length === snapshot.length && now.every((part, index) => Object.is(part, snapshot[index]))
 }
 
-function add(parts: unknown[], value: unknown, depth: number): boolean {
+function add(parts: unknown[], value: unknown, depth: number, maxParts: number): boolean {
+  if (parts.length + (Array.isArray(value) ? value.length : 0) >= maxParts) return false
   if (typeof value !== 'object' || value === null) {
     parts.push(value)
     return typeof value !== 'function'
@@ -27,7 +31,7 @@ function add(parts: unknown[], value: unknown, depth: number): boolean {
   const contents = depth < maxDepth ? contentsOf(value, prototype) : undefined
   if (contents === undefined) return false
   parts.push(prototype)
-  for (const content of contents) if (!add(parts, content, depth + 1)) return false
+  for (const content of contents) if (!add(parts, content, depth + 1, maxParts)) return false
   parts.push(end)
   return true
 }
