@@ -76,7 +76,7 @@ describe('a command', () => {
     onTestFinished(() => command.send('SIGKILL'))
     const { pid = 0 } = command
     const rows = rowsOfPs(pid)
-    expect(rows).toMatchObject([{ pid, parent: process.pid, session: 0 }])
+    expect(rows).toMatchObject([{ pid, parent: process.pid, session: -pid, name: 'sleep' }])
     vi.stubEnv('TZ', 'Asia/Tokyo')
     expect(rowsOfPs(pid)).toEqual(rows)
     const hasTerm = (term: number) => processTable(['MANDATE_ROLE=orders', `MANDATE_TERM=${term}`]).isMarked(pid)

@@ -1,6 +1,6 @@
 /** Which of its command's descendants `mandate run` stops, when, and which it leaves alone. */
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -160,6 +160,64 @@ describe('within the grace', () => {
   })
 })
 
+const leftoversOf = (run: Child): readonly number[] =>
+  (
+    /has left these processes running: (.*)\. They may run beside/.exec(run.stderr)?.[1]?.match(/(?<=pid |, )\d+/g) ??
+    []
+  ).map(Number)
+
+async function expectNamed(run: Child, ...pids: readonly (number | undefined)[]): Promise<void> {
+  await eventually(() => expect(new Set(leftoversOf(run))).toEqual(new Set(pids)))
+}
+
+/**
+ * Resolves when `run` has seen the processes that run now. The script must begin with `$WORKER first &`. The next look
+ * finds a change when that worker has gone, and `run` then writes a line to its watchdog.
+ */
+async function untilSeen(run: Child): Promise<void> {
+  const [first = 0] = await pidsOf(run, 'first')
+  const watchdog = processTable([]).rows.find(({ pid, parent, session }) => parent === run.pid && session === pid)
+  const bytesRead = (): string | undefined => readFileSync(`/proc/${watchdog?.pid}/io`, 'utf8').split('\n')[0]
+  const before = bytesRead()
+  process.kill(first, 'SIGKILL')
+  await eventually(() => bytesRead() !== before)
+}
+
+describe('a command that dies of a signal', () => {
+  test.each(['SIGKILL', 'SIGTERM', 'SIGABRT'] as const)('takes its workers along, at %s', async (signal) => {
+    const run = start('ulimit -c 0; setsid $WORKER daemon & $WORKER a cleanup=0.5; true')
+    const [daemon, worker = 0] = await pidsOf(run, 'daemon', 'a')
+    process.kill(Number(processRow(worker)?.parent), signal)
+    await untilGone(run.pid)
+    expect([isAlive(worker), isAlive(daemon)]).toEqual([false, true])
+    await expectNamed(run, daemon)
+    expect(storyOf(run, 'a')).toEqual(['started', 'term', 'done'])
+  })
+
+  test('takes along workers that have overwritten their variables', async () => {
+    const run = start('$WORKER first & exec $WORKER s forks=2 title=1')
+    const [master = 0, ...workers] = await pidsOf(run, 's', 's-0', 's-1')
+    await untilSeen(run)
+    process.kill(master, 'SIGKILL')
+    await untilGone(run.pid)
+    expect([workers.map(isAlive), run.stderr]).toEqual([[false, false], ''])
+  })
+})
+
+test.each(['exit 0', 'exit 1', 'exit 137', 'kill -PIPE $$'])(
+  'a script that ends with "%s" keeps what it has started, and one line names it',
+  async (end) => {
+    const go = join(folder, freshName('go'))
+    const starts = 'nohup $WORKER a & setsid $WORKER b & ($WORKER c title=1 &)'
+    const run = start(`${starts}; until [ -e ${go} ]; do sleep 0.05; done; ${end}`)
+    const pids = await pidsOf(run, 'a', 'b', 'c')
+    writeFileSync(go, '')
+    await untilGone(run.pid)
+    await expectNamed(run, ...pids)
+    expect([pids.map(isAlive), run.stderr.split('\n').length]).toEqual([[true, true, true], 2])
+  },
+)
+
 describe('a stop spares', () => {
   test('a daemon with its own session and an earlier orphan, but not a worker under nohup', async () => {
     const run = start('setsid $WORKER daemon & ($WORKER orphan &); nohup $WORKER nohup & wait')
@@ -169,6 +227,7 @@ describe('a stop spares', () => {
     await untilGone(run.pid)
     expect([daemon, orphan, nohup].map(isAlive)).toEqual([true, true, false])
     expect([storyOf(run, 'daemon'), storyOf(run, 'orphan')]).toEqual([['started'], ['started']])
+    await expectNamed(run, daemon, orphan)
   })
 
   test('the leftovers of a command that ends by itself, also after a reload', async () => {
@@ -186,6 +245,7 @@ describe('a stop spares', () => {
     process.kill(-run.pid, 'SIGHUP')
     await untilGone(run.pid)
     expect([isAlive(pid), storyOf(run, 'a')]).toEqual([true, ['started']])
+    await expectNamed(run, pid)
   })
 
   test.each(['SIGTERM', 'SIGKILL'] as const)(
@@ -210,7 +270,26 @@ describe('after kill -9 of mandate', () => {
     process.kill(run.pid, 'SIGKILL')
     await nextOf(run, 'a', 'done')
     expect([storyOf(run, 'a'), isAlive(daemon)]).toEqual([['started', 'term', 'done'], true])
-    expect(run.stderr).toBe('mandate: Stopping the command, because its mandate run has died\n')
+    await expectNamed(run, daemon)
+    expect(run.stderr).toMatch(/^mandate: Stopping the command, because its mandate run has died\n[^\n]*\n$/)
+  })
+
+  test('the shell stops the command, if a deploy has deleted Node.js or the package', async () => {
+    const node = join(folder, freshName('node'))
+    copyFileSync(process.execPath, node)
+    const before = ['sh', '-c', `shift; exec ${node} "$@"`, 'sh']
+    const run = start('$WORKER first & setsid $WORKER daemon & $WORKER a cleanup=600; true', {
+      before,
+      flags: shortGrace,
+    })
+    const [daemon, worker] = await pidsOf(run, 'daemon', 'a')
+    await untilSeen(run)
+    rmSync(node)
+    process.kill(run.pid, 'SIGKILL')
+    await untilGone(worker)
+    expect([storyOf(run, 'a'), isAlive(daemon)]).toEqual([['started', 'term'], true])
+    expect(run.stderr).toMatch(new RegExp(`its mandate run has died: pid [\\d ]+ ${worker}\\n`))
+    expect(run.stderr).toContain(`beside the next leader's command: pid ${daemon}\n`)
   })
 
   test.each([
@@ -301,10 +380,13 @@ test('ps and /proc agree on a process whose name looks like the fields after it'
     parent: process.pid,
     group: pid,
     session: pid,
+    name: 'a) Z 1 (b',
+    startedAt: expect.any(Number),
     catchesTerm: false,
   }
-  expect(processRow(pid)).toEqual(row)
-  expect(rowsOfPs(pid)).toEqual([row])
+  expect(processRow(pid)).toEqual({ ...row, ignoresHup: false })
+  expect(rowsOfPs(pid)).toEqual([{ ...row, ignoresHup: true }])
+  expect(rowsOfPs(process.pid)[0]?.startedAt).toBeLessThanOrEqual(Number(rowsOfPs(pid)[0]?.startedAt))
   expect(rowsOfPs()).toContainEqual(rowsOfPs(pid)[0])
 })
 

@@ -37,13 +37,17 @@ export class Program extends EventEmitter {
   readonly got: string[] = []
   readonly spawnfile: string
   readonly options: SpawnOptions
+  readonly name: string
+  readonly startedAt: number = this.pid
   readonly catchesTerm = false
+  ignoresHup = false
   parent: number
   diesOf: 'any signal' | 'SIGKILL' | 'nothing' = 'any signal'
 
   constructor(name: string, parent: number, options: SpawnOptions = {}) {
     super()
     this.spawnfile = name
+    this.name = name
     this.parent = parent
     this.options = options
     running.push(this)
@@ -96,12 +100,16 @@ export function useMachine(): void {
     vi.spyOn(process.hrtime, 'bigint').mockImplementation(() => BigInt(Math.round(clock.monotonicNow() * 1e6)))
     vi.spyOn(messages, 'printMessage').mockImplementation((message) => void printed.push(message))
     vi.spyOn(processEnd, 'endProcess').mockImplementation(async (status) => void exits.push(status))
-    const own = { id: 'own', pid: process.pid, parent: 1, group: 7, session: 8, catchesTerm: false }
+    const place = { id: 'own', pid: process.pid, parent: 1, group: 7, session: 8 }
+    const own = { ...place, name: 'node', startedAt: 0, catchesTerm: false, ignoresHup: false }
+    vi.spyOn(process, 'cpuUsage').mockReturnValue({ user: 0, system: 0 })
+    vi.spyOn(table, 'runningPids').mockImplementation(() => [own, ...running].map(({ pid }) => pid))
     vi.spyOn(table, 'processRow').mockImplementation((pid) => [own, ...running].find((row) => row.pid === pid))
-    vi.spyOn(table, 'processTable').mockImplementation(() => ({
-      rows: [own, ...running],
+    vi.spyOn(table, 'processTable').mockImplementation((_, onlyPids) => ({
+      rows: [own, ...running].filter(({ pid }) => onlyPids?.includes(pid) ?? true),
       ownPid: own.pid,
       isMarked: () => false,
+      hasVariables: () => true,
     }))
     vi.spyOn(process, 'kill').mockImplementation((pid, signal) => {
       running.find((one) => one.pid === pid)?.kill(signal as NodeJS.Signals)

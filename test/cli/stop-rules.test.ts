@@ -1,27 +1,28 @@
 /** Whom `run` signals when it stops its command, on a machine that is simulated. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { leftovers, type ProcessRow, type ProcessTable, trace } from '../../src/cli/run/lineage.js'
 import {
+  afterDeath,
   afterGroupSignal,
   beforeOwnSignal,
   dueSignals,
   type Family,
   follow,
-  type ProcessRow,
-  type ProcessTable,
   stopTimes,
 } from '../../src/cli/run/stop-rules.js'
 
 const [init, shell, run, command] = [1, 2, 3, 4]
 const times = { lateAt: 50, killAt: 100 }
-const atStart: Family = { session: shell, group: run, commandId: `${command} 0`, relatives: [] }
+const atStart: Family = { session: shell, group: run, commandId: `${command} 0`, since: command, relatives: [] }
 
 interface Row extends ProcessRow {
   readonly isMarked: boolean
 }
 
 function rowOf(pid: number, parent: number, more: Partial<Row> = {}): Row {
-  return { id: `${pid} 0`, pid, parent, group: run, session: shell, catchesTerm: false, isMarked: true, ...more }
+  const place = { id: `${pid} 0`, pid, parent, group: run, session: shell, name: 'sh', startedAt: pid }
+  return { ...place, catchesTerm: false, ignoresHup: false, isMarked: true, ...more }
 }
 
 const unmarked = { isMarked: false }
@@ -33,7 +34,8 @@ const ancestors = [
 
 function tableOf(...rows: readonly Row[]): ProcessTable {
   const all = [...ancestors, ...rows]
-  return { rows: all, ownPid: run, isMarked: (pid) => all.some((row) => row.pid === pid && row.isMarked) }
+  const isMarked = (pid: number): boolean => all.some((row) => row.pid === pid && row.isMarked)
+  return { rows: all, ownPid: run, isMarked, hasVariables: isMarked }
 }
 
 const signalsAt = (family: Family, now: number): readonly string[] =>
@@ -91,7 +93,7 @@ test.each<[string, Row[], Row[], string[], string[], string[]]>([
   ['an earlier orphan and its new child', [script, rowOf(5, init)], [rowOf(5, init), rowOf(6, 5)], [], [], []],
   ['the child of an earlier orphan', [script, rowOf(5, init), rowOf(6, 5)], [rowOf(6, init)], [], [], []],
   ['an orphan without the variables', [script], [rowOf(5, init, unmarked)], [], [], []],
-  ['an orphan in another session', [script], [rowOf(5, init, { session: 9 })], [], [], []],
+  ['an orphan in another session', [script], [rowOf(5, init, { session: 9, group: 9 })], [], [], []],
   ["a stranger's child with the variables", [script], [rowOf(5, shell, unmarked), rowOf(6, 5)], [], [], []],
   ['a child that becomes a daemon', [script, rowOf(5, command)], [rowOf(5, init, { session: 5 })], [], [], []],
   ['a reused pid', [script, rowOf(5, command)], [rowOf(5, init, { id: '5 1', ...unmarked })], [], [], []],
@@ -117,6 +119,152 @@ test.each([
   expect([49, 50, 100].map((now) => signalsAt(family, now))).toEqual([[], late, ['KILL 5', 'KILL 6']])
 })
 
+const su = rowOf(command, run, { name: 'su', catchesTerm: true })
+/** A process without the variables, in the session and the group of `leader`. */
+const under = (leader: number, pid: number, parent: number): Row =>
+  rowOf(pid, parent, { session: leader, group: leader, ...unmarked })
+
+const stops = {
+  'TERM to the command': (family: Family, before: ProcessTable) => beforeOwnSignal(family, before, 'SIGTERM'),
+  'Ctrl-C': (family: Family, _: ProcessTable, after: ProcessTable) => afterGroupSignal(family, after, 'SIGINT'),
+  'kill -9': (family: Family, _: ProcessTable, after: ProcessTable) => afterDeath(family, after, 'SIGKILL', false),
+  'a hangup': (family: Family, _: ProcessTable, after: ProcessTable) => afterDeath(family, after, 'SIGHUP', true),
+  'its own end': (family: Family) => family,
+}
+
+/** The tables of the earlier looks, the table after the command's end, the pids that get KILL, and those that run on. */
+test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
+  ['kill -9', 'a worker with a title', [[script, rowOf(5, command, unmarked)]], [rowOf(5, init, unmarked)], [5], []],
+  ['kill -9', 'a worker that no look has seen', [[script]], [rowOf(5, init)], [5], []],
+  ['kill -9', 'an unseen worker with a title', [[script]], [rowOf(5, init, unmarked)], [], [5]],
+  ['kill -9', 'an earlier orphan', [[script, rowOf(5, init)]], [rowOf(5, init)], [5], []],
+  [
+    'kill -9',
+    'a daemon with its child',
+    [[script, under(5, 5, command)]],
+    [under(5, 5, init), under(5, 6, 5)],
+    [],
+    [5, 6],
+  ],
+  ['kill -9', 'the orphan of a daemon', [[script, under(5, 5, command), under(5, 6, 5)]], [under(5, 6, init)], [], [6]],
+  [
+    'kill -9',
+    'the worker of a command with its own session',
+    [[under(4, 4, run), under(4, 5, 4)]],
+    [under(4, 5, init)],
+    [5],
+    [],
+  ],
+  [
+    'kill -9',
+    'a stranger with the pid of a worker',
+    [[script, rowOf(5, command)]],
+    [{ ...under(9, 5, init), id: '5 1' }],
+    [],
+    [],
+  ],
+  [
+    'TERM to the command',
+    'a worker with a title whose parent has ended before',
+    [
+      [script, rowOf(5, command), rowOf(6, 5, unmarked)],
+      [script, rowOf(6, init, unmarked)],
+    ],
+    [rowOf(6, init, unmarked)],
+    [],
+    [6],
+  ],
+  [
+    'TERM to the command',
+    'a worker under su',
+    [[su, under(5, 5, command), under(5, 6, 5)]],
+    [under(5, 6, init)],
+    [6],
+    [],
+  ],
+  ['TERM to the command', 'the child of su', [[su, under(5, 5, command)]], [under(5, 5, init)], [5], []],
+  [
+    'TERM to the command',
+    'a daemon under su',
+    [[su, under(5, 5, command), under(6, 6, 5)]],
+    [under(6, 6, init)],
+    [],
+    [6],
+  ],
+  [
+    'TERM to the command',
+    'the child of dumb-init',
+    [[{ ...su, name: 'dumb-init' }, under(5, 5, command)]],
+    [under(5, 5, init)],
+    [],
+    [5],
+  ],
+  ['Ctrl-C', 'a worker under su', [[su, under(5, 5, command), under(5, 6, 5)]], [under(5, 6, init)], [6], []],
+  [
+    'Ctrl-C',
+    'a worker under the su of a daemon',
+    [[script, { ...under(5, 5, command), name: 'su' }, under(6, 6, 5), under(6, 7, 6)]],
+    [under(6, 7, init)],
+    [],
+    [7],
+  ],
+  [
+    'Ctrl-C',
+    'a stranger with the number of the session of su',
+    [[su, under(5, 5, command)]],
+    [under(5, 6, init)],
+    [],
+    [],
+  ],
+  ['a hangup', 'a worker that catches it', [[script]], [rowOf(5, init)], [5], []],
+  [
+    'a hangup',
+    'a child under nohup, with its own',
+    [[script]],
+    [rowOf(5, init), rowOf(6, 5, { ignoresHup: true }), rowOf(7, 6)],
+    [5],
+    [6, 7],
+  ],
+  ['its own end', 'a daemon with the variables', [[script]], [{ ...under(5, 5, init), isMarked: true }], [], [5]],
+  [
+    'its own end',
+    'a daemon with a title and the name of the command',
+    [[script]],
+    [{ ...under(5, 5, init), name: 'nginx' }],
+    [],
+    [5],
+  ],
+  [
+    'its own end',
+    'the next program of the pipeline of run',
+    [[script]],
+    [rowOf(5, shell, { startedAt: run, ...unmarked })],
+    [],
+    [],
+  ],
+  ['its own end', 'the idle cat of run', [[script]], [rowOf(5, run, unmarked)], [], []],
+])('after %s: %s', (stop, _, looks, after, killed, named) => {
+  const tables = looks.map((rows) => tableOf(...rows))
+  const start: Family = { ...atStart, leadsGroup: true, commandName: 'nginx' }
+  const begun = stops[stop](tables.reduce(trace, start), tables.at(-1) ?? tableOf(), tableOf(...after))
+  const family = (stop === 'its own end' ? trace : follow)(begun, tableOf(...after))
+  expect(signalsAt(family, times.killAt)).toEqual(killed.map((pid) => `KILL ${pid}`))
+  const last = tableOf(...after.filter(({ pid }) => !killed.includes(pid)))
+  expect(leftovers(trace(family, last), last).map(({ pid }) => pid)).toEqual(named)
+})
+
+test.each([
+  ['SIGKILL', false, ['TERM 5', 'TERM 6']],
+  ['SIGTERM', false, ['TERM 5']],
+  ['SIGHUP', true, []],
+] as const)(
+  'after a death by %s, TERM comes at once to a worker that cannot have had it',
+  (signal, hadHangup, soon) => {
+    const table = tableOf(rowOf(5, init), rowOf(6, init, { group: command }))
+    expect(signalsAt(follow(afterDeath(atStart, table, signal, hadHangup), table), 0)).toEqual(soon)
+  },
+)
+
 test('of two stops, the earlier times count', () => {
   const first = stopTimes(undefined, 0, 100)
   expect([first, stopTimes(first, 10, 100), stopTimes(first, 10, 20)]).toEqual([
@@ -140,6 +288,8 @@ class Machine {
     const others = this.rows.filter((other) => other !== row)
     if (what === 'exit') this.rows = others.map((one) => (one.parent === row.pid ? { ...one, parent: init } : one))
     if (what === 'setsid') this.rows = [...others, { ...row, session: row.pid, group: row.pid }]
+    if (what === 'title') this.rows = [...others, { ...row, isMarked: false }]
+    if (what === 'su') this.rows = [...others, { ...row, name: 'su' }]
     if (what === 'trap') this.rows = [...others, { ...row, catchesTerm: true }]
     if (what !== 'fork') return
     // The lowest free pid, so that pids are reused at once.
@@ -182,4 +332,35 @@ test('no stranger gets a signal, nobody gets TERM twice or beside its parent, an
   })
   fc.assert(property, { numRuns: 500 })
   expect(terms).toBeGreaterThan(100)
+})
+
+test('after any stop, each process of the command that a look could see has had KILL or is named, and no stranger', () => {
+  const acts = fc.constantFrom('fork', 'fork', 'fork', 'fork', 'exit', 'exit', 'setsid', 'title', 'su')
+  const totals = { killed: 0, named: 0 }
+  const steps = fc.array(fc.tuple(acts, fc.nat()), { minLength: 10, maxLength: 40 })
+  const property = fc.property(steps, fc.constantFrom(...Object.values(stops)), (all, stop) => {
+    const machine = new Machine()
+    let family = atStart
+    for (const step of all) {
+      machine.act(...step)
+      family = trace(family, tableOf(...machine.rows))
+    }
+    const before = tableOf(...machine.rows)
+    const end = (id: string | undefined): void => {
+      const index = machine.rows.findIndex((row) => row.id === id)
+      if (index >= 0) machine.act('exit', index)
+    }
+    end(atStart.commandId)
+    family = stop(family, before, tableOf(...machine.rows))
+    const { relatives } = stop === stops['its own end'] ? family : follow(family, tableOf(...machine.rows))
+    expect(machine.rows.filter(({ id, isOurs }) => !isOurs && relatives.some((one) => one.id === id))).toEqual([])
+    for (const { id } of relatives) end(id)
+    const table = tableOf(...machine.rows)
+    const named = leftovers(trace(family, table), table)
+    expect(new Set(named)).toEqual(new Set(machine.rows.filter(({ isOurs }) => isOurs)))
+    totals.killed += relatives.length
+    totals.named += named.length
+  })
+  fc.assert(property, { numRuns: 500 })
+  expect(Math.min(totals.killed, totals.named)).toBeGreaterThan(100)
 })

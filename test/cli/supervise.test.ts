@@ -12,7 +12,7 @@ import { watched } from '../kafka/requests/support.js'
 import { silentLogger } from '../support/logger.js'
 import { clock, cluster, newClient } from '../support/memory.js'
 import { projectPath } from '../support/project-root.js'
-import { exits, type Program, printed, programNamed, running, takeSignals, useMachine } from './machine.js'
+import { exits, Program, printed, programNamed, running, takeSignals, useMachine } from './machine.js'
 
 useMachine()
 
@@ -37,14 +37,61 @@ async function exit(command: Program, status: ExitStatus): Promise<void> {
   await clock.advance(0)
 }
 
-test('a command that ends by itself keeps its workers, and leaves no helper, timer or exit handler', async () => {
-  const handlers = process.listenerCount('exit')
+test.each([0, 3, 137, 'SIGPIPE'] as const)(
+  'a command that ends by itself with %s keeps its workers, names them, and leaves no helper, timer or exit handler',
+  async (status) => {
+    const handlers = process.listenerCount('exit')
+    const { command, end } = start('any signal')
+    const workers = [command.fork(), command.fork()]
+    await clock.advance(1_000)
+    await exit(command, status)
+    await clock.advance(250)
+    expect([end(), running, clock.pendingTimers]).toEqual([{ status }, workers, 0])
+    expect(printed).toEqual([expect.stringContaining(`running: worker (pid ${workers[0]?.pid}, ${workers[1]?.pid}).`)])
+    expect(process.listenerCount('exit')).toBe(handlers)
+  },
+)
+
+test('a helper that ends just after the command is not named', async () => {
   const { command, end } = start('any signal')
+  const helper = command.fork()
+  await clock.advance(1_000)
+  await exit(command, 0)
+  await clock.advance(100)
+  helper.end(0)
+  await clock.advance(50)
+  expect([end(), printed]).toEqual([{ status: 0 }, []])
+})
+
+test.each(['SIGKILL', 'SIGSEGV', 'SIGTERM', 'SIGHUP'] as const)(
+  'the workers of a command that dies of %s end before the handover, although they have no variables',
+  async (status) => {
+    const { command, end } = start('any signal')
+    const worker = Object.assign(command.fork('SIGKILL'), { ignoresHup: true })
+    await clock.advance(1_000)
+    await exit(command, status)
+    await clock.advance(2_999)
+    expect(end()).toBeUndefined()
+    await clock.advance(100)
+    expect([worker.got, end(), printed]).toEqual([['SIGTERM at 1000', 'SIGKILL at 4000'], { status }, []])
+  },
+)
+
+test('looks that take much CPU time become rare', async () => {
+  vi.mocked(process.cpuUsage).mockReturnValue({ user: 1_000, system: 3_000 })
+  start('any signal')
+  await clock.advance(100_000)
+  expect(vi.mocked(processTable).mock.calls.length).toBeGreaterThanOrEqual(100)
+  expect(vi.mocked(processTable).mock.calls.length).toBeLessThan(110)
+})
+
+test("a look reads a process that is not the command's only once", async () => {
+  const { command } = start('any signal')
   const worker = command.fork()
-  await exit(command, 3)
-  await clock.advance(0)
-  expect([end(), running, clock.pendingTimers]).toEqual([{ status: 3 }, [worker], 0])
-  expect(process.listenerCount('exit')).toBe(handlers)
+  const stranger = new Program('stranger', 1)
+  await clock.advance(1_000)
+  const readsOf = ({ pid }: Program) => vi.mocked(processTable).mock.calls.filter(([, pids]) => pids?.includes(pid))
+  expect([readsOf(worker).length, readsOf(stranger).length]).toEqual([5, 1])
 })
 
 describe.each(['SIGTERM', 'SIGINT'] as const)('a %s to the group that run learns of last', (signal) => {
@@ -52,7 +99,12 @@ describe.each(['SIGTERM', 'SIGINT'] as const)('a %s to the group that run learns
   function forkApart(command: Program): Program {
     const worker = Object.assign(command.fork('SIGKILL'), { group: 9 })
     const isMarked = (pid: number): boolean => pid === worker.pid
-    vi.mocked(processTable).mockImplementation(() => ({ rows: running, ownPid: process.pid, isMarked }))
+    vi.mocked(processTable).mockImplementation(() => ({
+      rows: running,
+      ownPid: process.pid,
+      isMarked,
+      hasVariables: () => true,
+    }))
     return worker
   }
 
@@ -122,13 +174,14 @@ test('without a free file descriptor for cat, the command runs to its end', asyn
   expect(end()).toEqual({ status: 0 })
 })
 
-test('a signal that only the children get leaves the workers alone, and delays the end by 200 ms', async () => {
+test('a signal that only the children get stops the workers 200 ms later', async () => {
   const { command, end } = start('any signal')
   const worker = command.fork()
+  await clock.advance(1_000)
   programNamed('cat').kill('SIGTERM')
   await exit(command, 'SIGTERM')
-  await clock.advance(200)
-  expect([worker.got, end()]).toEqual([[], { status: 'SIGTERM' }])
+  await clock.advance(250)
+  expect([worker.got, end()]).toEqual([['SIGTERM at 1200'], { status: 'SIGTERM' }])
 })
 
 test('the command has the variables of its term and its run, by which the watchdog knows it before its start', () => {
@@ -145,7 +198,8 @@ test('the command has the variables of its term and its run, by which the watchd
   vi.unstubAllEnvs()
   expect(command.options).toMatchObject({ stdio: 'inherit', env: { ...own, PATH: process.env.PATH } })
   const marks = Object.entries(own).map(([name, value]) => `${name}=${value}`)
-  expect(JSON.parse(ordersSoFar()[0] ?? '').state).toEqual({ marks, family: { group: 7, session: 8, relatives: [] } })
+  const family = { group: 7, session: 8, leadsGroup: false, relatives: [] }
+  expect(JSON.parse(ordersSoFar()[0] ?? '').state).toEqual({ marks, family })
 })
 
 test.each(['SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const)(
@@ -235,15 +289,18 @@ test('a stop soon after a reload reaches the workers that the reload has started
   expect(worker.got).toEqual(['SIGTERM at 1000'])
 })
 
-test('a worker under nohup survives a closed terminal, also soon after a reload', async () => {
+test('only a worker under nohup survives a closed terminal, also soon after a reload', async () => {
   const { command, raise, signalGroup, end } = start('SIGKILL')
-  const worker = command.fork('SIGKILL')
+  const worker = Object.assign(command.fork('SIGKILL'), { ignoresHup: true })
+  const reloading = command.fork('SIGKILL')
   raise('SIGHUP')
   await clock.advance(500)
   command.diesOf = 'any signal'
   signalGroup('SIGHUP')
   await clock.advance(5_000)
   expect([worker.got, end()]).toEqual([['SIGHUP at 500'], { status: 'SIGHUP' }])
+  expect(reloading.got).toEqual(['SIGHUP at 500', 'SIGTERM at 2100', 'SIGKILL at 3600'])
+  expect(printed).toEqual([expect.stringContaining(`running: worker (pid ${worker.pid}).`)])
 })
 
 test.each([0, 2])('%i workers that outlast KILL by a second are named, and their command is not', async (count) => {
@@ -266,12 +323,16 @@ test('a watchdog that cannot start, or has gone, does not disturb the command', 
   expect(end()).toEqual({ status: 0 })
 })
 
-/** The lines that `run` has written to its watchdog. */
+/** The orders that `run` has written to its watchdog, without the pids for its shell. */
 function ordersSoFar(): readonly string[] {
   const { stdin } = programNamed('/bin/sh')
   const chunks: string[] = []
   for (let chunk = stdin.read(); chunk !== null; chunk = stdin.read()) chunks.push(String(chunk))
-  return chunks.join('').trimEnd().split('\n')
+  return chunks
+    .join('')
+    .trimEnd()
+    .split('\n')
+    .map((line) => line.slice(line.indexOf('{')))
 }
 
 test.each([

@@ -1,11 +1,15 @@
 /**
- * Stops the processes that the command of `run` has started, by the rules of `stop-rules.ts`, and waits for their end.
+ * Keeps track of the processes that the command of `run` has started. Stops them by the rules of `stop-rules.ts`, waits
+ * for their end, and names those that run on.
  */
+import { groupBy } from '../../base/maps.js'
 import { passes } from '../../base/passes.js'
 import { machineNow, sleep, systemRuntime } from '../../base/runtime.js'
 import { printMessage } from '../output/print-message.js'
+import { printable } from '../output/printable.js'
+import { leftovers, type ProcessRow, type ProcessTable, pidOf, trace } from './lineage.js'
 import { processTable } from './process-table.js'
-import { dueSignals, type Family, follow, type ProcessTable, type StopTimes, stopTimes } from './stop-rules.js'
+import { dueSignals, type Family, follow, type StopTimes, stopTimes } from './stop-rules.js'
 
 /** All that another process needs in order to continue a stop. It passes through JSON. */
 export interface StopState {
@@ -14,11 +18,15 @@ export interface StopState {
   readonly family: Family
   /** On the clock of `machineNow`. Absent until the stop begins. */
   readonly times?: StopTimes
+  /** The pids that a stop would reach, as of the last `track`. */
+  readonly reached?: readonly number[]
 }
 
 const lookEveryMs = 50
 /** A process that outlasts KILL for so long belongs to another user, or hangs in the kernel. */
 const killedWithinMs = 1_000
+/** A helper such as `tee` ends by itself just after the command, and is not worth a warning. */
+const helpersEndWithinMs = 250
 
 export class Descendants {
   #state: StopState
@@ -40,6 +48,14 @@ export class Descendants {
     return rule(this.#state.family, processTable(this.#state.marks))
   }
 
+  /** Finds the command's processes among these, and returns their pids. It does not decide yet whom a stop spares. */
+  track(pids: readonly number[]): readonly number[] {
+    const table = processTable(this.#state.marks, pids)
+    const family = trace(this.#state.family, table)
+    this.#update({ family, reached: follow(family, table).relatives.map(({ pid }) => pid) })
+    return (family.seen ?? []).map(pidOf)
+  }
+
   /** Makes `family` the one that later looks and the stop begin with. */
   keep(family: Family): void {
     this.#update({ family })
@@ -50,6 +66,29 @@ export class Descendants {
     const times = stopTimes(this.#state.times, machineNow(), graceMs)
     this.#update({ times })
     this.#stopped ??= this.#untilGone(times)
+  }
+
+  /** Warns of the processes that run on. Call it when the command has ended, and any stop is over. */
+  async nameLeftovers(): Promise<void> {
+    const warnAt = machineNow() + helpersEndWithinMs
+    // One look misses a child whose parent forks and exits during that look.
+    const find = (): readonly ProcessRow[] => {
+      const rows = this.#leftovers()
+      return rows.length > 0 ? rows : this.#leftovers()
+    }
+    for (let rows = find(); rows.length > 0; rows = find()) {
+      if (machineNow() >= warnAt) return printMessage(leftoversWarning(rows))
+      await sleep(systemRuntime, lookEveryMs)
+    }
+  }
+
+  /** Without those that a stop has named already. */
+  #leftovers(): readonly ProcessRow[] {
+    const table = processTable(this.#state.marks)
+    const family = trace(this.#state.family, table)
+    this.keep(family)
+    const named = new Set(this.#stopped && family.relatives.map(({ id }) => id))
+    return leftovers(family, table).filter(({ id }) => !named.has(id))
   }
 
   async #untilGone(firstTimes: StopTimes): Promise<void> {
@@ -76,6 +115,12 @@ export class Descendants {
     this.#state = { ...this.#state, ...change }
     this.#changed(this.#state)
   }
+}
+
+function leftoversWarning(rows: readonly ProcessRow[]): string {
+  const byName = [...groupBy(rows, ({ name }) => name)]
+  const list = byName.map(([name, alike]) => `${printable(name)} (pid ${alike.map(({ pid }) => pid).join(', ')})`)
+  return `The command has left these processes running: ${list.join(', ')}. They may run beside the next leader's command; unless you want that, end them, and keep workers in the foreground`
 }
 
 /** Leaves out the command itself, for which `Command` has a message and keeps waiting. */

@@ -1,29 +1,18 @@
 /**
- * Decides which processes belong to the command of `run`, and which signal each gets when the command is stopped. Pure.
+ * Decides which processes a stop of the command of `run` reaches, and which signal each gets. Pure.
  *
  * The command shares the process group of `run`, so that it keeps the terminal. A signal to that group could reach
  * other programs. So the rules follow the links from parent to child, and name each process by its pid and start time.
  */
-import { groupBy } from '../../base/maps.js'
-
-export interface ProcessRow {
-  /** The pid and the start time. The system reuses pids. */
-  readonly id: string
-  readonly pid: number
-  readonly parent: number
-  readonly group: number
-  readonly session: number
-  readonly catchesTerm: boolean
-}
-
-/** The processes that ran at one look. */
-export interface ProcessTable {
-  readonly rows: readonly ProcessRow[]
-  /** The process that has looked. */
-  readonly ownPid: number
-  /** Whether the process was started with the `MANDATE_*` values of the command. */
-  isMarked(pid: number): boolean
-}
+import {
+  isDaemon,
+  type Lineage,
+  orphansOf,
+  type ProcessRow,
+  type ProcessTable,
+  trace,
+  withDescendants,
+} from './lineage.js'
 
 /**
  * When a process gets TERM, once its parent has gone. `late` is at half the grace: the process may have had a signal
@@ -37,15 +26,11 @@ export interface Relative extends Pick<ProcessRow, 'id' | 'pid' | 'parent' | 'gr
   readonly handler: string | undefined
 }
 
-/** The command and its descendants, as of the last look. */
-export interface Family {
-  /** The POSIX session and the process group of `run`. */
-  readonly session: number
-  readonly group: number
-  readonly commandId?: string | undefined
+export interface Family extends Lineage {
+  /** The processes that a stop reaches, as of its last look. */
   readonly relatives: readonly Relative[]
-  /** The ids of the orphans from before the stop, and of their descendants. Absent until the first look. */
-  readonly spared?: readonly string[]
+  /** The ids of the processes that were set free before the stop, with their descendants. Absent until its first look. */
+  readonly spared?: readonly string[] | undefined
 }
 
 /** Instants on one clock. */
@@ -60,15 +45,19 @@ export interface Sending {
 }
 
 /** The family without the processes that have gone, and with those that have come. */
-export function follow(family: Family, table: ProcessTable): Family {
-  const { rows } = table
+export function follow(before: Family, table: ProcessTable): Family {
+  const family = trace(before, table)
+  const rows = table.rows.filter((row) => !isDaemon(row, family))
   const known = new Map(family.relatives.map((relative) => [relative.id, relative]))
-  const staying = rows.filter((row) => row.id === family.commandId || (known.has(row.id) && !isDaemon(row)))
-  const orphans = markedOrphans(family, table).filter(({ id }) => id !== family.commandId && !known.has(id))
+  const staying = rows.filter((row) => row.id === family.commandId || known.has(row.id))
+  const orphans = orphansOf(family, table).filter(({ id }) => id !== family.commandId && !known.has(id))
   // The command has set earlier orphans free on purpose. If it has gone already, they may be its workers.
   const sparedIds = new Set(family.spared ?? (staying.length > 0 ? orphans.map(({ id }) => id) : []))
   const adopted = new Set(orphans.filter(({ id }) => !sparedIds.has(id)))
-  const found = withDescendants([...staying, ...adopted], rows)
+  const found = withDescendants(
+    [...staying, ...adopted],
+    rows.filter(({ id }) => !sparedIds.has(id)),
+  )
   const relatives = new Map<number, Relative>()
   for (const row of found.values()) {
     const { id, pid, parent, group } = row
@@ -80,7 +69,7 @@ export function follow(family: Family, table: ProcessTable): Family {
       ownHandler !== undefined || (handler !== undefined && group !== family.group) || adopted.has(row)
     relatives.set(pid, { id, pid, parent, group, handler, term: term === 'soon' && mayHaveHadIt ? 'late' : term })
   }
-  const stillSpared = rows.filter(({ id }) => sparedIds.has(id))
+  const stillSpared = table.rows.filter(({ id }) => sparedIds.has(id))
   const spared = [...withDescendants(stillSpared, rows).values()].map(({ id }) => id)
   return { ...family, relatives: [...relatives.values()], spared }
 }
@@ -97,6 +86,19 @@ export function afterGroupSignal(family: Family, table: ProcessTable, signal: No
   const hadTerm = ({ group, term }: Relative): boolean =>
     term === 'sent' || (signal === 'SIGTERM' && group === family.group)
   return withTerms(follow({ ...family, spared: [] }, table), (relative) => (hadTerm(relative) ? 'sent' : 'late'))
+}
+
+/**
+ * The family after the command has died of a signal that `run` did not send. All its orphans count, because none can be
+ * told from a worker. `hadHangup`: the whole group has had SIGHUP, which a process under `nohup` means to survive.
+ */
+export function afterDeath(family: Family, table: ProcessTable, signal: NodeJS.Signals, hadHangup: boolean): Family {
+  const seen = new Set(trace(family, table).seen)
+  const spared = table.rows.filter(({ id, ignoresHup }) => hadHangup && ignoresHup && seen.has(id)).map(({ id }) => id)
+  // A command such as `timeout` passes these on to its own process group, and then dies of them.
+  const mayBePassedOn = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'].includes(signal)
+  const mayHaveHadIt = ({ group }: Relative): boolean => (group === family.group ? hadHangup : mayBePassedOn)
+  return withTerms(follow({ ...family, spared }, table), (relative) => (mayHaveHadIt(relative) ? 'late' : 'soon'))
 }
 
 /** The signals that are due, and the family once they are sent. A parent stops its children in its own order. */
@@ -128,31 +130,4 @@ export function stopTimes(earlier: StopTimes | undefined, now: number, graceMs: 
 
 function withTerms(family: Family, termOf: (relative: Relative) => TermTime): Family {
   return { ...family, relatives: family.relatives.map((relative) => ({ ...relative, term: termOf(relative) })) }
-}
-
-/** A process that has begun a session of its own, as by `setsid`, means to outlive its parent. */
-function isDaemon({ pid, session }: ProcessRow): boolean {
-  return session === pid
-}
-
-/** The command's processes whose parent has ended. The kernel gives them to process 1, or to an ancestor of `run`. */
-function markedOrphans({ session }: Family, { rows, ownPid, isMarked }: ProcessTable): readonly ProcessRow[] {
-  const parents = new Map(rows.map(({ pid, parent }) => [pid, parent]))
-  const ancestors = new Set([1, ownPid])
-  // The iteration reaches the entries that it adds.
-  for (const pid of ancestors) ancestors.add(parents.get(pid) ?? 1)
-  const isOrphan = ({ pid, parent }: ProcessRow): boolean =>
-    !ancestors.has(pid) && (ancestors.has(parent) || !parents.has(parent))
-  return rows.filter((row) => row.session === session && isOrphan(row) && isMarked(row.pid))
-}
-
-/** By pid. Leaves out each daemon below the roots, with its descendants. */
-function withDescendants(roots: readonly ProcessRow[], rows: readonly ProcessRow[]): ReadonlyMap<number, ProcessRow> {
-  const children = groupBy(
-    rows.filter((row) => !isDaemon(row)),
-    ({ parent }) => parent,
-  )
-  const found = new Map(roots.map((row) => [row.pid, row]))
-  for (const pid of found.keys()) for (const child of children.get(pid) ?? []) found.set(child.pid, child)
-  return found
 }

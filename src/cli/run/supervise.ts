@@ -9,9 +9,10 @@ import { Command } from './command.js'
 import { Descendants } from './descendants.js'
 import type { Grace } from './grace.js'
 import { type CommandStop, untilEnding } from './lease-guard.js'
+import { Lookout } from './lookout.js'
 import { processRow } from './process-table.js'
 import type { Signals } from './signals.js'
-import { afterGroupSignal, beforeOwnSignal, type Family } from './stop-rules.js'
+import { afterDeath, afterGroupSignal, beforeOwnSignal, type Family } from './stop-rules.js'
 import { Watchdog } from './watchdog.js'
 
 export interface CommandEnd {
@@ -28,10 +29,13 @@ export interface Supervision {
   readonly isSilent: boolean
 }
 
-/** A signal such as HUP that was passed on. If it ends the command, the descendants are known only from before. */
-interface Reload {
+interface Received {
   readonly signal: NodeJS.Signals
   readonly at: number
+}
+
+/** A signal such as HUP that was passed on. If it ends the command, the stop spares the orphans from before. */
+interface Reload extends Received {
   readonly family: Family
 }
 
@@ -40,7 +44,7 @@ const longestMarginMs = 2_000
 /** Signals that ask a running command to end. The others, such as HUP, may ask it to read its files again. */
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT']
 
-/** Resolves when the command has ended. If it was stopped, its descendants have ended too. */
+/** Resolves when the command has ended. Each of its descendants has then ended too, or a warning has named it. */
 export async function supervise(
   leadership: Leadership,
   [name, ...words]: readonly [string, ...string[]],
@@ -56,19 +60,25 @@ export async function supervise(
   }
   const marks = Object.entries(environment).map((entry) => entry.join('='))
   const { session = 0, group = 0 } = processRow(process.pid) ?? {}
-  const unborn: Family = { session, group, relatives: [] }
+  const unborn: Family = { session, group, leadsGroup: group === process.pid, relatives: [] }
   // Nobody renews the lease of a dead `run`, so the grace of a loss applies.
   const watchdog = new Watchdog(supervision.grace.onLossMs, supervision.isSilent)
+  const descendants = new Descendants({ marks, family: unborn }, (state) => watchdog.tell(state))
+  const lookout = new Lookout((pids) => descendants.track(pids))
+  let end: CommandEnd
   try {
-    const descendants = new Descendants({ marks, family: unborn }, (state) => watchdog.tell(state))
     // If this process dies before it knows the command's pid, the watchdog finds the command by its variables.
     descendants.keep(unborn)
     const command = Command.start(name, words, environment)
-    if (command.pid !== undefined) descendants.keep({ ...unborn, commandId: processRow(command.pid)?.id })
-    return await untilEnded(leadership, command, descendants, supervision)
+    const row = command.pid === undefined ? undefined : processRow(command.pid, 'also a zombie')
+    descendants.keep({ ...unborn, commandId: row?.id, commandName: row?.name, since: row?.startedAt })
+    end = await untilEnded(leadership, command, descendants, supervision)
   } finally {
+    lookout.close()
     watchdog.dismiss()
   }
+  await descendants.nameLeftovers()
+  return end
 }
 
 async function untilEnded(
@@ -79,6 +89,8 @@ async function untilEnded(
 ): Promise<CommandEnd> {
   let isAskedToEnd = false
   const reloads = new Map<NodeJS.Signals, Reload>()
+  /** The last SIGHUP to the whole group, as from a closed terminal. */
+  let hangup: Received | undefined
 
   function askToEnd(signal: NodeJS.Signals, hadIt: boolean): void {
     isAskedToEnd = true
@@ -97,20 +109,33 @@ async function untilEnded(
   async function stopLeftovers(status: ExitStatus): Promise<boolean> {
     await signals.passedOn()
     if (!isAskedToEnd) {
-      const fatalReload = [...reloads.values()].find((reload) => hasEnded(reload, status, grace))
-      if (fatalReload === undefined) return false
-      descendants.keep(fatalReload.family)
+      const family = familyToStop(status)
+      if (family === undefined) return false
+      descendants.keep(family)
     }
     descendants.stopWithin(grace.onRequestMs)
     return true
   }
 
+  /** Undefined if the command has ended by itself. SIGPIPE counts as that: it only says that a reader has gone. */
+  function familyToStop(status: ExitStatus): Family | undefined {
+    const before = [...reloads.values()].find((reload) => hasEnded(reload, status, grace))?.family
+    if (before !== undefined) {
+      return descendants.look((family) => ({ ...family, relatives: before.relatives, spared: before.spared }))
+    }
+    if (typeof status === 'number' || status === 'SIGPIPE') return undefined
+    const hadHangup = hangup !== undefined && hasEnded(hangup, status, grace)
+    return descendants.look((family, table) => afterDeath(family, table, status, hadHangup))
+  }
+
   const release = signals.passTo((signal, hadIt) => {
+    const at = systemRuntime.monotonicNow()
     if (stopSignals.includes(signal)) askToEnd(signal, hadIt)
-    // A process that outlives the HUP of a closed terminal means to, as under `nohup`.
-    else if (hadIt) reloads.delete(signal)
-    else {
-      reloads.set(signal, { signal, at: systemRuntime.monotonicNow(), family: descendants.look() })
+    else if (hadIt) {
+      reloads.delete(signal)
+      if (signal === 'SIGHUP') hangup = { signal, at }
+    } else {
+      reloads.set(signal, { signal, at, family: descendants.look() })
       command.send(signal)
     }
     // Only TERM surely asks a command to end.
@@ -141,7 +166,7 @@ async function untilEnded(
   }
 }
 
-/** Whether the reload has ended the command: directly, or through a trap such as `trap 'exit 1' HUP`. */
-function hasEnded({ signal, at }: Reload, status: ExitStatus, { onRequestMs }: Grace): boolean {
+/** Whether the signal has ended the command: directly, or through a trap such as `trap 'exit 1' HUP`. */
+function hasEnded({ signal, at }: Received, status: ExitStatus, { onRequestMs }: Grace): boolean {
   return status === signal || (status !== exitCodes.ok && systemRuntime.monotonicNow() - at < onRequestMs)
 }

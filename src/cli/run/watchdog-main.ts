@@ -25,4 +25,5 @@ async function obey({ state, graceMs }: Orders): Promise<void> {
   await sleep(systemRuntime, Math.max(0, Math.min(supervisorMs, graceMs / 4) - systemRuntime.monotonicNow()))
   descendants.stopWithin(graceMs - systemRuntime.monotonicNow())
   await descendants.stopped
+  await descendants.nameLeftovers()
 }

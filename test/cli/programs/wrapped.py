@@ -1,9 +1,11 @@
 """A worker for wrapper scripts under `mandate run`. It prints its start, each TERM and its end as JSON lines.
 
 Arguments: its name; `cleanup=SECONDS` that it takes after the first TERM; `lock=FILE`, whose lock tells it whether
-another worker runs; `forks=N` children that it stops itself, as a pre-forking server does. `at` is in ms on the
+another worker runs; `forks=N` children that it stops itself, as a pre-forking server does; `title=1` to
+overwrite its variables, as a process title does. `at` is in ms on the
 machine's monotonic clock.
 """
+import ctypes
 import fcntl
 import json
 import os
@@ -35,6 +37,10 @@ def is_alone():
         return False
 
 
+if "title" in told:
+    with open("/proc/self/stat") as stat:
+        first, end = map(int, stat.read().rsplit(")", 1)[1].split()[47:49])
+    ctypes.memset(first, 0, end - first)
 signal.signal(signal.SIGTERM, on_term)
 for number in range(int(told.get("forks", 0))):
     child = os.fork()

@@ -1,0 +1,131 @@
+/**
+ * Finds the processes that the command of `run` has started. Pure.
+ *
+ * The kernel forgets who started a process once its parent has ended. So such an orphan is known from an earlier look,
+ * or by the command's variables. A process title overwrites those, and pre-forking servers often set one.
+ */
+import { groupBy } from '../../base/maps.js'
+
+export interface ProcessRow {
+  /** The pid and the start time. The system reuses pids. */
+  readonly id: string
+  readonly pid: number
+  readonly parent: number
+  readonly group: number
+  readonly session: number
+  /** The program's name, as far as the system keeps it. */
+  readonly name: string
+  /** In a unit of the system's choice. */
+  readonly startedAt: number
+  readonly catchesTerm: boolean
+  readonly ignoresHup: boolean
+}
+
+/** The processes that ran at one look. */
+export interface ProcessTable {
+  readonly rows: readonly ProcessRow[]
+  /** The process that has looked. */
+  readonly ownPid: number
+  /** Whether the process was started with the `MANDATE_*` values of the command. */
+  isMarked(pid: number): boolean
+  /** False if the process has cleared its variables, or has overwritten them with a title. */
+  hasVariables(pid: number): boolean
+}
+
+/** What is known of the command's processes. After a deploy, another release may have written it or may read it. */
+export interface Lineage {
+  /** The POSIX session and the process group of `run`. */
+  readonly session: number
+  readonly group: number
+  readonly leadsGroup?: boolean
+  readonly commandId?: string | undefined
+  readonly commandName?: string | undefined
+  /** No process of the command has an earlier `startedAt`. */
+  readonly since?: number | undefined
+  /** The ids of the command and its descendants at the last look, with daemons and orphans. */
+  readonly seen?: readonly string[]
+  /** Further sessions whose leader is no daemon: it is the command itself, or a child of one of `userSwitches`. */
+  readonly innerSessions?: readonly number[]
+}
+
+/** These programs give their child a session of its own, and wait for that child. */
+const userSwitches = ['su', 'runuser', 'sudo']
+
+/** The lineage without the processes that have gone, and with those that have come. */
+export function trace<Known extends Lineage>(lineage: Known, table: ProcessTable): Known {
+  const { rows, isMarked } = table
+  const { commandId, since = 0 } = lineage
+  const known = new Set([commandId, ...(lineage.seen ?? [])])
+  const isOrphan = orphanTest(table)
+  const roots = rows.filter(
+    (row) => known.has(row.id) || (row.startedAt >= since && isOrphan(row) && isMarked(row.pid)),
+  )
+  // Once a session is empty, a stranger may get its number.
+  const sessions = new Set(lineage.innerSessions?.filter((session) => roots.some((row) => row.session === session)))
+  const found = withDescendants(roots, rows)
+  for (const { id, pid, parent, session } of found.values()) {
+    const above = found.get(parent)
+    const isBelowSwitch =
+      above !== undefined &&
+      userSwitches.includes(above.name) &&
+      (above.session === lineage.session || sessions.has(above.session))
+    if (session === pid && (id === commandId || isBelowSwitch)) sessions.add(session)
+  }
+  return { ...lineage, seen: [...found.values()].map(({ id }) => id), innerSessions: [...sessions] }
+}
+
+export function pidOf(id: string): number {
+  return Number.parseInt(id, 10)
+}
+
+/** A process that has begun a session of its own, as by `setsid`, means to outlive its parent. */
+export function isDaemon({ pid, session }: ProcessRow, { innerSessions = [] }: Lineage): boolean {
+  return session === pid && !innerSessions.includes(session)
+}
+
+/** The command's processes whose parent has ended, outside the sessions of daemons. `lineage` is that of this table. */
+export function orphansOf(lineage: Lineage, table: ProcessTable): readonly ProcessRow[] {
+  const seen = new Set(lineage.seen)
+  const sessions = [lineage.session, ...(lineage.innerSessions ?? [])]
+  const isOrphan = orphanTest(table)
+  // `ps` does not tell the session, but a process group lies within one.
+  const isNear = ({ session, group }: ProcessRow): boolean => sessions.includes(session) || group === lineage.group
+  return table.rows.filter((row) => seen.has(row.id) && isOrphan(row) && isNear(row))
+}
+
+/**
+ * The processes that a warning names: those of the command, and the new orphans that probably are. Those are in the
+ * process group that `run` leads, or they have the command's name and no variables, as nginx has once it is a daemon.
+ * That is not sure enough for a signal. `lineage` is that of this table.
+ */
+export function leftovers(lineage: Lineage, table: ProcessTable): readonly ProcessRow[] {
+  const { rows, ownPid, hasVariables } = table
+  const { since = Number.POSITIVE_INFINITY, group, leadsGroup, commandName } = lineage
+  const seen = new Set(lineage.seen)
+  const isOrphan = orphanTest(table)
+  const isNewOrphan = (row: ProcessRow): boolean => row.startedAt >= since && row.parent !== ownPid && isOrphan(row)
+  const isAlike = (row: ProcessRow): boolean =>
+    (leadsGroup === true && row.group === group) || (row.name === commandName && !hasVariables(row.pid))
+  const roots = rows.filter((row) => seen.has(row.id) || (isNewOrphan(row) && isAlike(row)))
+  return [...withDescendants(roots, rows).values()]
+}
+
+/** By pid. `rows` are the processes that may be added. */
+export function withDescendants(
+  roots: readonly ProcessRow[],
+  rows: readonly ProcessRow[],
+): ReadonlyMap<number, ProcessRow> {
+  const children = groupBy(rows, ({ parent }) => parent)
+  const found = new Map(roots.map((row) => [row.pid, row]))
+  for (const pid of found.keys()) for (const child of children.get(pid) ?? []) found.set(child.pid, child)
+  return found
+}
+
+/** The kernel gives a process whose parent has ended to process 1, or to an ancestor of `run`. */
+function orphanTest({ rows, ownPid }: ProcessTable): (row: ProcessRow) => boolean {
+  const parents = new Map(rows.map(({ pid, parent }) => [pid, parent]))
+  const ancestors = new Set([1, ownPid])
+  // The iteration reaches the entries that it adds.
+  for (const pid of ancestors) ancestors.add(parents.get(pid) ?? 1)
+  return ({ pid, parent }) => !ancestors.has(pid) && (ancestors.has(parent) || !parents.has(parent))
+}
