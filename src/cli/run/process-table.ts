@@ -12,8 +12,8 @@ const psWithinMs = 1_000
 type Wanted = 'living' | 'also a zombie'
 
 /**
- * `marks` are the command's variables, as `NAME=value`. On Linux, `onlyPids` limits the table. It is empty if the system
- * does not tell.
+ * `marks` are the command's variables, as `NAME=value`. On Linux, `onlyPids` limits the table. It is empty if the
+ * system does not tell.
  */
 export function processTable(marks: readonly string[], onlyPids?: readonly number[]): ProcessTable {
   const isMarked = (pid: number): boolean => {

@@ -29,7 +29,7 @@ export interface Relative extends Pick<ProcessRow, 'id' | 'pid' | 'parent' | 'gr
 export interface Family extends Lineage {
   /** The processes that a stop reaches, as of its last look. */
   readonly relatives: readonly Relative[]
-  /** The ids of the processes that were set free before the stop, with their descendants. Absent until its first look. */
+  /** The ids of the processes that the stop leaves alone, with their descendants. Absent until its first look. */
   readonly spared?: readonly string[] | undefined
 }
 
