@@ -193,6 +193,32 @@ function suite(): void {
     expect((await job.finished).stderr).toContain('the certificate and the key do not belong together')
   })
 
+  test.each(['the file', 'a variable'])(
+    'a job with brokers from %s keeps its credentials when its file is rewritten for another cluster',
+    async (source) => {
+      const properties = (brokers: string, user: string, password: string, ca: Certificate): string =>
+        fileOf(
+          'moved.properties',
+          `bootstrap.servers=${brokers}`,
+          `ssl.ca.location=${fileOf(`${user}.crt`, ca.cert)}`,
+          'sasl.mechanism=SCRAM-SHA-256',
+          `sasl.username=${user}`,
+          `sasl.password=${password}`,
+        )
+      const config = properties(address, 'steady', oldPassword, broker)
+      const environment = source === 'a variable' ? { KAFKA_BROKERS: address } : {}
+      const role = `moved-${source.length}`
+      const job = startMandate(['run', role, '--config', config, '--wait-ms', '120000', ...eachSecond], { environment })
+      await nextRun(job)
+
+      properties('kafka.invalid:9093', 'other', 'other-secret-77d0', selfSignedCertificate('other'))
+      closeConnections()
+      await nextRun(job, Date.now() + 1_000)
+      await expectNoSecretIn([job])
+      expect((await job.finished).stderr).toContain(`names none of the brokers in use (${address})`)
+    },
+  )
+
   test('a truststore with only the intermediate CA is enough', async () => {
     const signed = (name: string, by: Certificate, extension: string): Certificate => {
       const request = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', `/CN=${name}`, '-addext', extension]

@@ -6,10 +6,10 @@ import { type Files, systemFiles } from './setting-sources.js'
 export interface FollowedFiles {
   /**
    * Calls `parse` with the files as they are now. A file that is gone, empty or cut has the content that `parse` last
-   * accepted, so that it does not hold back the others.
+   * accepted, so that it does not hold back the others. Only a content for which `accepts` holds is kept for that.
    * @throws what `parse` throws.
    */
-  parseWith<T>(parse: (files: Files) => T): T
+  parseWith<T>(parse: (files: Files) => T, accepts: (parsed: T, path: string) => boolean): T
   /** Whether a file or folder differs from what the last `parseWith` saw. */
   haveChanged(): boolean
 }
@@ -46,7 +46,7 @@ export function followFiles(): FollowedFiles {
   }
 
   return {
-    parseWith(parse) {
+    parseWith(parse, accepts) {
       changes.length = 0
       const used = new Map<string, Uint8Array>()
       const parsed = parse({
@@ -57,7 +57,8 @@ export function followFiles(): FollowedFiles {
           return bytes
         },
       })
-      accepted = used
+      const fresh = [...used].filter(([path]) => accepts(parsed, path))
+      accepted = fresh.length === used.size ? used : new Map([...(accepted ?? []), ...fresh])
       return parsed
     },
     haveChanged: () => changes.some((hasChanged) => hasChanged()),

@@ -4,7 +4,8 @@ import { passes } from '../../base/passes.js'
 import { thrownText } from '../../base/thrown.js'
 import { type KafkaSettings, kafkaSettingsOf, type SaslSettings, type TlsSettings } from './configuration.js'
 import { followFiles } from './followed-files.js'
-import type { Environment, KafkaFlags } from './setting-sources.js'
+import { brokersOfFile, hasSameBrokers, sharesBroker } from './named-brokers.js'
+import { type Environment, type Files, gatherSettings, type KafkaFlags } from './setting-sources.js'
 
 /**
  * Returns a function that gives the first settings with the newest usable credentials. `warn` is told once about each
@@ -17,20 +18,46 @@ export function followSettings(
   warn: (sentence: string) => void,
 ): () => KafkaSettings {
   const followed = followFiles()
-  const read = (): KafkaSettings => followed.parseWith((files) => kafkaSettingsOf(flags, environment, files))
-  let settings = read()
+  const parse = (files: Files) => ({
+    settings: kafkaSettingsOf(flags, environment, files),
+    named: brokersOfFile(gatherSettings(flags, environment, files)),
+  })
+  const first = followed.parseWith(parse, () => true)
+  // Later lists do not count, because a list that changes step by step can end at another cluster.
+  const ownBrokers = [...first.settings.brokers, ...first.named]
+  let { settings } = first
+  let isForOtherCluster = false
   let isFresh = false
+
+  function read(): KafkaSettings {
+    return followed.parseWith(
+      (files) => {
+        const { settings, named } = parse(files)
+        // A file that is still being written may lack its brokers.
+        if (named.length > 0) isForOtherCluster = !sharesBroker(ownBrokers, named)
+        return settings
+      },
+      // Another cluster's password must not stand in for a file that is missing later.
+      (_, path) => !isForOtherCluster || path === flags.config,
+    )
+  }
 
   function refresh(): void {
     const changed = 'A file of the connection has changed, but'
     try {
       const next = read()
+      if (isForOtherCluster) {
+        warn(
+          `${changed} the former credentials stay in use: ${flags.config} now names none of the brokers in use (${settings.brokers.join(', ')}), so it may be for another cluster; other brokers need a restart`,
+        )
+        return
+      }
       const [tlsProblem, saslProblem] = [problemOfTls(settings.tls, next.tls), problemOfSasl(settings.sasl, next.sasl)]
       if (tlsProblem === undefined) settings = { ...settings, tls: next.tls }
       else warn(`${changed} the former certificates stay in use: ${tlsProblem}`)
       if (saslProblem === undefined) settings = { ...settings, sasl: next.sasl }
       else warn(`${changed} the former password stays in use: ${saslProblem}`)
-      if (next.brokers.join() !== settings.brokers.join()) warn(`${changed} other brokers need a restart`)
+      if (!hasSameBrokers(next.brokers, settings.brokers)) warn(`${changed} other brokers need a restart`)
     } catch (error) {
       warn(`${changed} the former credentials stay in use: ${thrownText(error)}`)
     }

@@ -131,19 +131,20 @@ const mechanismOfModule: Readonly<Record<string, RegExp>> = {
   ScramLoginModule: /^SCRAM-SHA-(?:256|512)$/i,
 }
 
-/** Flags win over the environment, and the environment over the file. `warnings` are sentences for the user. */
-export function gatherSettings(
-  flags: KafkaFlags,
-  environment: Environment,
-  files: Files,
-): { readonly settings: SourcedSettings; readonly warnings: readonly string[] } {
+export interface GatheredSettings {
+  readonly settings: SourcedSettings
+  /** Those of the file of `--config`, also if they are overridden. */
+  readonly ofFile: SourcedSettings
+  /** Sentences for the user. */
+  readonly warnings: readonly string[]
+}
+
+/** Flags win over the environment, and the environment over the file. */
+export function gatherSettings(flags: KafkaFlags, environment: Environment, files: Files): GatheredSettings {
   const { config } = flags
-  const settings = new Map<SettingName, Setting>([
-    ...(config === undefined ? [] : fromFile(configText(files, config), config)),
-    ...fromEnvironment(environment, files),
-    ...fromFlags(flags),
-  ])
-  return { settings, warnings: [...slipsIn(environment), ...blanksIn(settings)] }
+  const ofFile: SourcedSettings = config === undefined ? new Map() : fromFile(configText(files, config), config)
+  const settings = new Map([...ofFile, ...fromEnvironment(environment, files), ...fromFlags(flags)])
+  return { settings, ofFile, warnings: [...slipsIn(environment), ...blanksIn(settings)] }
 }
 
 /** Kafka's own tools take `--config name=value`, so a path that cannot be read may hold a secret. */
