@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import ts from 'typescript'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { modulePathOf, sourceOfModule } from '../../src/cli/settings/kafka-module.js'
 import { startDevBroker } from '../../src/testing/index.js'
@@ -54,6 +55,21 @@ test.concurrent.each<[source: string, code: number, said: string]>([
   const finished = await mandate(['roles', '--kafka-module', moduleOf(source)])
   expect(finished).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(said) })
   expect(finished.stderr).not.toContain(secret)
+})
+
+test.each([
+  ['a default export', 'export default { brokers }'],
+  ['a default export beside others', 'export const region = "eu"; export default { brokers }'],
+  ['named exports', 'export { brokers }'],
+  ['`export =`', 'export = { brokers }'],
+])("TypeScript's CommonJS output of %s loads", async (_case, exports) => {
+  const broker = await startDevBroker()
+  onTestFinished(() => broker.close())
+  const source = `const brokers: string[] = ${JSON.stringify(broker.bootstrap)}; ${exports}`
+  const path = join(mkdtempSync(join(folder, 'case')), 'kafka.js')
+  writeFileSync(path, ts.transpile(source, { module: ts.ModuleKind.CommonJS }))
+  const finished = await mandate(['run', 'role', '--kafka-module', path, '--wait-ms', '120000', '--', 'echo', 'ran'])
+  expect(finished).toMatchObject({ code: 0, stdout: 'ran\n', stderr: '' })
 })
 
 test('a signal ends `run` while its module loads', async () => {

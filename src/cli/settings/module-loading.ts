@@ -37,8 +37,15 @@ export async function loadModule(
     throw usageError(`The module ${path} cannot be loaded: ${withoutQuote(error) ?? thrownText(error)}`)
   })
   const loaded: unknown = await withSignal(waitAtMost(systemRuntime, loadWithinMs, loading), signal)
-  if (loaded !== undefined) return { default: fieldOf(loaded, 'default') }
+  if (loaded !== undefined) return { default: defaultExportOf(loaded) }
   throw usageError(`The module ${path} has not loaded within ${loadWithinMs / 1_000} s; check what it awaits`)
+}
+
+/** Node.js gives all of `module.exports` as the default. TypeScript and Babel put the real one into that object. */
+function defaultExportOf(loaded: unknown): unknown {
+  const exported = fieldOf(loaded, 'default')
+  const isCompiled = fieldOf(exported, '__esModule') === true && Object.hasOwn(Object(exported), 'default')
+  return isCompiled ? fieldOf(exported, 'default') : exported
 }
 
 /**
