@@ -6,6 +6,7 @@
  */
 import { type Command, InvalidArgumentError } from 'commander'
 import { dateOf, parseTime } from '../base/runtime.js'
+import { flagName } from './flag-name.js'
 
 export interface Flag<Value> {
   /** How the help writes the value, such as `<ms>`; undefined for a flag that stands alone. */
@@ -92,7 +93,7 @@ export function given(help: string): Flag<boolean> {
 export function addFlags<Flags extends object>(command: Command, table: FlagTable<Flags>): void {
   for (const [name, flag] of Object.entries<Flag<unknown>>(table)) {
     const { placeholder, letter, help, parse } = flag
-    const long = `--${name.replace(/[A-Z]/g, (capital) => `-${capital.toLowerCase()}`)}`
+    const long = flagName(name)
     const spelling = [letter === undefined ? long : `-${letter}, ${long}`, placeholder].filter(Boolean).join(' ')
     if (placeholder === undefined) command.option(spelling, help)
     else command.option(spelling, help, parse, 'byDefault' in flag ? flag.byDefault : undefined)

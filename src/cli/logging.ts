@@ -8,6 +8,7 @@ import { isCoordinationError } from '../base/errors.js'
 import { thrownStack, thrownText } from '../base/thrown.js'
 import { usageError } from './exit-codes.js'
 import { printableJson } from './output/printable.js'
+import { inShellWords } from './output/shell-words.js'
 import { writeError } from './output/standard-error.js'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
@@ -33,7 +34,7 @@ export function openLogger(level: string): PinoLogger {
 
 /** Errors of this project have their own JSON form. Any other error is logged with its stack. */
 function errorFields(error: unknown): unknown {
-  if (isCoordinationError(error)) return error.toJSON()
+  if (isCoordinationError(error)) return { ...error.toJSON(), message: inShellWords(error.message) }
   if (!(error instanceof Error)) return error
   return { ...pino.stdSerializers.err(error), message: thrownText(error), stack: thrownStack(error) }
 }

@@ -9,7 +9,6 @@ import { muteError } from './output/standard-error.js'
 import { outputWritten } from './output/standard-output.js'
 import { endProcess } from './process-end.js'
 import { callSubcommand } from './program.js'
-import { withCommandLineNames } from './settings/setting-names.js'
 import { withoutSecrets } from './typed-secrets.js'
 
 const words = process.argv.slice(2)
@@ -17,7 +16,7 @@ const status = await callSubcommand(words, packageVersion).catch((error: unknown
   const code = exitCodeOf(error)
   // `--log-level silent` does not hide what is wrong with flags and settings.
   if (code === exitCodes.usage) muteError(false)
-  printMessage(withCommandLineNames(withoutSecrets(messageOf(error), words)))
+  printMessage(withoutSecrets(messageOf(error), words))
   return code
 })
 const outputProblem = await outputWritten()

@@ -7,10 +7,11 @@
 import type { Logger } from 'pino'
 import { isCoordinationError } from '../base/errors.js'
 import { type AskOptions, type ClientOptions, CoordinationClient } from '../index.js'
-import { CommandError, exitCodeOf, exitCodes } from './exit-codes.js'
+import { CommandError, exitCodes } from './exit-codes.js'
 import { openKafka } from './kafka.js'
 import { openLogger } from './logging.js'
 import { printMessage } from './output/print-message.js'
+import { adviseSettings } from './output/shell-words.js'
 import { muteError } from './output/standard-error.js'
 import { reachCluster } from './reach.js'
 import { type ConnectionFlags, modulePathOf, sourceOfModule } from './settings/kafka-module.js'
@@ -75,13 +76,8 @@ export async function withSession<T>(
   use: (session: Session) => Promise<T>,
 ): Promise<T> {
   const source = await sourceOf(flags, options)
-  try {
-    return await withClient(source, flags, options, use)
-  } catch (error) {
-    if (!isCoordinationError(error)) throw error
-    const message = source.withOwnNames(error.message)
-    throw message === error.message ? error : new CommandError(exitCodeOf(error), message, { cause: error })
-  }
+  adviseSettings(source.withOwnNames)
+  return await withClient(source, flags, options, use)
 }
 
 async function sourceOf(flags: ClusterFlags, { signal, crashed }: SessionOptions): Promise<KafkaSource> {
@@ -109,7 +105,7 @@ async function withClient<T>(
   const client = await reachCluster({
     brokers: source.brokers,
     open: (brokers) => {
-      const kafka = openKafka(source.optionFor(brokers), logger, source.withOwnNames)
+      const kafka = openKafka(source.optionFor(brokers), logger)
       return { kafka, client: new CoordinationClient({ ...kafka.options, ...more, ...options.client }) }
     },
     ask: (client, signal, timeoutMs) => checkTopic(client, options, { signal, timeoutMs }),

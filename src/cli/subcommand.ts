@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import type { ExitStatus } from './exit-codes.js'
 import { addFlags, type FlagTable } from './flags.js'
+import { adviseFlags } from './output/shell-words.js'
 
 /** One subcommand: its help, its flags, and what it does with the words that are no flags. */
 interface Subcommand<Flags> {
@@ -24,6 +25,7 @@ export function adderOf(ended: (status: ExitStatus) => void): AddSubcommand {
     for (const [operand, help] of Object.entries(subcommand.operands ?? {})) command.argument(operand, help)
     addFlags(command, subcommand.flags)
     return command.addHelpText('after', `\nExample:\n  ${subcommand.example}`).action(async () => {
+      adviseFlags(Object.keys(subcommand.flags))
       // By default a wrong address must fail quickly, so only a typed timeout lengthens the wait for the first
       // response.
       const isTyped = command.getOptionValueSource('timeoutMs') === 'cli'

@@ -33,6 +33,9 @@ describe('the flags of a job', () => {
     [{ cron: '@daily', timeZone: 'Atlantis' }, 'Atlantis'],
     [{ timeZone: 'UTC' }, '--time-zone and --missed need --cron'],
     [{ oncePer: hour, missed: 'run' }, '--time-zone and --missed need --cron'],
+    [{ cron: '@daily', maxAttempts: 0 }, '--max-attempts is 0'],
+    [{ maxAttempts: 2 }, '--max-attempts needs --cron'],
+    [{ oncePer: hour, maxAttempts: 2 }, 'with --once-per, --interrupted skip'],
     [{ interrupted: 'run' }, '--interrupted needs --cron or --once-per'],
     [{ clockSetBack: 'run' }, '--clock-set-back needs --cron or --once-per'],
   ])('%j are refused with 2', async (flags, words) => {

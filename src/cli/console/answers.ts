@@ -4,10 +4,12 @@
  * It takes GET and HEAD alone. Every answer has headers that keep the name of a role from running as a script, and
  * other sites from framing or caching the page.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isCoordinationError } from '../../base/errors.js'
 import { methodIn } from '../../format/fleet/method-body.js'
 import { versioned } from '../output/results.js'
+import { inShellWords } from '../output/shell-words.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
 import type { FleetRegistry, ObservedFleet } from './fleet-registry.js'
@@ -135,7 +137,7 @@ export function answerTo(
       send(response, 200, json, textOf({ fleet: name, ...unserved, ...(await ask(fleet, query, gone.signal)) }))
     } catch (error) {
       if (!isCoordinationError(error)) throw error
-      refuse(response, error.code === 'CONFIG' ? 400 : 503, error.message)
+      refuse(response, error.code === 'CONFIG' ? 400 : 503, inShellWords(error.message))
     }
   }
 

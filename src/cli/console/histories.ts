@@ -11,6 +11,7 @@ import { takeFirst } from '../../base/maps.js'
 import { type Runtime, waitAtMost } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
+import { inShellWords } from '../output/shell-words.js'
 import type { ConsoleClient } from './observer.js'
 import type { SeenTerm } from './role-registry.js'
 import { isLate } from './silence.js'
@@ -88,7 +89,7 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
     try {
       return { terms: await client.history(role, { signal, timeoutMs: longestReadMs }) }
     } catch (error) {
-      return { terms: [], problem: thrownMessage(error) }
+      return { terms: [], problem: inShellWords(thrownMessage(error)) }
     } finally {
       readings -= 1
     }

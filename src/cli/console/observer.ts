@@ -5,11 +5,13 @@
  * two seconds while a page is open, and for each request. The list adds what a watch does not report: renewals, the
  * queue, the coordinator's answer about each token, the members of fleets, and whether the cluster answers at all.
  */
+
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient } from '../../index.js'
+import { inShellWords } from '../output/shell-words.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleRegistry } from './role-registry.js'
 
@@ -138,7 +140,7 @@ export class ConsoleObserver {
 
   #noteAway(problem: string): void {
     this.#registry.noteSilence()
-    this.#noteCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem })
+    this.#noteCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: inShellWords(problem) })
   }
 
   #noteCluster(cluster: ClusterView): void {

@@ -17,7 +17,12 @@ export interface CommandJob {
 
 /** @throws an error of usage, before any broker is asked. */
 export async function checkJobFlags(flags: JobFlags): Promise<void> {
-  const { cron, timeZone, missed, oncePer, interrupted, clockSetBack } = flags
+  const { cron, timeZone, missed, oncePer, interrupted, maxAttempts, clockSetBack } = flags
+  if (maxAttempts === 0) throw usageError('--max-attempts is 0, but must be 1 or more')
+  if (maxAttempts !== undefined && cron === undefined) {
+    const instead = oncePer === undefined ? '' : '; with --once-per, --interrupted skip allows only one attempt'
+    throw usageError(`--max-attempts needs --cron${instead}`)
+  }
   if (cron !== undefined) {
     if (oncePer !== undefined)
       throw usageError('--cron cannot be combined with --once-per, because it runs until stopped')
@@ -32,7 +37,7 @@ export async function checkJobFlags(flags: JobFlags): Promise<void> {
 /** Runs the command at each due time. @throws the reason of `endRequested`. */
 export async function runOnSchedule(job: CommandJob, role: string, cron: string, flags: JobFlags): Promise<never> {
   const { client, endRequested } = job
-  const { timeZone, missed, interrupted, clockSetBack } = flags
+  const { timeZone, missed, interrupted, maxAttempts, clockSetBack } = flags
   const next = previewOf(await parseCron(cron, timeZone), systemRuntime.wallNow(), timeZone)
   printMessage(`${JSON.stringify(role)} is next due at ${next.join(', ')}`)
   const stop = new AbortController()
@@ -56,7 +61,7 @@ export async function runOnSchedule(job: CommandJob, role: string, cron: string,
   endRequested.throwIfAborted()
   const unlink = whenAborted(endRequested, stopIfAsked)
   await client
-    .schedule(role, cron, work, { timeZone, missed, interrupted, clockSetBack, signal: stop.signal })
+    .schedule(role, cron, work, { timeZone, missed, interrupted, maxAttempts, clockSetBack, signal: stop.signal })
     .finally(unlink)
   throw endRequested.reason
 }

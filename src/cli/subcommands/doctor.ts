@@ -7,6 +7,7 @@ import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { withProgress } from '../output/progress.js'
 import { openOutput, tableText } from '../output/results.js'
+import { inShellWords } from '../output/shell-words.js'
 import { type ResultFlags, withSession } from '../session.js'
 import { runProofs } from './prove.js'
 
@@ -31,7 +32,13 @@ export async function doctor(flags: DoctorFlags): Promise<ExitStatus> {
     throw usageError('--scratch-prefix and --scratch-topic need --prove')
   }
   return await withSession(flags, options, async ({ client }) => {
-    const findings = await withProgress('checking the cluster', () => client.verify({ timeoutMs: flags.timeoutMs }))
+    const verified = await withProgress('checking the cluster', () => client.verify({ timeoutMs: flags.timeoutMs }))
+    const findings = verified.map((finding) => ({
+      ...finding,
+      found: inShellWords(finding.found),
+      wanted: inShellWords(finding.wanted),
+      remedy: inShellWords(finding.remedy),
+    }))
     output.print({ document: { findings }, lines: findings, text: reportText(findings) })
     const [worst] = findings
     return worst === undefined ? exitCodes.ok : exitCodeOfSeverity[worst.severity]

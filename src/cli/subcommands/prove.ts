@@ -6,6 +6,7 @@ import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { withProgress } from '../output/progress.js'
 import type { Output } from '../output/results.js'
+import { inShellWords } from '../output/shell-words.js'
 import { EndedBySignal, Signals } from '../run/signals.js'
 import type { Session } from '../session.js'
 
@@ -16,13 +17,18 @@ export async function runProofs({ client }: Session, options: ProveOptions, outp
   // A second signal ends the process at once, so the names are told before the clean-up.
   whenAborted(signal, () => printMessage(`Cleaning up role '${scratch.role}' and topic '${scratch.topic}'`))
   const doing = `testing fencing on topic ${scratch.topic}`
-  const report = await withProgress(doing, () => prove(services, scratch, options, signal))
-  const { proofs, leftovers } = report
+  const proved = await withProgress(doing, () => prove(services, scratch, options, signal))
+  const [proofs, leftovers] = [proved.proofs.map(reworded), proved.leftovers.map(reworded)]
+  const report = { ...proved, proofs, leftovers }
   output.print({ document: report, lines: [...proofs, ...leftovers], text: reportText(report) })
   if (signal.reason instanceof EndedBySignal) return signal.reason.signal
   if (proofs.some(({ verdict }) => verdict === 'failed')) return exitCodes.errors
   const isComplete = leftovers.length === 0 && proofs.every(({ verdict }) => verdict === 'passed')
   return isComplete ? exitCodes.ok : exitCodes.warnings
+}
+
+function reworded<Row extends { readonly found: string }>(row: Row): Row {
+  return { ...row, found: inShellWords(row.found) }
 }
 
 function reportText({ scratch, proofs, leftovers }: ProofReport): string {

@@ -115,9 +115,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
           }
           if (end.ending === undefined) return ofCommand(end.status)
           const { error } = end.ending
-          printMessage(
-            `The role ${JSON.stringify(role)} was lost: ${error?.message ?? 'its lease could not be renewed in time'}`,
-          )
+          printMessage(lossText(role, error, flags.restart === true, endRequested.aborted))
           if (flags.restart !== true || endRequested.aborted) return exitCodes.lost
           if (error !== undefined && isPermanent(error)) throw error
           await sleep(systemRuntime, (0.5 + systemRuntime.random() / 2) * pauseAfterLossMs, endRequested)
@@ -129,6 +127,12 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
     if (error instanceof EndedBySignal) return hasCrashed ? exitCodes.failed : error.signal
     throw error
   }
+}
+
+function lossText(role: string, error: Error | undefined, restarts: boolean, isEnding: boolean): string {
+  const lost = `The role ${JSON.stringify(role)} was lost: ${error?.message ?? 'its lease could not be renewed in time'}`
+  if (isEnding || (error !== undefined && isPermanent(error))) return lost
+  return `${lost}. ${restarts ? 'Waiting for the role again' : 'To wait for the role again after a loss, pass --restart'}`
 }
 
 /**
