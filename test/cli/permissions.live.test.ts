@@ -12,7 +12,7 @@ import { describeWithOwnKafka } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { lookWhenFinished, mintByHand } from '../support/lookup.js'
 import { makeTopics } from '../support/topics.js'
-import { mandate } from './mandate.js'
+import { mandate, startMandate } from './mandate.js'
 import { each, type Proved, proofCodes, proveOn, topicsOf, withAdmin } from './proofs.js'
 
 const password = 'hunter2"\\ x'
@@ -21,7 +21,7 @@ const login = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 const withRights: KafkaClusterOptions = {
   nodes: 1,
   transactionVersion: 2,
-  saslUsers: { operator: 'hunter2', stranger: 's', prover: 'p', observer: 'o' },
+  saslUsers: { operator: 'hunter2', stranger: 's', prover: 'p', observer: 'o', revoked: 'r' },
   overrides: {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS;User:operator',
@@ -110,6 +110,32 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
     const examined = await mandate(['doctor', '-o', 'ndjson'], { environment })
     expect(examined.code).toBe(11)
     expect(examined.stdout).toContain('"code":"permission-missing"')
+  })
+
+  test.each([
+    ['restarting', ['--restart'], 'echo begun; exec sleep 600'],
+    ['scheduled', ['--cron', '* * * * * *'], 'echo begun'],
+  ])('a %s run ends with 7 when a permission is denied after its start', async (role, flags, script) => {
+    const { TOPIC, TRANSACTIONAL_ID, CLUSTER } = AclResourceTypes
+    const acl = (resourceType: AclResourceTypes, resourceName: string, permissionType = AclPermissionTypes.ALLOW) => ({
+      resourceType,
+      resourceName,
+      permissionType,
+      resourcePatternType: ResourcePatternTypes.LITERAL,
+      principal: 'User:revoked',
+      host: '*',
+      operation: AclOperationTypes.ALL,
+    })
+    const create = (...entries: ReturnType<typeof acl>[]) =>
+      withAdmin(cluster().bootstrap, (admin) => admin.createAcls({ acl: entries }))
+    await create(acl(CLUSTER, 'kafka-cluster'), acl(TRANSACTIONAL_ID, '*'), acl(TOPIC, '*'))
+    const options = { environment: variables('revoked', 'r') }
+    await eventually(async () => (await mandate(['run', role, '--', 'true'], options)).code === 0)
+    const run = startMandate(['run', role, '--lease-ms', '6000', ...flags, '--', 'sh', '-c', script], options)
+    onTestFinished(() => void run.process.kill())
+    await run.line(Boolean)
+    await create(acl(TRANSACTIONAL_ID, role, AclPermissionTypes.DENY))
+    expect(await run.finished).toMatchObject({ code: 7, stderr: expect.not.stringContaining('Waiting for the role') })
   })
 
   test("describe shows the coordinator's token after a stranger's epoch bump, with an observer's permissions", async () => {
