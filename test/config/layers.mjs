@@ -59,6 +59,7 @@ const pureFiles = [
   'base/maps.ts',
   'base/similar-name.ts',
   'base/thrown.ts',
+  'cli/run/lineage.ts',
   'cli/run/stop-rules.ts',
   'fleet/log/fleet-view.ts',
   'kafka/requests/record-types.ts',
