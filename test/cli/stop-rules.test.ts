@@ -212,10 +212,35 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
     'Ctrl-C',
     'a stranger with the number of the session of su',
     [[su, under(5, 5, command)]],
-    [under(5, 6, init)],
+    [{ ...under(5, 5, init), id: '5 1', startedAt: 0 }, under(5, 6, init)],
     [],
     [],
   ],
+  ['Ctrl-C', 'an unseen worker under su', [[su, under(5, 5, command)]], [under(5, 6, init)], [6], []],
+  ['Ctrl-C', 'an earlier orphan', [[script, rowOf(5, init)]], [rowOf(5, init)], [5], []],
+  [
+    'Ctrl-C',
+    'an earlier orphan with a title',
+    [
+      [script, rowOf(5, init)],
+      [script, rowOf(5, init, unmarked)],
+    ],
+    [rowOf(5, init, unmarked)],
+    [],
+    [5],
+  ],
+  [
+    'Ctrl-C',
+    'an earlier orphan under su',
+    [
+      [su, under(5, 5, command)],
+      [su, under(5, 5, command), { ...under(5, 6, init), isMarked: true }],
+    ],
+    [{ ...under(5, 6, init), isMarked: true }],
+    [],
+    [6],
+  ],
+  ['its own end', 'an unseen worker under su', [[su, under(5, 5, command)]], [under(5, 6, init)], [], [6]],
   ['a hangup', 'a worker that catches it', [[script]], [rowOf(5, init)], [5], []],
   [
     'a hangup',
@@ -228,12 +253,14 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
   ['its own end', 'a daemon with the variables', [[script]], [{ ...under(5, 5, init), isMarked: true }], [], [5]],
   [
     'its own end',
-    'a daemon with a title and the name of the command',
+    'a daemon with a title that began just before',
     [[script]],
-    [{ ...under(5, 5, init), name: 'nginx' }],
+    [{ ...under(5, 5, init), startedAt: 9_500 }],
     [],
     [5],
   ],
+  ['its own end', 'that daemon, if run is process 1', [[script]], [{ ...under(5, 5, run), startedAt: 9_500 }], [], [5]],
+  ['its own end', 'an unseen daemon with a title that began long before', [[script]], [under(5, 5, init)], [], []],
   [
     'its own end',
     'the next program of the pipeline of run',
@@ -245,12 +272,12 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
   ['its own end', 'the idle cat of run', [[script]], [rowOf(5, run, unmarked)], [], []],
 ])('after %s: %s', (stop, _, looks, after, killed, named) => {
   const tables = looks.map((rows) => tableOf(...rows))
-  const start: Family = { ...atStart, leadsGroup: true, commandName: 'nginx' }
+  const start: Family = { ...atStart, leadsGroup: true }
   const begun = stops[stop](tables.reduce(trace, start), tables.at(-1) ?? tableOf(), tableOf(...after))
   const family = (stop === 'its own end' ? trace : follow)(begun, tableOf(...after))
   expect(signalsAt(family, times.killAt)).toEqual(killed.map((pid) => `KILL ${pid}`))
   const last = tableOf(...after.filter(({ pid }) => !killed.includes(pid)))
-  expect(leftovers(trace(family, last), last).map(({ pid }) => pid)).toEqual(named)
+  expect(leftovers(trace(family, last), last, 10_000).map(({ pid }) => pid)).toEqual(named)
 })
 
 test.each([

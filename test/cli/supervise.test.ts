@@ -85,6 +85,16 @@ test('looks that take much CPU time become rare', async () => {
   expect(vi.mocked(processTable).mock.calls.length).toBeLessThan(110)
 })
 
+test('one look that takes much CPU time does not delay the next', async () => {
+  start('any signal')
+  await clock.advance(1_000)
+  vi.mocked(process.cpuUsage)
+    .mockReturnValueOnce({ user: 0, system: 0 })
+    .mockReturnValueOnce({ user: 90_000, system: 0 })
+  await clock.advance(1_000)
+  expect(processTable).toHaveBeenCalledTimes(10)
+})
+
 test("a look reads a process that is not the command's only once", async () => {
   const { command } = start('any signal')
   const worker = command.fork()

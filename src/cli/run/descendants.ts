@@ -69,12 +69,12 @@ export class Descendants {
   }
 
   /** Warns of the processes that run on. Call it when the command has ended, and any stop is over. */
-  async nameLeftovers(): Promise<void> {
+  async nameLeftovers(ranForMs?: number): Promise<void> {
     const warnAt = machineNow() + helpersEndWithinMs
     // One look misses a child whose parent forks and exits during that look.
     const find = (): readonly ProcessRow[] => {
-      const rows = this.#leftovers()
-      return rows.length > 0 ? rows : this.#leftovers()
+      const rows = this.#leftovers(ranForMs)
+      return rows.length > 0 ? rows : this.#leftovers(ranForMs)
     }
     for (let rows = find(); rows.length > 0; rows = find()) {
       if (machineNow() >= warnAt) return printMessage(leftoversWarning(rows))
@@ -83,12 +83,12 @@ export class Descendants {
   }
 
   /** Without those that a stop has named already. */
-  #leftovers(): readonly ProcessRow[] {
+  #leftovers(ranForMs: number | undefined): readonly ProcessRow[] {
     const table = processTable(this.#state.marks)
     const family = trace(this.#state.family, table)
     this.keep(family)
     const named = new Set(this.#stopped && family.relatives.map(({ id }) => id))
-    return leftovers(family, table).filter(({ id }) => !named.has(id))
+    return leftovers(family, table, ranForMs).filter(({ id }) => !named.has(id))
   }
 
   async #untilGone(firstTimes: StopTimes): Promise<void> {

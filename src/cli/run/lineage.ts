@@ -15,7 +15,7 @@ export interface ProcessRow {
   readonly session: number
   /** The program's name, as far as the system keeps it. */
   readonly name: string
-  /** In a unit of the system's choice. */
+  /** In ms, on a clock of the system's choice. */
   readonly startedAt: number
   readonly catchesTerm: boolean
   readonly ignoresHup: boolean
@@ -39,11 +39,12 @@ export interface Lineage {
   readonly group: number
   readonly leadsGroup?: boolean
   readonly commandId?: string | undefined
-  readonly commandName?: string | undefined
   /** No process of the command has an earlier `startedAt`. */
   readonly since?: number | undefined
   /** The ids of the command and its descendants at the last look, with daemons and orphans. */
   readonly seen?: readonly string[]
+  /** Those of them that had lost their parent while the command still ran. */
+  readonly freed?: readonly string[] | undefined
   /** Further sessions whose leader is no daemon: it is the command itself, or a child of one of `userSwitches`. */
   readonly innerSessions?: readonly number[]
 }
@@ -51,17 +52,26 @@ export interface Lineage {
 /** These programs give their child a session of its own, and wait for that child. */
 const userSwitches = ['su', 'runuser', 'sudo']
 
+/** A program that becomes a daemon exits just after it has forked. */
+const daemonizesWithinMs = 1_000
+
 /** The lineage without the processes that have gone, and with those that have come. */
 export function trace<Known extends Lineage>(lineage: Known, table: ProcessTable): Known {
   const { rows, isMarked } = table
   const { commandId, since = 0 } = lineage
   const known = new Set([commandId, ...(lineage.seen ?? [])])
   const isOrphan = orphanTest(table)
-  const roots = rows.filter(
+  const proven = rows.filter(
     (row) => known.has(row.id) || (row.startedAt >= since && isOrphan(row) && isMarked(row.pid)),
   )
-  // Once a session is empty, a stranger may get its number.
-  const sessions = new Set(lineage.innerSessions?.filter((session) => roots.some((row) => row.session === session)))
+  // Once a session is empty, a stranger may get its number. The command's own is not trusted without a proven member.
+  const isOwn = (session: number): boolean =>
+    proven.some((row) => row.session === session) ||
+    (session !== pidOf(commandId ?? '') &&
+      rows.some((row) => row.session === session) &&
+      !rows.some(({ pid }) => pid === session))
+  const sessions = new Set(lineage.innerSessions?.filter(isOwn))
+  const roots = [...proven, ...rows.filter(({ session }) => sessions.has(session))]
   const found = withDescendants(roots, rows)
   for (const { id, pid, parent, session } of found.values()) {
     const above = found.get(parent)
@@ -71,7 +81,12 @@ export function trace<Known extends Lineage>(lineage: Known, table: ProcessTable
       (above.session === lineage.session || sessions.has(above.session))
     if (session === pid && (id === commandId || isBelowSwitch)) sessions.add(session)
   }
-  return { ...lineage, seen: [...found.values()].map(({ id }) => id), innerSessions: [...sessions] }
+  const seen = [...found.values()]
+  const isRunning = seen.some(({ id }) => id === commandId)
+  const freed = isRunning
+    ? seen.filter((row) => row.id !== commandId && isOrphan(row)).map(({ id }) => id)
+    : lineage.freed
+  return { ...lineage, seen: seen.map(({ id }) => id), freed, innerSessions: [...sessions] }
 }
 
 export function pidOf(id: string): number {
@@ -94,19 +109,25 @@ export function orphansOf(lineage: Lineage, table: ProcessTable): readonly Proce
 }
 
 /**
- * The processes that a warning names: those of the command, and the new orphans that probably are. Those are in the
- * process group that `run` leads, or they have the command's name and no variables, as nginx has once it is a daemon.
- * That is not sure enough for a signal. `lineage` is that of this table.
+ * The processes that a warning names: those of the command, and two kinds of orphans that probably are. One has
+ * appeared in the process group that `run` leads. The other is a daemon without variables that began just before the
+ * command's end, as nginx does. Neither is sure enough for a signal. `lineage` is that of this table.
  */
-export function leftovers(lineage: Lineage, table: ProcessTable): readonly ProcessRow[] {
+export function leftovers(
+  lineage: Lineage,
+  table: ProcessTable,
+  ranForMs: number = Number.POSITIVE_INFINITY,
+): readonly ProcessRow[] {
   const { rows, ownPid, hasVariables } = table
-  const { since = Number.POSITIVE_INFINITY, group, leadsGroup, commandName } = lineage
+  const { since = Number.POSITIVE_INFINITY, group, leadsGroup = false } = lineage
   const seen = new Set(lineage.seen)
   const isOrphan = orphanTest(table)
-  const isNewOrphan = (row: ProcessRow): boolean => row.startedAt >= since && row.parent !== ownPid && isOrphan(row)
-  const isAlike = (row: ProcessRow): boolean =>
-    (leadsGroup === true && row.group === group) || (row.name === commandName && !hasVariables(row.pid))
-  const roots = rows.filter((row) => seen.has(row.id) || (isNewOrphan(row) && isAlike(row)))
+  const isInGroup = (row: ProcessRow): boolean => leadsGroup && row.group === group && row.parent !== ownPid
+  const isLastDaemon = (row: ProcessRow): boolean =>
+    isDaemon(row, lineage) && row.startedAt >= since + ranForMs - daemonizesWithinMs && !hasVariables(row.pid)
+  const isProbable = (row: ProcessRow): boolean =>
+    row.startedAt >= since && isOrphan(row) && (isInGroup(row) || isLastDaemon(row))
+  const roots = rows.filter((row) => seen.has(row.id) || isProbable(row))
   return [...withDescendants(roots, rows).values()]
 }
 

@@ -8,15 +8,13 @@ type Look = (pids: readonly number[]) => readonly number[]
 /** Outside Linux, each look starts `ps`, whose CPU time cannot be counted. */
 const leastPauseMs = process.platform === 'linux' ? 200 : 3_000
 const shareOfCore = 0.004
-/** CPU time that was not used can be saved up for so long. The first looks are the most costly, and matter most. */
-const savedForMs = 4_000
 
 export class Lookout {
   readonly #look: Look
   /** The processes that are not the command's. Reading thousands of them at each look would take too long. */
   #strangers: ReadonlySet<number> = new Set(runningPids())
-  /** The monotonic ms at which the share of a core covers the looks so far. */
-  #paidAt = Number.NEGATIVE_INFINITY
+  /** The CPU time of the last look. */
+  #lastCostMs = 0
   #timer: Timer
 
   /** Make it before the command starts, because it takes all present processes for strangers. */
@@ -36,8 +34,10 @@ export class Lookout {
     for (const pid of this.#look(pids.filter((one) => !this.#strangers.has(one)))) strangers.delete(pid)
     this.#strangers = strangers
     const { user, system } = process.cpuUsage(cpuBefore)
-    const now = systemRuntime.monotonicNow()
-    this.#paidAt = Math.max(this.#paidAt, now - savedForMs) + (user + system) / 1_000 / shareOfCore
-    this.#timer = systemRuntime.setTimer(Math.max(leastPauseMs, this.#paidAt - now), () => this.#lookAgain())
+    const costMs = (user + system) / 1_000
+    // One costly look, as after a burst of new processes, must not blind `run` for long.
+    const pauseMs = Math.min(costMs, this.#lastCostMs) / shareOfCore
+    this.#lastCostMs = costMs
+    this.#timer = systemRuntime.setTimer(Math.max(leastPauseMs, pauseMs), () => this.#lookAgain())
   }
 }

@@ -8,6 +8,8 @@ import type { ProcessRow, ProcessTable } from './lineage.js'
 const hupBit = 1 << 0
 const termBit = 1 << 14
 const psWithinMs = 1_000
+/** /proc counts in ticks of this length, whatever the kernel's own are. */
+const msPerTick = 10
 
 type Wanted = 'living' | 'also a zombie'
 
@@ -61,7 +63,7 @@ function rowOfProc(pid: number, wanted: Wanted): ProcessRow | undefined {
     group: field(5),
     session: field(6),
     name: stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')')),
-    startedAt: field(22),
+    startedAt: field(22) * msPerTick,
     catchesTerm: (field(34) & termBit) !== 0,
     ignoresHup: (field(33) & hupBit) !== 0,
   }

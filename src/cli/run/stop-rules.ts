@@ -52,7 +52,9 @@ export function follow(before: Family, table: ProcessTable): Family {
   const staying = rows.filter((row) => row.id === family.commandId || known.has(row.id))
   const orphans = orphansOf(family, table).filter(({ id }) => id !== family.commandId && !known.has(id))
   // The command has set earlier orphans free on purpose. If it has gone already, they may be its workers.
-  const sparedIds = new Set(family.spared ?? (staying.length > 0 ? orphans.map(({ id }) => id) : []))
+  const sparedIds = new Set(
+    family.spared ?? (staying.length > 0 ? orphans.map(({ id }) => id) : freedApart(before, table)),
+  )
   const adopted = new Set(orphans.filter(({ id }) => !sparedIds.has(id)))
   const found = withDescendants(
     [...staying, ...adopted],
@@ -80,12 +82,14 @@ export function beforeOwnSignal(family: Family, table: ProcessTable, signal: Nod
   return withTerms(follow(family, table), (relative) => (getsTerm(relative) ? 'sent' : relative.term))
 }
 
-/** The family after the whole group has had `signal`. It has ended parents before any look, so no orphan is spared. */
+/** The family after the whole group has had `signal`. It has ended parents before any look, so new orphans count. */
 export function afterGroupSignal(family: Family, table: ProcessTable, signal: NodeJS.Signals): Family {
   // A process in another group has had the signal from systemd, but not from `kill` or a terminal.
   const hadTerm = ({ group, term }: Relative): boolean =>
     term === 'sent' || (signal === 'SIGTERM' && group === family.group)
-  return withTerms(follow({ ...family, spared: [] }, table), (relative) => (hadTerm(relative) ? 'sent' : 'late'))
+  return withTerms(follow({ ...family, spared: freedApart(family, table) }, table), (relative) =>
+    hadTerm(relative) ? 'sent' : 'late',
+  )
 }
 
 /**
@@ -126,6 +130,15 @@ export function stopTimes(earlier: StopTimes | undefined, now: number, graceMs: 
     lateAt: Math.min(now + graceMs / 2, earlier?.lateAt ?? Number.POSITIVE_INFINITY),
     killAt: Math.min(now + graceMs, earlier?.killAt ?? Number.POSITIVE_INFINITY),
   }
+}
+
+/**
+ * The orphans that every stop by `run` spares. Released programs rely on the survival of those that only an earlier
+ * look can find: the ones without the variables, or in another session.
+ */
+function freedApart({ freed = [], session }: Family, { rows, isMarked }: ProcessTable): readonly string[] {
+  const ids = new Set(freed)
+  return rows.filter((row) => ids.has(row.id) && !(row.session === session && isMarked(row.pid))).map(({ id }) => id)
 }
 
 function withTerms(family: Family, termOf: (relative: Relative) => TermTime): Family {

@@ -65,19 +65,20 @@ export async function supervise(
   const watchdog = new Watchdog(supervision.grace.onLossMs, supervision.isSilent)
   const descendants = new Descendants({ marks, family: unborn }, (state) => watchdog.tell(state))
   const lookout = new Lookout((pids) => descendants.track(pids))
+  const startedAt = systemRuntime.monotonicNow()
   let end: CommandEnd
   try {
     // If this process dies before it knows the command's pid, the watchdog finds the command by its variables.
     descendants.keep(unborn)
     const command = Command.start(name, words, environment)
     const row = command.pid === undefined ? undefined : processRow(command.pid, 'also a zombie')
-    descendants.keep({ ...unborn, commandId: row?.id, commandName: row?.name, since: row?.startedAt })
+    descendants.keep({ ...unborn, commandId: row?.id, since: row?.startedAt })
     end = await untilEnded(leadership, command, descendants, supervision)
   } finally {
     lookout.close()
     watchdog.dismiss()
   }
-  await descendants.nameLeftovers()
+  await descendants.nameLeftovers(systemRuntime.monotonicNow() - startedAt)
   return end
 }
 
