@@ -23,13 +23,27 @@ import { monotonicNow } from '../support/live-member.js'
 import { missingServer, nginx } from '../support/servers.js'
 import { lastRelease, olderPackage } from '../system/interop/older-build.js'
 import { isAlive, mandate } from './mandate.js'
-import { nextOf, startWrapped, storyOf, untilGone } from './wrapped.js'
+import { nextOf, python, startWrapped, storyOf, untilGone } from './wrapped.js'
 
 const graceMs = 4_000
 const flags = ['--lease-ms', '12000', '--grace-ms', String(graceMs)]
 const nginxWorkers = 3
 const missingNginx = missingServer(nginx('', ''))
 const missingRoot = process.getuid?.() === 0 ? undefined : 'only root may use su and runuser without a password'
+
+/** Gives its arguments a terminal, and types Ctrl-C there when its own input ends. Their output bypasses the terminal. */
+const inTerminal = `
+import os, pty, sys
+out, err = os.dup(1), os.dup(2)
+pid, terminal = pty.fork()
+if pid == 0:
+    os.dup2(out, 1)
+    os.dup2(err, 2)
+    os.execvp(sys.argv[1], sys.argv[1:])
+sys.stdin.read()
+os.write(terminal, b"\\x03")
+os.waitpid(pid, 0)
+`
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-leftovers-'))
 chmodSync(folder, 0o755)
@@ -124,16 +138,17 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
   afterAll(() => client?.close())
 
   /** The test holds the role until both wait for it, so that the successor is ready from the command's first moment. */
-  async function startPair(work: string, wrap = (script: string) => script): Promise<Pair> {
+  async function startPair(work: string, wrap = (script: string) => script, before: string[] = []): Promise<Pair> {
     const role = freshName('leftovers')
     const lock = join(folder, role)
     writeFileSync(lock, '', { mode: 0o644 })
     const held = await client.acquire(role)
     const waiting = async () => (await client.describe(role)).roster.filter((one) => one.memberId !== client.memberId)
-    const start = (script: string) => startWrapped(cluster().bootstrap, role, script, { flags, before: release })
-    const leader = start(wrap(locking(lock, work)))
+    const start = (script: string, words: readonly string[]) =>
+      startWrapped(cluster().bootstrap, role, script, { flags, before: [...words, ...release] })
+    const leader = start(wrap(locking(lock, work)), before)
     await eventually(async () => (await waiting()).length === 1)
-    const second = start(locking(lock, ''))
+    const second = start(locking(lock, ''), [])
     await eventually(async () => (await waiting()).length === 2)
     await held.resign()
     const { pid, isAlone } = await nextOf(leader, 'script', 'started')
@@ -172,9 +187,9 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
       const as = (user: string) => (script: string) => `exec ${switcher} ${user} -s /bin/sh -c '${script}'`
 
       /** One worker ends at TERM, and one only at KILL. */
-      async function startWorkers(): Promise<Pair & { readonly workers: readonly number[] }> {
+      async function startWorkers(before?: string[]): Promise<Pair & { readonly workers: readonly number[] }> {
         const work = `${workerCommand('tidy', 'ends')} & ${workerCommand('stubborn', 'stays')}; true`
-        const pair = await startPair(work, as('nobody'))
+        const pair = await startPair(work, as('nobody'), before)
         const started = await Promise.all(['tidy', 'stubborn'].map((name) => nextOf(pair.leader, name, 'started')))
         const workers = started.map(({ pid }) => Number(pid))
         expectToHold(pair.lock, workers)
@@ -190,6 +205,13 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
       test.each(['SIGTERM', 'SIGKILL'] as const)('end before the successor starts, after %s', async (signal) => {
         const { leader, successor } = await startWorkers()
         process.kill(leader.pid, signal)
+        expect(await successor()).toMatchObject({ isAlone: true })
+        await expectOneTermEach(leader)
+      })
+
+      test('end before the successor starts, after Ctrl-C in a terminal', async () => {
+        const { leader, successor } = await startWorkers([python, '-c', inTerminal])
+        leader.endInput()
         expect(await successor()).toMatchObject({ isAlone: true })
         await expectOneTermEach(leader)
       })
