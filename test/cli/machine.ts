@@ -103,6 +103,7 @@ export function useMachine(): void {
     const place = { id: 'own', pid: process.pid, parent: 1, group: 7, session: 8 }
     const own = { ...place, name: 'node', startedAt: 0, catchesTerm: false, ignoresHup: false }
     vi.spyOn(process, 'cpuUsage').mockReturnValue({ user: 0, system: 0 })
+    vi.spyOn(table, 'newestPid').mockImplementation(() => nextPid - 1)
     vi.spyOn(table, 'runningPids').mockImplementation(() => [own, ...running].map(({ pid }) => pid))
     vi.spyOn(table, 'processRow').mockImplementation((pid) => [own, ...running].find((row) => row.pid === pid))
     vi.spyOn(table, 'processTable').mockImplementation((_, onlyPids) => ({

@@ -292,6 +292,11 @@ test.each([
   },
 )
 
+test('Ctrl-C before the first look reaches a worker under su, whose shell is a zombie', () => {
+  const table = { ...tableOf(su, under(5, 6, init)), zombies: [under(5, 5, command)] }
+  expect(signalsAt(afterGroupSignal(atStart, table, 'SIGINT'), times.killAt)).toEqual(['KILL 4', 'KILL 6'])
+})
+
 test('of two stops, the earlier times count', () => {
   const first = stopTimes(undefined, 0, 100)
   expect([first, stopTimes(first, 10, 100), stopTimes(first, 10, 20)]).toEqual([

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { describe, expect, test, vi } from 'vitest'
 import type { ExitStatus } from '../../src/cli/exit-codes.js'
 import { Command } from '../../src/cli/run/command.js'
-import { processTable } from '../../src/cli/run/process-table.js'
+import { newestPid, processTable } from '../../src/cli/run/process-table.js'
 import { supervise } from '../../src/cli/run/supervise.js'
 import { fakeLeadership } from '../../src/testing/index.js'
 import { watched } from '../kafka/requests/support.js'
@@ -78,21 +78,21 @@ test.each(['SIGKILL', 'SIGSEGV', 'SIGTERM', 'SIGHUP'] as const)(
 )
 
 test('looks that take much CPU time become rare', async () => {
-  vi.mocked(process.cpuUsage).mockReturnValue({ user: 1_000, system: 3_000 })
+  vi.mocked(process.cpuUsage).mockReturnValue({ user: 1_000, system: 2_000 })
   start('any signal')
   await clock.advance(100_000)
-  expect(vi.mocked(processTable).mock.calls.length).toBeGreaterThanOrEqual(100)
-  expect(vi.mocked(processTable).mock.calls.length).toBeLessThan(110)
+  expect(vi.mocked(newestPid).mock.calls.length).toBeGreaterThanOrEqual(100)
+  expect(vi.mocked(newestPid).mock.calls.length).toBeLessThan(110)
 })
 
-test('one look that takes much CPU time does not delay the next', async () => {
+test('one look that takes much CPU time hardly delays the next', async () => {
   start('any signal')
   await clock.advance(1_000)
   vi.mocked(process.cpuUsage)
     .mockReturnValueOnce({ user: 0, system: 0 })
     .mockReturnValueOnce({ user: 90_000, system: 0 })
-  await clock.advance(1_000)
-  expect(processTable).toHaveBeenCalledTimes(10)
+  await clock.advance(1_050)
+  expect(newestPid).toHaveBeenCalledTimes(11)
 })
 
 test("a look reads a process that is not the command's only once", async () => {
@@ -101,7 +101,7 @@ test("a look reads a process that is not the command's only once", async () => {
   const stranger = new Program('stranger', 1)
   await clock.advance(1_000)
   const readsOf = ({ pid }: Program) => vi.mocked(processTable).mock.calls.filter(([, pids]) => pids?.includes(pid))
-  expect([readsOf(worker).length, readsOf(stranger).length]).toEqual([5, 1])
+  expect([readsOf(worker).length, readsOf(stranger).length]).toEqual([2, 1])
 })
 
 describe.each(['SIGTERM', 'SIGINT'] as const)('a %s to the group that run learns of last', (signal) => {

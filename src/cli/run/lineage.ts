@@ -24,6 +24,8 @@ export interface ProcessRow {
 /** The processes that ran at one look. */
 export interface ProcessTable {
   readonly rows: readonly ProcessRow[]
+  /** The processes that have ended, and that their parents have not reaped yet. */
+  readonly zombies?: readonly ProcessRow[]
   /** The process that has looked. */
   readonly ownPid: number
   /** Whether the process was started with the `MANDATE_*` values of the command. */
@@ -61,32 +63,42 @@ export function trace<Known extends Lineage>(lineage: Known, table: ProcessTable
   const { commandId, since = 0 } = lineage
   const known = new Set([commandId, ...(lineage.seen ?? [])])
   const isOrphan = orphanTest(table)
-  const proven = rows.filter(
+  const roots = rows.filter(
     (row) => known.has(row.id) || (row.startedAt >= since && isOrphan(row) && isMarked(row.pid)),
   )
-  // Once a session is empty, a stranger may get its number. The command's own is not trusted without a proven member.
-  const isOwn = (session: number): boolean =>
-    proven.some((row) => row.session === session) ||
-    (session !== pidOf(commandId ?? '') &&
-      rows.some((row) => row.session === session) &&
-      !rows.some(({ pid }) => pid === session))
-  const sessions = new Set(lineage.innerSessions?.filter(isOwn))
-  const roots = [...proven, ...rows.filter(({ session }) => sessions.has(session))]
-  const found = withDescendants(roots, rows)
-  for (const { id, pid, parent, session } of found.values()) {
-    const above = found.get(parent)
-    const isBelowSwitch =
-      above !== undefined &&
-      userSwitches.includes(above.name) &&
-      (above.session === lineage.session || sessions.has(above.session))
-    if (session === pid && (id === commandId || isBelowSwitch)) sessions.add(session)
-  }
-  const seen = [...found.values()]
+  const sessions = innerSessionsOf(lineage, withDescendants(roots, rows), table)
+  const members = rows.filter(({ session }) => sessions.has(session))
+  const seen = [...withDescendants([...roots, ...members], rows).values()]
   const isRunning = seen.some(({ id }) => id === commandId)
   const freed = isRunning
     ? seen.filter((row) => row.id !== commandId && isOrphan(row)).map(({ id }) => id)
     : lineage.freed
   return { ...lineage, seen: seen.map(({ id }) => id), freed, innerSessions: [...sessions] }
+}
+
+/** `own` are the processes that are known to be the command's, by pid, with each parent before its children. */
+function innerSessionsOf(
+  { session: ofRun, commandId = '', innerSessions = [] }: Lineage,
+  own: ReadonlyMap<number, ProcessRow>,
+  { rows, zombies = [] }: ProcessTable,
+): ReadonlySet<number> {
+  // Once a session is empty, a stranger may get its number, and is then its leader.
+  const isKept = (session: number): boolean => {
+    const members = rows.filter((row) => row.session === session)
+    if (members.some(({ pid }) => own.has(pid))) return true
+    return session !== pidOf(commandId) && members.length > 0 && members.every(({ pid }) => pid !== session)
+  }
+  const sessions = new Set(innerSessions.filter(isKept))
+  // At Ctrl-C, `su` kills its child before any look, but leaves it a zombie for two seconds.
+  for (const { id, pid, parent, session } of [...own.values(), ...zombies]) {
+    const above = own.get(parent)
+    const isBelowSwitch =
+      above !== undefined &&
+      userSwitches.includes(above.name) &&
+      (above.session === ofRun || sessions.has(above.session))
+    if (session === pid && (id === commandId || isBelowSwitch)) sessions.add(session)
+  }
+  return sessions
 }
 
 export function pidOf(id: string): number {

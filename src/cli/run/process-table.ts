@@ -1,6 +1,6 @@
 /** Lists the processes of this machine: from /proc on Linux, and from `ps` elsewhere. A zombie counts as gone. */
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs'
 import { orUndefined } from '../../base/thrown.js'
 import type { ProcessRow, ProcessTable } from './lineage.js'
 
@@ -10,8 +10,7 @@ const termBit = 1 << 14
 const psWithinMs = 1_000
 /** /proc counts in ticks of this length, whatever the kernel's own are. */
 const msPerTick = 10
-
-type Wanted = 'living' | 'also a zombie'
+const lineBuffer = Buffer.alloc(2_048)
 
 /**
  * `marks` are the command's variables, as `NAME=value`. On Linux, `onlyPids` limits the table. It is empty if the
@@ -23,13 +22,15 @@ export function processTable(marks: readonly string[], onlyPids?: readonly numbe
     return variables !== undefined && marks.every((mark) => variables.includes(mark))
   }
   const hasVariables = (pid: number): boolean => variablesOf(pid)?.some((entry) => /^\w+=/.test(entry)) ?? true
-  const rows = process.platform === 'linux' ? rowsOfProc(onlyPids ?? runningPids(), 'living') : rowsOfPs()
-  return { rows, ownPid: process.pid, isMarked, hasVariables }
+  const found = process.platform === 'linux' ? rowsOfProc(onlyPids ?? runningPids()) : { rows: rowsOfPs() }
+  return { ...found, ownPid: process.pid, isMarked, hasVariables }
 }
 
 /** Only Linux gives the row of a zombie. */
-export function processRow(pid: number, wanted: Wanted = 'living'): ProcessRow | undefined {
-  return (process.platform === 'linux' ? rowsOfProc([pid], wanted) : rowsOfPs(pid))[0]
+export function processRow(pid: number, wanted: 'living' | 'also a zombie' = 'living'): ProcessRow | undefined {
+  if (process.platform !== 'linux') return rowsOfPs(pid)[0]
+  const { rows, zombies } = rowsOfProc([pid])
+  return rows[0] ?? (wanted === 'living' ? undefined : zombies[0])
 }
 
 /** Empty without /proc. */
@@ -37,26 +38,45 @@ export function runningPids(): readonly number[] {
   return (orUndefined(() => readdirSync('/proc')) ?? []).map(Number).filter(Number.isInteger)
 }
 
+/** The pid that the kernel has given out last. Undefined if the system does not tell. */
+export function newestPid(): number | undefined {
+  return Number(lineOf('/proc/sys/kernel/ns_last_pid')) || undefined
+}
+
 /** Undefined without /proc, and for a process of another user. */
 function variablesOf(pid: number): readonly string[] | undefined {
   return orUndefined(() => readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0'))
 }
 
-function rowsOfProc(pids: readonly number[], wanted: Wanted): readonly ProcessRow[] {
+function rowsOfProc(pids: readonly number[]): { readonly rows: ProcessRow[]; readonly zombies: ProcessRow[] } {
+  const found = { rows: [] as ProcessRow[], zombies: [] as ProcessRow[] }
   // After `unshare --pid` without a new /proc, the numbers there are those of other processes.
-  if (orUndefined(() => readlinkSync('/proc/self')) !== String(process.pid)) return []
-  return pids.flatMap((pid) => rowOfProc(pid, wanted) ?? [])
+  if (orUndefined(() => readlinkSync('/proc/self')) !== String(process.pid)) return found
+  for (const pid of pids) {
+    const stat = lineOf(`/proc/${pid}/stat`)
+    if (!stat) continue
+    const { row, isZombie } = parseStat(pid, stat)
+    found[isZombie ? 'zombies' : 'rows'].push(row)
+  }
+  return found
 }
 
-function rowOfProc(pid: number, wanted: Wanted): ProcessRow | undefined {
-  const stat = orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'utf8'))
-  if (!stat) return undefined
+/** Reads a short file in one call. `readFileSync` needs more, and a look may read thousands of files. */
+function lineOf(path: string): string | undefined {
+  const file = orUndefined(() => openSync(path, 'r'))
+  if (file === undefined) return undefined
+  const length = orUndefined(() => readSync(file, lineBuffer, 0, lineBuffer.length, 0))
+  closeSync(file)
+  return lineBuffer.toString('utf8', 0, length ?? 0)
+}
+
+function parseStat(pid: number, stat: string): { readonly row: ProcessRow; readonly isZombie: boolean } {
   // The program's name may hold spaces and brackets. The numbers of the fields are those of proc(5).
-  const afterName = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+  const afterName = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 32)
   const field = (number: number): number => Number(afterName[number - 3])
   // A process whose first thread has ended looks like a zombie while its other threads work.
-  if (wanted === 'living' && /[ZX]/.test(afterName[0] ?? '') && field(20) <= 1) return undefined
-  return {
+  const isZombie = /[ZX]/.test(afterName[0] ?? '') && field(20) <= 1
+  const row = {
     id: `${pid} ${field(22)}`,
     pid,
     parent: field(4),
@@ -67,6 +87,7 @@ function rowOfProc(pid: number, wanted: Wanted): ProcessRow | undefined {
     catchesTerm: (field(34) & termBit) !== 0,
     ignoresHup: (field(33) & hupBit) !== 0,
   }
+  return { row, isZombie }
 }
 
 /**
