@@ -26,6 +26,7 @@ export const gate: readonly string[] = [
   'test/cli/run-lost.live.test.ts',
   'test/cli/run-killed.live.test.ts',
   'test/cli/descendants.process.test.ts',
+  'test/cli/advice.process.test.ts',
   'test/cli/signals.process.test.ts',
   'test/cli/bounded-waits.process.test.ts',
   'test/cli/outage-at-start.process.test.ts',

@@ -14,7 +14,7 @@ const pauseGrowth = 1.25
 export class Lookout {
   readonly #look: Look
   #newestPid: number | undefined = newestPid()
-  /** Each process is read once. Reading thousands of them at each look would take too long. */
+  /** Each other process is read once. Reading thousands of them at each look would take too long. */
   #listed: ReadonlySet<number> = new Set(runningPids())
   /** The command's processes, which later looks read again. */
   #tracked: readonly number[] = []
@@ -37,7 +37,7 @@ export class Lookout {
   #lookAgain(): void {
     const cpuBefore = process.cpuUsage()
     const newPids = this.#newPids()
-    this.#quietLooks = newPids.length > 0 ? 0 : this.#quietLooks + 1
+    this.#quietLooks = newPids.length > 0 || this.#newestPid === undefined ? 0 : this.#quietLooks + 1
     // Without a new process, little changes: a process may exit, or begin a session just after its start.
     if (this.#quietLooks < 2 || this.#quietLooks % 5 === 0) this.#tracked = this.#look([...this.#tracked, ...newPids])
     const { user, system } = process.cpuUsage(cpuBefore)
