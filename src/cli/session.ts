@@ -18,7 +18,7 @@ import { type ConnectionFlags, modulePathOf, sourceOfModule } from './settings/k
 import { type KafkaSource, sourceOfSettings } from './settings/kafka-source.js'
 import { loadModule } from './settings/module-loading.js'
 import { nameWarning } from './settings/name-warning.js'
-import { followSettings } from './settings/rotation.js'
+import { trackSettings } from './settings/rotation.js'
 
 export interface ClusterFlags extends ConnectionFlags {
   readonly topic?: string
@@ -82,7 +82,7 @@ export async function withSession<T>(
 
 async function sourceOf(flags: ClusterFlags, { signal, crashed }: SessionOptions): Promise<KafkaSource> {
   const path = modulePathOf(flags, process.env)
-  if (path === undefined) return sourceOfSettings(followSettings(flags, process.env, printMessage))
+  if (path === undefined) return sourceOfSettings(trackSettings(flags, process.env, printMessage))
   const loaded = await loadModule(path, signal, crashed)
   return sourceOfModule(loaded.default, path, flags, process.env)
 }

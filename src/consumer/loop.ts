@@ -332,7 +332,7 @@ export class Loop {
     }
     // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.
     if (buffer.isDone) await fetcher.checkPosition(buffer, undefined, this.onJump)
-    if (!buffer.isDone) fetcher.follow(buffer, this.onJump)
+    if (!buffer.isDone) fetcher.keepFilling(buffer, this.onJump)
     this.#markReady(partition)
   }
 

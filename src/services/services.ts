@@ -34,8 +34,8 @@ import { CoordinationLog } from '../topics/coordination-log.js'
 import { NotesLog } from '../topics/notes-log.js'
 import { AbsentReplicas } from '../topics/read/absent-replicas.js'
 import { FirstReads } from '../topics/read/first-reads.js'
-import { Follower } from '../topics/read/follower.js'
 import { longPollMs } from '../topics/read/long-poll.js'
+import { Tailer } from '../topics/read/tailer.js'
 import { LazyTopic } from '../topics/table/lazy-topic.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection, type RequestObserver } from './closable-connection.js'
@@ -66,7 +66,7 @@ export interface Services {
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
-  follow(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needs?: RecordParts): Promise<Follower>
+  tail(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needs?: RecordParts): Promise<Tailer>
   /** The cluster's `transaction.version`, asked for until the deadline. */
   transactionVersion(deadline: Deadline): Promise<number>
 }
@@ -134,17 +134,12 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
   })
   const { metadata, coordinators, minting } = cluster
   const memory = emptyRoleMemory()
-  const followers = new Set<Follower>()
+  const tailers = new Set<Tailer>()
   /** By topic, so that several followers of one topic warn once. */
   const absentReplicas = new Map<string, AbsentReplicas>()
   const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress), cluster)
 
-  async function follow(
-    spec: TopicSpec,
-    channel: ChannelName,
-    deadline: Deadline,
-    needs?: RecordParts,
-  ): Promise<Follower> {
+  async function tail(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needs?: RecordParts): Promise<Tailer> {
     const { topic } = spec
     const facts = await ensureTopic(cluster, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
@@ -153,7 +148,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     absentReplicas.set(topic, replicas)
     const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
     const warn = (message: string): void => diagnostics.warn({ topic }, message)
-    const follower = new Follower(cluster, {
+    const tailer = new Tailer(cluster, {
       channel,
       topic,
       identity,
@@ -167,17 +162,17 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
           diagnostics.alert({ topic, broker }, message)
       },
     })
-    if (closing.signal.aborted) follower.close()
-    for (const other of followers) if (other.isClosed) followers.delete(other)
-    followers.add(follower)
-    return follower
+    if (closing.signal.aborted) tailer.close()
+    for (const other of tailers) if (other.isClosed) tailers.delete(other)
+    tailers.add(tailer)
+    return tailer
   }
 
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor, deleteRetentionMs } = settings
     const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor, deleteRetentionMs }
-    const follower = await follow(spec, 'poll', cluster.growingDeadline(2))
-    return new CoordinationLog(follower, runtime, diagnostics, {
+    const tailer = await tail(spec, 'poll', cluster.growingDeadline(2))
+    return new CoordinationLog(tailer, runtime, diagnostics, {
       afterMs: Math.max(shortestRoleMemoryMs, 10 * settings.policy.leaseMs),
       // Without its tombstone, the next campaign for a role of this client would need a second mint.
       keeps: (role) => memory.incarnations.has(role),
@@ -211,14 +206,14 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     memory,
     renewalGroups: new Set(),
     lastWriteAt: Number.NEGATIVE_INFINITY,
-    notes: new NotesLog({ settings, cluster, diagnostics, follow }),
+    notes: new NotesLog({ settings, cluster, diagnostics, tail }),
     firstReads,
     log: ({ signal }) => log.create(signal),
-    follow,
+    tail,
     transactionVersion: transactionVersionAsker(cluster),
     close() {
       closing.abort()
-      for (const follower of followers) follower.close()
+      for (const tailer of tailers) tailer.close()
       connection.close()
     },
   }

@@ -31,7 +31,7 @@ import { fencedError, leaseExpiredError, supersededError, termEndedError } from 
 import { type ClientServices, openServices } from '../services/services.js'
 import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { CoordinationLog } from '../topics/coordination-log.js'
-import { Follower } from '../topics/read/follower.js'
+import { Tailer } from '../topics/read/tailer.js'
 import { ManualClock } from './clock.js'
 import { makeStateTopics } from './fake-state-topics.js'
 import { HurriedConnection } from './hurried-connection.js'
@@ -139,8 +139,8 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
 function logOf({ cluster, runtime, settings, diagnostics }: ClientServices): CoordinationLog {
   const identity = { partitionCount: 1, topicId: undefined }
   const longestSilenceMs = Number.POSITIVE_INFINITY
-  const follower = new Follower(cluster, { topic: settings.topic, identity, longestSilenceMs })
-  return new CoordinationLog(follower, runtime, diagnostics)
+  const tailer = new Tailer(cluster, { topic: settings.topic, identity, longestSilenceMs })
+  return new CoordinationLog(tailer, runtime, diagnostics)
 }
 
 class FakeLeadershipHandle extends Leadership {

@@ -30,9 +30,9 @@ import { type Deadline, withoutSignal } from '../kafka/requests/deadline.js'
 import type { TransactionLookup } from '../kafka/requests/mint.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { formerCountOf } from './former-partition-count.js'
-import type { EndReached, PartitionReader } from './read/followed.js'
-import type { Follower } from './read/follower.js'
 import type { SettledRecord } from './read/markers.js'
+import type { EndReached, PartitionReader } from './read/tailed-partition.js'
+import type { Tailer } from './read/tailer.js'
 
 interface PartitionFold {
   roles: Map<Role, RoleState>
@@ -77,7 +77,7 @@ export interface LogListener extends Pick<RoleListener, 'mayLag'> {
 
 export class CoordinationLog {
   readonly partitions: number
-  readonly #follower: Follower
+  readonly #tailer: Tailer
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
   readonly #forgetting: Forgetting | undefined
@@ -90,10 +90,10 @@ export class CoordinationLog {
   #lastPlaced: { readonly role: Role; readonly partition: number } | undefined
   #topicChange: CoordinationError | undefined
 
-  constructor(follower: Follower, runtime: Runtime, diagnostics: Diagnostics, forgetting?: Forgetting) {
+  constructor(tailer: Tailer, runtime: Runtime, diagnostics: Diagnostics, forgetting?: Forgetting) {
     this.#forgetting = forgetting
-    this.#follower = follower
-    this.partitions = follower.partitionCount
+    this.#tailer = tailer
+    this.partitions = tailer.partitionCount
     this.#runtime = runtime
     this.#diagnostics = diagnostics
   }
@@ -128,7 +128,7 @@ export class CoordinationLog {
   /** The records under the role's lease key whose markers were not read yet. */
   unmarkedLeases(role: Role): readonly SettledRecord[] {
     const leaseKey = encodeKey({ kind: 'lease', role })
-    return [...this.#follower.openTransactions(this.partitionOf(role)).values()]
+    return [...this.#tailer.openTransactions(this.partitionOf(role)).values()]
       .flatMap((batches) => batches.flatMap(({ records }) => records))
       .filter(({ key }) => key !== null && isSameBytes(key, leaseKey))
   }
@@ -149,12 +149,12 @@ export class CoordinationLog {
 
   /** Monotonic instant of the last error of the role's partition. */
   lastErrorAt(role: Role): number | undefined {
-    return this.#follower.lastErrorAt(this.partitionOf(role))
+    return this.#tailer.lastErrorAt(this.partitionOf(role))
   }
 
   /** Monotonic instant of the last good answer of the role's partition. */
   lastAnswerAt(role: Role): number | undefined {
-    return this.#follower.lastAnswerAt(this.partitionOf(role))
+    return this.#tailer.lastAnswerAt(this.partitionOf(role))
   }
 
   /** @throws `TOPIC` once the topic was deleted, made again or given partitions. */
@@ -174,7 +174,7 @@ export class CoordinationLog {
    */
   async readTo(role: Role, offset: bigint, deadline: Deadline): Promise<void> {
     this.throwIfTopicChanged()
-    await this.#follower.readTo(this.partitionOf(role), offset, deadline)
+    await this.#tailer.readTo(this.partitionOf(role), offset, deadline)
     this.throwIfTopicChanged()
   }
 
@@ -221,9 +221,9 @@ export class CoordinationLog {
         erased,
       }
       this.#folds.set(partition, fold)
-      this.#follower.follow(partition, this.#reader(partition, fold))
+      this.#tailer.tail(partition, this.#reader(partition, fold))
     }
-    const reached = await this.#follower.readToEnd(partition, deadline)
+    const reached = await this.#tailer.readToEnd(partition, deadline)
     this.throwIfTopicChanged()
     return reached
   }
@@ -242,7 +242,7 @@ export class CoordinationLog {
       this.partitions,
     )
     if (former === undefined) return
-    const { topic } = this.#follower
+    const { topic } = this.#tailer
     const before = former.partitions === undefined ? 'a different count' : `${former.partitions} partitions`
     const wanted = former.partitions === undefined ? 'the count that it had before' : String(former.partitions)
     this.#endForTopic(

@@ -13,7 +13,7 @@ import type { TopicSpec } from '../kafka/requests/topic-creation.js'
 import type { Settings } from '../options/settings.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { type NotesView, noRows, notesRules, type RoleRows } from './notes-view.js'
-import type { Follower } from './read/follower.js'
+import type { Tailer } from './read/tailer.js'
 import { LazyTopic } from './table/lazy-topic.js'
 import { TableView } from './table/table-view.js'
 import { notesTopicSpec } from './topic-specs.js'
@@ -22,7 +22,7 @@ interface NotesDependencies {
   readonly settings: Settings
   readonly cluster: Cluster
   readonly diagnostics: Diagnostics
-  follow(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<Follower>
+  tail(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<Tailer>
 }
 
 export interface NotesListener {
@@ -35,14 +35,14 @@ export type NotesTable = TableView<NotesView, Role>
 export class NotesLog {
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
-  readonly #topic: LazyTopic<Follower>
+  readonly #topic: LazyTopic<Tailer>
   /** By partition. */
   readonly #tables = new Map<number, NotesTable>()
   readonly #listeners = new Set<NotesListener>()
 
-  constructor({ settings, cluster, diagnostics, follow }: NotesDependencies) {
-    const open = async (create: boolean): Promise<Follower> =>
-      await follow(notesTopicSpec(settings, create), 'notes', cluster.growingDeadline(2))
+  constructor({ settings, cluster, diagnostics, tail }: NotesDependencies) {
+    const open = async (create: boolean): Promise<Tailer> =>
+      await tail(notesTopicSpec(settings, create), 'notes', cluster.growingDeadline(2))
     const topic = (): string => notesTopicSpec(settings, false).topic
     this.#runtime = cluster.runtime
     this.#diagnostics = diagnostics
@@ -66,19 +66,19 @@ export class NotesLog {
 
   /** Reads the partitions of the roles, or all, to their ends. False if there is no topic: observers make none. */
   async readIfPresent(roles: Iterable<Role> | undefined, deadline: Deadline): Promise<boolean> {
-    const follower = await this.#topic.find(deadline.signal)
-    if (follower === undefined) return false
+    const tailer = await this.#topic.find(deadline.signal)
+    if (tailer === undefined) return false
     const partitions = roles === undefined ? Array(notesPartitions).keys() : new Set([...roles].map(partitionOf))
     await Promise.all(
-      [...partitions].map((partition) => this.#tableOf(follower, partition).readCommits(this.#runtime, deadline)),
+      [...partitions].map((partition) => this.#tableOf(tailer, partition).readCommits(this.#runtime, deadline)),
     )
     return true
   }
 
-  #tableOf(follower: Follower, partition: number): NotesTable {
+  #tableOf(tailer: Tailer, partition: number): NotesTable {
     const known = this.#tables.get(partition)
     if (known !== undefined) return known
-    const table = new TableView({ follower, partition, diagnostics: this.#diagnostics }, notesRules)
+    const table = new TableView({ tailer, partition, diagnostics: this.#diagnostics }, notesRules)
     table.listen({
       changed: (roles = []) => {
         for (const role of roles) for (const listener of this.#listeners) listener.changed(role)

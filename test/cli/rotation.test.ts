@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import type { KafkaSettings } from '../../src/cli/settings/configuration.js'
-import { followSettings } from '../../src/cli/settings/rotation.js'
+import { trackSettings } from '../../src/cli/settings/rotation.js'
 import { findProgram } from '../../tools/brokers/requirements.js'
 import { selfSignedCertificate } from '../support/certificate.js'
 import { describeUnless } from '../support/describe-unless.js'
@@ -29,7 +29,7 @@ function follow(first: Contents, variables: Readonly<Record<string, string>> = {
   const warnings: string[] = []
   const environment = Object.fromEntries(Object.entries(variables).map(([name, file]) => [name, join(folder, file)]))
   const flags = { config: join(folder, 'config'), ...(brokers === undefined ? {} : { brokers }) }
-  const current = followSettings(flags, environment, (text) => warnings.push(text))
+  const current = trackSettings(flags, environment, (text) => warnings.push(text))
   async function after(contents: Contents): Promise<KafkaSettings> {
     await Promise.resolve()
     write(contents)

@@ -8,8 +8,8 @@ import {
   beforeOwnSignal,
   dueSignals,
   type Family,
-  follow,
   stopTimes,
+  updateFamily,
 } from '../../src/cli/run/stop-rules.js'
 
 const [init, shell, run, command] = [1, 2, 3, 4]
@@ -106,7 +106,7 @@ test.each<[string, Row[], Row[], string[], string[], string[]]>([
     ['KILL 5'],
   ],
 ])('after TERM to the command: %s', (_, before, after, ...signals) => {
-  const family = follow(beforeOwnSignal(atStart, tableOf(...before), 'SIGTERM'), tableOf(...after))
+  const family = updateFamily(beforeOwnSignal(atStart, tableOf(...before), 'SIGTERM'), tableOf(...after))
   expect([49, 50, 100].map((now) => signalsAt(family, now))).toEqual(signals)
 })
 
@@ -115,7 +115,10 @@ test.each([
   ['SIGINT', ['TERM 5', 'TERM 6']],
 ] as const)('after %s to the group, earlier orphans count, and TERM comes late or not again', (signal, late) => {
   const table = tableOf(script, rowOf(5, init), rowOf(6, init, { group: 6 }))
-  const family = follow(afterGroupSignal(atStart, table, signal), tableOf(rowOf(5, init), rowOf(6, init, { group: 6 })))
+  const family = updateFamily(
+    afterGroupSignal(atStart, table, signal),
+    tableOf(rowOf(5, init), rowOf(6, init, { group: 6 })),
+  )
   expect([49, 50, 100].map((now) => signalsAt(family, now))).toEqual([[], late, ['KILL 5', 'KILL 6']])
 })
 
@@ -274,7 +277,7 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
   const tables = looks.map((rows) => tableOf(...rows))
   const start: Family = { ...atStart, leadsGroup: true }
   const begun = stops[stop](tables.reduce(trace, start), tables.at(-1) ?? tableOf(), tableOf(...after))
-  const family = (stop === 'its own end' ? trace : follow)(begun, tableOf(...after))
+  const family = (stop === 'its own end' ? trace : updateFamily)(begun, tableOf(...after))
   expect(signalsAt(family, times.killAt)).toEqual(killed.map((pid) => `KILL ${pid}`))
   const last = tableOf(...after.filter(({ pid }) => !killed.includes(pid)))
   expect(leftovers(trace(family, last), last, 10_000).map(({ pid }) => pid)).toEqual(named)
@@ -288,7 +291,7 @@ test.each([
   'after a death by %s, TERM comes at once to a worker that cannot have had it',
   (signal, hadHangup, soon) => {
     const table = tableOf(rowOf(5, init), rowOf(6, init, { group: command }))
-    expect(signalsAt(follow(afterDeath(atStart, table, signal, hadHangup), table), 0)).toEqual(soon)
+    expect(signalsAt(updateFamily(afterDeath(atStart, table, signal, hadHangup), table), 0)).toEqual(soon)
   },
 )
 
@@ -344,7 +347,7 @@ test('no stranger gets a signal, nobody gets TERM twice or beside its parent, an
     for (const [index, round] of [...later, []].entries()) {
       for (const step of round) machine.act(...step)
       const now = index === later.length ? times.killAt : Math.min(99, 20 * index)
-      const due = dueSignals(follow(family, tableOf(...machine.rows)), times, now)
+      const due = dueSignals(updateFamily(family, tableOf(...machine.rows)), times, now)
       family = due.family
       const pids = due.sendings.map(({ pid }) => pid)
       const hit = machine.rows.filter(({ pid }) => pids.includes(pid))
@@ -384,7 +387,7 @@ test('after any stop, each process of the command that a look could see has had 
     }
     end(atStart.commandId)
     family = stop(family, before, tableOf(...machine.rows))
-    const { relatives } = stop === stops['its own end'] ? family : follow(family, tableOf(...machine.rows))
+    const { relatives } = stop === stops['its own end'] ? family : updateFamily(family, tableOf(...machine.rows))
     expect(machine.rows.filter(({ id, isOurs }) => !isOurs && relatives.some((one) => one.id === id))).toEqual([])
     for (const { id } of relatives) end(id)
     const table = tableOf(...machine.rows)

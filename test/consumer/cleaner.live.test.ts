@@ -11,8 +11,8 @@ import { internalsOf, type Services } from '../../src/client/internals.js'
 import { CoordinationClient } from '../../src/index.js'
 import type { Deadline } from '../../src/kafka/requests/deadline.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
-import { Follower } from '../../src/topics/read/follower.js'
 import { scanPartition } from '../../src/topics/read/scan.js'
+import { Tailer } from '../../src/topics/read/tailer.js'
 import { isLongForm, rounds, tell } from '../support/form.js'
 import { HandMade } from '../support/hand-made.js'
 import { kafkaAt } from '../support/kafkajs.js'
@@ -54,7 +54,7 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
     longestSilenceMs: segmentMs,
     needs: view === ownViews.state ? { keysAndValuesOf: ['/received'] } : undefined,
   }
-  const follower = new Follower(services.cluster, options)
+  const follower = new Tailer(services.cluster, options)
   const inPartition = view.open(services, follower)
   const lookups = logs.map((log) => ({ log, lookup: inPartition(log.partition) }))
   const rowsOf = ({ log, lookup }: (typeof lookups)[number]) =>

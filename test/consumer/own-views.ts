@@ -19,7 +19,7 @@ import { StoreLog } from '../../src/leases/table/log.js'
 import { rowName } from '../../src/leases/table/view.js'
 import { CoordinationLog } from '../../src/topics/coordination-log.js'
 import { notesRules } from '../../src/topics/notes-view.js'
-import type { Follower } from '../../src/topics/read/follower.js'
+import type { Tailer } from '../../src/topics/read/tailer.js'
 import { TableView } from '../../src/topics/table/table-view.js'
 import type { Pair } from '../support/hand-made.js'
 import { leaseKey, leaseRecord, registrationKey } from '../support/hand-writer.js'
@@ -37,7 +37,7 @@ export interface OwnView {
   readonly waitsForMarkers?: true
   key(partition: number, name: number): Uint8Array
   value(serial: number, name: number, pair: Pair): Uint8Array | string | null
-  open(services: Services, follower: Follower): (partition: number) => Lookup
+  open(services: Services, tailer: Tailer): (partition: number) => Lookup
 }
 
 function roleIn(partition: number, name = 0): Role {
@@ -56,8 +56,8 @@ const entityOf = (name: number) => parseEntityName(fleetIn(0), `e${name}`)
 const storeKeyOf = (name: number) => ({ kind: 'lease', group: 'g', partition: name }) as const
 
 function ofRoles(serialOf: (log: CoordinationLog, partition: number, name: number) => bigint | string | undefined) {
-  return ({ runtime, diagnostics }: Services, follower: Follower) => {
-    const log = new CoordinationLog(follower, runtime, diagnostics)
+  return ({ runtime, diagnostics }: Services, tailer: Tailer) => {
+    const log = new CoordinationLog(tailer, runtime, diagnostics)
     return (partition: number): Lookup =>
       async (name, deadline) => {
         await log.readToEnd(roleIn(partition), deadline)
@@ -94,9 +94,9 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
         ? encodeNoteRow({ ...author, text: `${serial}` })
         : encodeRunRow({ ...author, dueAt: 0, number: serial, attempt: 1, outcome: 'done' }),
     open:
-      ({ diagnostics }, follower) =>
+      ({ diagnostics }, tailer) =>
       (partition) => {
-        const table = new TableView({ follower, partition, diagnostics }, notesRules)
+        const table = new TableView({ tailer, partition, diagnostics }, notesRules)
         return async (name, deadline) => {
           await table.readToEnd(deadline)
           const rows = table.view.get(roleIn(partition, name))
@@ -118,9 +118,9 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
     key: (partition, name) => encodeFleetKey({ kind: 'entity', fleet: fleetIn(partition), entity: entityOf(name) }),
     value: (serial) => encodeEntityRow({ since: BigInt(serial), isClean: true }),
     open:
-      ({ runtime, diagnostics }, follower) =>
+      ({ runtime, diagnostics }, tailer) =>
       (partition) => {
-        const log = new FleetLog(follower, fleetIn(partition), diagnostics, runtime)
+        const log = new FleetLog(tailer, fleetIn(partition), diagnostics, runtime)
         return async (name, deadline) => {
           await log.readToEnd(deadline)
           return numberOf(log.view.entities.newest.get(entityOf(name))?.row?.since)
@@ -131,8 +131,8 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
     waitsForMarkers: true,
     key: (_, name) => Buffer.from(`e${name}`),
     value: (serial) => `${serial}`,
-    open: (services, follower) => {
-      const store = new StateStore(services, parseFleetName('any'), follower, partitionCount, {
+    open: (services, tailer) => {
+      const store = new StateStore(services, parseFleetName('any'), tailer, partitionCount, {
         timeoutMs: 60_000,
         cacheBytes: 0,
         receive: undefined,
@@ -146,8 +146,8 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
   store: {
     key: (_, name) => encodeStoreKey(storeKeyOf(name)),
     value: (serial) => encodeLeaseRow({ owner: `${serial}`, ttlMs: 1_000, writtenAt: 0n, epoch: undefined }),
-    open: (services, follower) => (partition) => {
-      const log = new StoreLog(services, follower, partition)
+    open: (services, tailer) => (partition) => {
+      const log = new StoreLog(services, tailer, partition)
       return async (name, deadline) => {
         await log.readToEnd(deadline)
         const row = log.view.rows.newest.get(rowName(storeKeyOf(name)))?.row

@@ -39,7 +39,7 @@ export class BareMember {
   readonly #memberId = parseMemberId('bare')
   readonly #incarnation: Incarnation = { id: new Uint8Array(16), birth: 0n, registeredAt: 0n }
   /** While the member follows the log: the next offset to read, and the Fetch in flight. */
-  #following: { readonly position: bigint; readonly fetched: Promise<void> } | undefined
+  #tailing: { readonly position: bigint; readonly fetched: Promise<void> } | undefined
 
   private constructor(connection: ClusterConnection, leader: Node, topic: string) {
     this.#connection = connection
@@ -147,14 +147,14 @@ export class BareMember {
   }
 
   /** Reads the log from now on, and each own record before the next step. */
-  follow(): void {
+  tail(): void {
     const from = (position: bigint): void => {
       const fetched = this.#fetch(position).then(({ next }) => from(next))
       // `close` ends the last Fetch.
       fetched.catch(() => undefined)
-      this.#following = { position, fetched }
+      this.#tailing = { position, fetched }
     }
-    if (this.#following === undefined) from(0n)
+    if (this.#tailing === undefined) from(0n)
   }
 
   async #fetch(offset: bigint): Promise<{ readonly batches: readonly FetchedBatch[]; readonly next: bigint }> {
@@ -209,8 +209,7 @@ export class BareMember {
     const answer = await this.#connection.request(this.#leader, 'work', request, soon())
     const produced = answer.topics[0]?.partitions[0]
     if (produced?.errorCode !== 0) throw refused('Produce', produced?.errorCode)
-    while (this.#following !== undefined && this.#following.position <= produced.baseOffset)
-      await this.#following.fetched
+    while (this.#tailing !== undefined && this.#tailing.position <= produced.baseOffset) await this.#tailing.fetched
   }
 }
 

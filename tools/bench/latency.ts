@@ -117,7 +117,7 @@ const acquire: Measure = {
       return took
     }),
     bare('all that mandate sends', async (role, member) => {
-      member.follow()
+      member.tail()
       const startedAt = performance.now()
       await Promise.all([member.findCoordinator(role), member.end()])
       await Promise.all([member.register(role), member.lookup(role)])

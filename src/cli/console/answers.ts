@@ -112,7 +112,7 @@ export function answerTo(
       return answerHealth(response, { ...client.health().toJSON(), cluster: observer.cluster })
     }
     if (path === '/api/runs') return await answerRuns(response, new URLSearchParams(query).get('role'))
-    if (path === '/api/events') return follow(request, response)
+    if (path === '/api/events') return streamEvents(request, response)
     if (path === '/api/roles' || path.startsWith(oneRole)) {
       const role = roleIn(path, query)
       if (role === 'malformed') return refuse(response, 400, 'the role is not percent-encoded UTF-8; write % as %25')
@@ -174,7 +174,7 @@ export function answerTo(
     send(response, 200, json, textOf({ role, ...(await services.runsOf(role)) }))
   }
 
-  function follow(request: IncomingMessage, response: ServerResponse): void {
+  function streamEvents(request: IncomingMessage, response: ServerResponse): void {
     if (streams.isFull) refuse(response, 503, 'too many console pages are open; close one')
     else if (request.method === 'HEAD') send(response, 200, eventStream, '')
     else {

@@ -9,7 +9,7 @@ import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { leftovers, type ProcessRow, type ProcessTable, pidOf, trace } from './lineage.js'
 import { processTable } from './process-table.js'
-import { dueSignals, type Family, follow, type StopTimes, stopTimes } from './stop-rules.js'
+import { dueSignals, type Family, type StopTimes, stopTimes, updateFamily } from './stop-rules.js'
 
 /** All that another process needs in order to continue a stop. It passes through JSON. */
 export interface StopState {
@@ -44,7 +44,7 @@ export class Descendants {
   }
 
   /** The family that `rule` finds among the processes that run now. */
-  look(rule: (family: Family, table: ProcessTable) => Family = follow): Family {
+  look(rule: (family: Family, table: ProcessTable) => Family = updateFamily): Family {
     return rule(this.#state.family, processTable(this.#state.marks))
   }
 
@@ -52,7 +52,7 @@ export class Descendants {
   track(pids: readonly number[]): readonly number[] {
     const table = processTable(this.#state.marks, pids)
     const family = trace(this.#state.family, table)
-    this.#update({ family, reached: follow(family, table).relatives.map(({ pid }) => pid) })
+    this.#update({ family, reached: updateFamily(family, table).relatives.map(({ pid }) => pid) })
     return (family.seen ?? []).map(pidOf)
   }
 

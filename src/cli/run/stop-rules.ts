@@ -45,7 +45,7 @@ export interface Sending {
 }
 
 /** The family without the processes that have gone, and with those that have come. */
-export function follow(before: Family, table: ProcessTable): Family {
+export function updateFamily(before: Family, table: ProcessTable): Family {
   const family = trace(before, table)
   const rows = table.rows.filter((row) => !isDaemon(row, family))
   const known = new Map(family.relatives.map((relative) => [relative.id, relative]))
@@ -79,7 +79,7 @@ export function follow(before: Family, table: ProcessTable): Family {
 /** The family that `run` has seen just before it sends `signal` to the command. */
 export function beforeOwnSignal(family: Family, table: ProcessTable, signal: NodeJS.Signals): Family {
   const getsTerm = ({ id }: Relative): boolean => signal === 'SIGTERM' && id === family.commandId
-  return withTerms(follow(family, table), (relative) => (getsTerm(relative) ? 'sent' : relative.term))
+  return withTerms(updateFamily(family, table), (relative) => (getsTerm(relative) ? 'sent' : relative.term))
 }
 
 /** The family after the whole group has had `signal`. It has ended parents before any look, so new orphans count. */
@@ -87,7 +87,7 @@ export function afterGroupSignal(family: Family, table: ProcessTable, signal: No
   // A process in another group has had the signal from systemd, but not from `kill` or a terminal.
   const hadTerm = ({ group, term }: Relative): boolean =>
     term === 'sent' || (signal === 'SIGTERM' && group === family.group)
-  return withTerms(follow({ ...family, spared: freedApart(family, table) }, table), (relative) =>
+  return withTerms(updateFamily({ ...family, spared: freedApart(family, table) }, table), (relative) =>
     hadTerm(relative) ? 'sent' : 'late',
   )
 }
@@ -102,7 +102,7 @@ export function afterDeath(family: Family, table: ProcessTable, signal: NodeJS.S
   // A command such as `timeout` passes these on to its own process group, and then dies of them.
   const mayBePassedOn = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'].includes(signal)
   const mayHaveHadIt = ({ group }: Relative): boolean => (group === family.group ? hadHangup : mayBePassedOn)
-  return withTerms(follow({ ...family, spared }, table), (relative) => (mayHaveHadIt(relative) ? 'late' : 'soon'))
+  return withTerms(updateFamily({ ...family, spared }, table), (relative) => (mayHaveHadIt(relative) ? 'late' : 'soon'))
 }
 
 /** The signals that are due, and the family once they are sent. A parent stops its children in its own order. */

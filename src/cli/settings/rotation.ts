@@ -3,26 +3,26 @@ import { createSecureContext } from 'node:tls'
 import { passes } from '../../base/passes.js'
 import { thrownText } from '../../base/thrown.js'
 import { type KafkaSettings, kafkaSettingsOf, type SaslSettings, type TlsSettings } from './configuration.js'
-import { followFiles } from './followed-files.js'
 import { brokersOfFile, hasSameBrokers, sharesBroker } from './named-brokers.js'
 import { type Environment, type Files, gatherSettings, type KafkaFlags } from './setting-sources.js'
+import { trackFiles } from './tracked-files.js'
 
 /**
  * Returns a function that gives the first settings with the newest usable credentials. `warn` is told once about each
  * change that is not taken.
  * @throws a usage error if the first settings are wrong.
  */
-export function followSettings(
+export function trackSettings(
   flags: KafkaFlags,
   environment: Environment,
   warn: (sentence: string) => void,
 ): () => KafkaSettings {
-  const followed = followFiles()
+  const tracked = trackFiles()
   const parse = (files: Files) => ({
     settings: kafkaSettingsOf(flags, environment, files),
     named: brokersOfFile(gatherSettings(flags, environment, files)),
   })
-  const first = followed.parseWith(parse, () => true)
+  const first = tracked.parseWith(parse, () => true)
   // Later lists do not count, because a list that changes step by step can end at another cluster.
   const ownBrokers = [...first.settings.brokers, ...first.named]
   let { settings } = first
@@ -30,7 +30,7 @@ export function followSettings(
   let isFresh = false
 
   function read(): KafkaSettings {
-    return followed.parseWith(
+    return tracked.parseWith(
       (files) => {
         const { settings, named } = parse(files)
         // A file that is still being written may lack its brokers.
@@ -70,7 +70,7 @@ export function followSettings(
     queueMicrotask(() => {
       isFresh = false
     })
-    if (followed.haveChanged()) refresh()
+    if (tracked.haveChanged()) refresh()
     return settings
   }
 }

@@ -49,11 +49,11 @@ export class Fetcher {
   /**
    * Fills the buffer until the signal of its source aborts or a permanent error comes. The buffer then fails with that.
    */
-  follow(buffer: FetchBuffer, onJump: OnJump): void {
-    this.#follow(buffer, onJump).catch((error: unknown) => buffer.fail(error))
+  keepFilling(buffer: FetchBuffer, onJump: OnJump): void {
+    this.#keepFilling(buffer, onJump).catch((error: unknown) => buffer.fail(error))
   }
 
-  async #follow(buffer: FetchBuffer, onJump: OnJump): Promise<never> {
+  async #keepFilling(buffer: FetchBuffer, onJump: OnJump): Promise<never> {
     const { metadata, runtime } = this.#cluster
     const { source } = buffer
     let refusal: CommittedPartition | undefined

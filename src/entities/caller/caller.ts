@@ -168,7 +168,7 @@ export class Caller {
       this.#add(call, signal)
       this.#attempt(call, beganAt)
     })
-    return run && inner ? run.follow(inner, answer) : answer
+    return run && inner ? run.trackInnerCall(inner, answer) : answer
   }
 
   #nextId(): string {

@@ -134,7 +134,7 @@ export class MethodRun implements MethodHooks {
   }
 
   /** Notes the failure of an inner call before the method hears of it. */
-  follow(call: InnerCall, answer: Promise<unknown>): Promise<unknown> {
+  trackInnerCall(call: InnerCall, answer: Promise<unknown>): Promise<unknown> {
     return answer.catch((error: unknown) => {
       call.failure = { error, callsBegun: this.calls?.length ?? 0 }
       // A tick that a promise job queues runs after all further promise jobs, and before any timer or I/O.

@@ -73,8 +73,8 @@ export async function exportFleet(client: ClientInternals, name: string, options
   const startedAt = Math.floor(runtime.wallNow())
   const feedSource = { pass, fleet, startedAt, timeoutMs }
   const spec = stateTopicSpec(settings, fleet, false)
-  const follower = await services.follow(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
-  const source = { services, pass, fleet, partitions, follower, deadline, timerCharacters, other }
+  const tailer = await services.tail(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
+  const source = { services, pass, fleet, partitions, tailer, deadline, timerCharacters, other }
   let early: Awaited<ReturnType<typeof saveFeeds>> | undefined
   try {
     if (isLive) {
@@ -100,7 +100,7 @@ export async function exportFleet(client: ClientInternals, name: string, options
       if (!isLive && (await isChanged(partition, await endOf(partition)))) return { isSnapshot: false, skipped }
     }
   } finally {
-    follower.close()
+    tailer.close()
   }
   // The check for changes comes later, so it also proves that these offsets fit the entities.
   const { problems, feeds, ...fed } = await saveFeeds(client, feedSource, isLive ? undefined : feedRecords)

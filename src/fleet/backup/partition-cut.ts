@@ -8,12 +8,12 @@ import { coordinationError } from '../../base/errors.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
 import { type Mark, markIn } from '../../format/fleet/mark.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
+import type { Tailer } from '../../topics/read/tailer.js'
 import { NewestOffsets } from '../durable/store/newest-offsets.js'
 
 export interface CutOptions {
-  readonly follower: Follower
+  readonly tailer: Tailer
   readonly partition: number
   readonly seed: number
   isWanted(key: Uint8Array): boolean
@@ -41,12 +41,12 @@ export class PartitionCut {
 
   /**
    * The cut has all that was committed before the call.
-   * @throws as `Follower.readToEnd`; `TOPIC` for an unreadable batch.
+   * @throws as `Tailer.readToEnd`; `TOPIC` for an unreadable batch.
    */
   static async read(options: CutOptions): Promise<PartitionCut> {
-    const { follower, partition, deadline } = options
+    const { tailer, partition, deadline } = options
     let cut = new PartitionCut(options)
-    follower.follow(partition, {
+    tailer.tail(partition, {
       started: () => {
         cut = new PartitionCut(options)
       },
@@ -55,26 +55,26 @@ export class PartitionCut {
       caughtUp: () => undefined,
       topicChanged: () => undefined,
       undecodable: (offset, reason) => {
-        cut.#undecodable = `The batch at offset ${offset} of ${follower.topic}-${partition} cannot be read: ${reason}. A backup would lack its records; find out which producer wrote it`
+        cut.#undecodable = `The batch at offset ${offset} of ${tailer.topic}-${partition} cannot be read: ${reason}. A backup would lack its records; find out which producer wrote it`
       },
     })
     try {
       for (let begun: PartitionCut | undefined; begun !== cut; ) {
         begun = cut
-        await follower.readToEnd(partition, deadline())
+        await tailer.readToEnd(partition, deadline())
         // A transaction may be committed while its marker is still on its way.
-        for (const [producerId, [first]] of [...follower.openTransactions(partition)]) {
-          if (first !== undefined) await follower.readTo(partition, first.baseOffset, deadline(), producerId)
+        for (const [producerId, [first]] of [...tailer.openTransactions(partition)]) {
+          if (first !== undefined) await tailer.readTo(partition, first.baseOffset, deadline(), producerId)
         }
         // The record for which compaction has left a hole may lie further on.
-        while ((follower.positionOf(partition) ?? -1n) < follower.holesEndOf(partition)) {
-          await follower.readToEnd(partition, deadline())
+        while ((tailer.positionOf(partition) ?? -1n) < tailer.holesEndOf(partition)) {
+          await tailer.readToEnd(partition, deadline())
         }
       }
     } finally {
-      follower.drop(partition)
+      tailer.drop(partition)
     }
-    if (cut.#undecodable !== undefined) throw coordinationError('TOPIC', cut.#undecodable, { topic: follower.topic })
+    if (cut.#undecodable !== undefined) throw coordinationError('TOPIC', cut.#undecodable, { topic: tailer.topic })
     return cut
   }
 
@@ -85,11 +85,11 @@ export class PartitionCut {
 
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const { offsets } = this
-    const { follower, isWanted } = this.#options
+    const { tailer, isWanted } = this.#options
     let last: SettledRecord | undefined
     for (const record of records) {
       const { key, value, appendTime = 0n, markerTime = 0n } = record
-      if (key !== null && keyKind(key) === 'mark') this.mark = markIn(record, follower.topicId)
+      if (key !== null && keyKind(key) === 'mark') this.mark = markIn(record, tailer.topicId)
       if (key === null || !isWanted(key)) continue
       const offset = Number(record.offset)
       if (offsets.isOutdated(key, offset)) continue

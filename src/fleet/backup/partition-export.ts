@@ -14,7 +14,7 @@ import { entryText } from './entries.js'
 import { type CutOptions, PartitionCut } from './partition-cut.js'
 import { entryOf, isHousekeeping, parseEntityKey } from './record-entries.js'
 
-export interface PartitionSource extends Pick<CutOptions, 'follower' | 'deadline'> {
+export interface PartitionSource extends Pick<CutOptions, 'tailer' | 'deadline'> {
   readonly services: Services
   readonly pass: PassOptions
   readonly fleet: FleetName
@@ -42,7 +42,7 @@ const found = Number.POSITIVE_INFINITY
 
 /** Yields the results of `entryText` in batches. @throws as `PartitionCut.read` and `passOver`. */
 export async function* partitionEntries(source: PartitionSource, partition: number): AsyncGenerator<readonly string[]> {
-  const { services, fleet, follower } = source
+  const { services, fleet, tailer } = source
   let only: ReadonlySet<string> | undefined
   for (let round = 0; round < maxRounds; round++) {
     const entities = only
@@ -55,7 +55,7 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
     if (only.size === 0) return
     yield [...only].map((entity) => entryText({ kind: 'again', entity }))
   }
-  const message = `Compaction of ${follower.topic}-${partition} overtook the export ${maxRounds} times; export again, to a faster output or while the fleet writes less`
+  const message = `Compaction of ${tailer.topic}-${partition} overtook the export ${maxRounds} times; export again, to a faster output or while the fleet writes less`
   throw retriableError(message)
 }
 
@@ -70,7 +70,7 @@ export async function checkExportable(source: PartitionSource, partition: number
  */
 async function checkReadable(source: PartitionSource, partition: number, { unmarked }: PartitionCut): Promise<void> {
   if (unmarked.length === 0) return
-  const place = { topic: source.follower.topic, partition }
+  const place = { topic: source.tailer.topic, partition }
   const stable = await retryListOffset(source.services.cluster, place, 'stable', source.deadline())
   if (unmarked.every((offset) => offset < stable)) return
   const message = `${place.topic}-${partition} cannot be exported, because its leader has a stale replica, in which the transaction at offset ${stable} stays open. Replace that replica, and export again; see ${staleReplicaRunbook}`

@@ -8,9 +8,9 @@ import type { MemberId } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { EndReached } from '../../topics/read/followed.js'
-import type { Follower } from '../../topics/read/follower.js'
 import { longPollMs } from '../../topics/read/long-poll.js'
+import type { EndReached } from '../../topics/read/tailed-partition.js'
+import type { Tailer } from '../../topics/read/tailer.js'
 import { keyText } from '../../topics/table/judge.js'
 import { TableView } from '../../topics/table/table-view.js'
 import {
@@ -43,8 +43,8 @@ export async function openFleetLog(
   deadline: Deadline,
 ): Promise<FleetLog> {
   const { settings, diagnostics } = services
-  const follower = await services.follow(fleetTopicSpec(settings, create), `fleet ${fleet}`, deadline)
-  const log = new FleetLog(follower, fleet, diagnostics, services.runtime)
+  const tailer = await services.tail(fleetTopicSpec(settings, create), `fleet ${fleet}`, deadline)
+  const log = new FleetLog(tailer, fleet, diagnostics, services.runtime)
   try {
     await log.readToEnd(deadline)
     return log
@@ -58,30 +58,30 @@ export async function openFleetLog(
 const lateMs = 500
 
 export class FleetLog extends TableView<FleetFold, FleetKey> {
-  readonly #follower: Follower
+  readonly #tailer: Tailer
   readonly #runtime: Runtime
   /** When the oldest unanswered read to the end began, in monotonic ms. */
   #askedAt: number | undefined
 
-  constructor(follower: Follower, fleet: FleetName, diagnostics: Diagnostics, runtime: Runtime) {
+  constructor(tailer: Tailer, fleet: FleetName, diagnostics: Diagnostics, runtime: Runtime) {
     super(
-      { follower, partition: rolePartition(fleet, fleetPartitions), diagnostics, fleet },
+      { tailer, partition: rolePartition(fleet, fleetPartitions), diagnostics, fleet },
       { empty: () => emptyFleetFold(fleet), take: takeRecord, settled: forgetTombstones },
     )
-    this.#follower = follower
+    this.#tailer = tailer
     this.#runtime = runtime
   }
 
   /** The age of the view in ms if an answer of Kafka is overdue, to a long poll or to `readToEnd`. Otherwise 0. */
   get staleMs(): number {
     const now = this.#runtime.monotonicNow()
-    const heardAt = this.#follower.lastAnswerAt(this.partition) ?? now
+    const heardAt = this.#tailer.lastAnswerAt(this.partition) ?? now
     const dueAt = Math.min(heardAt + longPollMs, this.#unansweredSince ?? now)
     return now - dueAt > lateMs ? now - heardAt : 0
   }
 
   get #unansweredSince(): number | undefined {
-    const heardAt = this.#follower.lastAnswerAt(this.partition) ?? Number.NEGATIVE_INFINITY
+    const heardAt = this.#tailer.lastAnswerAt(this.partition) ?? Number.NEGATIVE_INFINITY
     return this.#askedAt !== undefined && this.#askedAt >= heardAt ? this.#askedAt : undefined
   }
 
@@ -103,7 +103,7 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
   }
 
   get position(): LogPosition {
-    return { topicId: this.#follower.topicId ?? '', offset: this.#follower.positionOf(this.partition) ?? 0n }
+    return { topicId: this.#tailer.topicId ?? '', offset: this.#tailer.positionOf(this.partition) ?? 0n }
   }
 
   isBefore({ topicId, offset }: LogPosition): boolean {
@@ -120,7 +120,7 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
   }
 
   close(): void {
-    this.#follower.close()
+    this.#tailer.close()
   }
 }
 

@@ -33,7 +33,7 @@ export class Traffic {
   }
 
   /** Counts the connection's bytes for the entity, until it closes or carries a request for another. */
-  follow(entity: string, connection: Connection): void {
+  track(entity: string, connection: Connection): void {
     this.#countBytes(connection)
     this.#connections.set(connection, { entity, counted: this.#connections.get(connection)?.counted ?? 0 })
   }
@@ -77,11 +77,11 @@ export class Traffic {
   }
 
   #countBytes(connection: Connection): void {
-    const followed = this.#connections.get(connection)
+    const tracked = this.#connections.get(connection)
     const bytes = connection.bytesRead + connection.bytesWritten
-    if (followed === undefined || !(bytes > followed.counted)) return
-    this.#tallyOf(followed.entity).httpBytes += bytes - followed.counted
-    followed.counted = bytes
+    if (tracked === undefined || !(bytes > tracked.counted)) return
+    this.#tallyOf(tracked.entity).httpBytes += bytes - tracked.counted
+    tracked.counted = bytes
   }
 
   #tallyOf(entity: string): Tally {

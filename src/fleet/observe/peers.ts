@@ -115,14 +115,14 @@ export class Peers {
     if (session !== undefined) {
       const peer = { session, over: new AbortController(), silent: new AbortController(), state: undefined, since: 0 }
       this.#peers.set(member, peer)
-      void inNoCallersContext(() => this.#follow(member, peer))
+      void inNoCallersContext(() => this.#watchPeer(member, peer))
     }
     if (known === undefined) return
     void this.#outlast(known)
     this.#notify(member)
   }
 
-  async #follow(member: MemberId, peer: Peer): Promise<void> {
+  async #watchPeer(member: MemberId, peer: Peer): Promise<void> {
     const { services, closing } = this.#client
     const { fleet } = this.#log.view
     try {

@@ -63,7 +63,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
         log = await source.find(signal)
       }
       await log.readToEnd({ expiresAt: Number.POSITIVE_INFINITY, signal })
-      yield* this.#follow(log, signal)
+      yield* this.#tail(log, signal)
     } catch (error) {
       if (!this.#returned.signal.aborted) throw error
     } finally {
@@ -72,7 +72,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     }
   }
 
-  async *#follow(log: FleetLog, signal: AbortSignal): AsyncGenerator<EntityStatus, never> {
+  async *#tail(log: FleetLog, signal: AbortSignal): AsyncGenerator<EntityStatus, never> {
     signal.throwIfAborted()
     // A watching process reports orphans in `health`, which reads the undated leases.
     peersOf(this.#client, log)

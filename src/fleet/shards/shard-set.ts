@@ -19,7 +19,7 @@ export interface SetDefinition {
   /** Set for shards whose moves are prepared. They are claimed without the wait of a cold start. */
   readonly moves?: MoveRules
   /** Set if each member changes the number of shards with that of a topic's partitions, so that a mismatch passes. */
-  readonly followsTopic?: boolean
+  readonly growsWithTopic?: boolean
   start(ownership: Ownership, shard: ShardStart): ShardWorker
 }
 
@@ -64,7 +64,7 @@ export function defineSet(
   name: string,
   shards: number,
   work: ShardWork,
-  followsTopic = false,
+  growsWithTopic = false,
 ): SetDefinition {
   if (!Number.isInteger(shards) || shards < 1 || shards > maxShards) {
     throw badValueError('shards', shards, `a whole number from 1 to ${maxShards}`)
@@ -74,10 +74,10 @@ export function defineSet(
     throw badValueError('set', name, "another name, because placement: 'partition' uses this one")
   return {
     name,
-    followsTopic,
+    growsWithTopic,
     shards: Array.from({ length: shards }, (_, number) => shardName(fleet, name, number)),
     start: (ownership, { number, reading, traffic, misused }) =>
-      new Worker({ ownership, number, shards, followsTopic, reading, traffic, misused }, work),
+      new Worker({ ownership, number, shards, growsWithTopic, reading, traffic, misused }, work),
   }
 }
 
@@ -165,7 +165,7 @@ export class ShardSet {
     if (session > this.#lastJoin.session) this.#lastJoin = { session, seenAt: now }
     const plan = planOf(membership.log.view, shards, participants, this.#context)
     const { inForce = shards.length } = plan
-    if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped && !this.definition.followsTopic) {
+    if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped && !this.definition.growsWithTopic) {
       const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It gets no shard until they have left; give all processes the same count`
       this.#services.diagnostics.alert({ fleet: membership.fleet }, message)
     }

@@ -67,7 +67,7 @@ export interface ShardTerm {
   readonly number: number
   readonly shards: number
   /** As in `SetDefinition`. */
-  readonly followsTopic: boolean
+  readonly growsWithTopic: boolean
   readonly reading: ShardReading
   readonly traffic: Traffic
   /** Aborts when a planned handoff of the shard begins. */
@@ -102,9 +102,9 @@ export function openShard(term: ShardTerm): OpenShard {
     trackStalls: (topic) => reading.stalls.track(name, topic),
     warn: reading.warn,
     sendsSettled: () => commits.settled(),
-    shards: term.followsTopic ? undefined : shards,
+    shards: term.growsWithTopic ? undefined : shards,
     counted: (topic, partitions, mustFit) => {
-      if (!term.followsTopic) reading.noteCount(ownership, topic, partitions, shards, mustFit)
+      if (!term.growsWithTopic) reading.noteCount(ownership, topic, partitions, shards, mustFit)
     },
     writer: {
       name,

@@ -37,7 +37,7 @@ export class Worker {
 
   /** The user of a feed has not asked for shards, so its messages do not name them. */
   get #noun(): 'feed partition' | 'shard' {
-    return this.#term.followsTopic ? 'feed partition' : 'shard'
+    return this.#term.growsWithTopic ? 'feed partition' : 'shard'
   }
 
   get kind(): WorkKind {

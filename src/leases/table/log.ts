@@ -3,8 +3,8 @@ import type { CoordinationError } from '../../base/errors.js'
 import { instantOf, type Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { decodeStoreKey } from '../../format/fleet/store-key.js'
-import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
+import type { Tailer } from '../../topics/read/tailer.js'
 import { decoded, forgetBelow, type TakenRecord } from '../../topics/table/rows.js'
 import { type TableRules, TableView } from '../../topics/table/table-view.js'
 import {
@@ -84,9 +84,9 @@ export class StoreLog extends TableView<StoreView, string> {
   readonly ownRows: Map<bigint, CommittingRow>
   readonly #rules: StoreRules
 
-  constructor({ runtime, diagnostics }: Services, follower: Follower, partition: number) {
+  constructor({ runtime, diagnostics }: Services, tailer: Tailer, partition: number) {
     const rules = new StoreRules(runtime)
-    super({ follower, partition, diagnostics, fleet: '/leases' }, rules)
+    super({ tailer, partition, diagnostics, fleet: '/leases' }, rules)
     this.ownRows = rules.ownRows
     this.#rules = rules
   }

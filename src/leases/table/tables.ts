@@ -8,7 +8,7 @@ import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { TopicSpec } from '../../kafka/requests/topic-creation.js'
-import type { Follower } from '../../topics/read/follower.js'
+import type { Tailer } from '../../topics/read/tailer.js'
 import { LazyTopic } from '../../topics/table/lazy-topic.js'
 import { type RowListener, StoreLog } from './log.js'
 import { StoreTable } from './table.js'
@@ -22,17 +22,17 @@ export class Tables {
   readonly #users = new Set<RowListener>()
   readonly #tables = new Map<number, StoreTable>()
   readonly #closed = new AbortController()
-  readonly #topic: LazyTopic<Follower>
+  readonly #topic: LazyTopic<Tailer>
 
   private constructor(services: Services) {
     this.#services = services
     this.#writer = new StoreWriter(services, this.#closed.signal)
     const spec = (): TopicSpec => fleetTopicSpec(services.settings, true)
-    const open = async (): Promise<Follower> => {
-      const follower = await services.follow(spec(), 'fleet /leases', this.#writer.deadline())
+    const open = async (): Promise<Tailer> => {
+      const tailer = await services.tail(spec(), 'fleet /leases', this.#writer.deadline())
       // If the last store closed during the `await`, it could not close this log reader yet, so close it here.
-      if (this.#closed.signal.aborted) follower.close()
-      return follower
+      if (this.#closed.signal.aborted) tailer.close()
+      return tailer
     }
     this.#topic = new LazyTopic({ cluster: services.cluster, topic: () => spec().topic, open })
   }
@@ -54,9 +54,9 @@ export class Tables {
 
   async read(scope: string, deadline: Deadline): Promise<StoreTable> {
     deadline.signal?.throwIfAborted()
-    const follower = await this.#topic.create(deadline.signal)
+    const tailer = await this.#topic.create(deadline.signal)
     const partition = rolePartition(scope, fleetPartitions)
-    const table = this.#tables.get(partition) ?? this.#open(follower, partition)
+    const table = this.#tables.get(partition) ?? this.#open(tailer, partition)
     await table.read(deadline)
     return table
   }
@@ -65,8 +65,8 @@ export class Tables {
     await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, deadline)))
   }
 
-  #open(follower: Follower, partition: number): StoreTable {
-    const log = new StoreLog(this.#services, follower, partition)
+  #open(tailer: Tailer, partition: number): StoreTable {
+    const log = new StoreLog(this.#services, tailer, partition)
     log.listen({
       changed: (names = []) => {
         for (const name of names) {

@@ -174,12 +174,12 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     })
     const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline, { retries: true }))
     this.#leaseEndOf = await this.#ages?.date(undatedOf(this.#services, log, described), untilAborted(signal))
-    if (this.#withNotes) await this.#followNotes(log)
+    if (this.#withNotes) await this.#tailNotes(log)
     for (const role of roles) this.#note(log, role)
     return log
   }
 
-  async #followNotes(log: CoordinationLog): Promise<void> {
+  async #tailNotes(log: CoordinationLog): Promise<void> {
     const { notes, runtime } = this.#services
     const fail = (error: unknown): void => this.#own.abort(error)
     this.#finally(notes.listen({ changed: (role) => this.#note(log, role), topicChanged: fail }))

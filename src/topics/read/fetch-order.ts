@@ -11,9 +11,9 @@ import type { FetchTarget } from './long-poll.js'
 const firstReadsEvery = 4
 
 export function inFetchOrder(targets: readonly FetchTarget[], turn: number): readonly FetchTarget[] {
-  const current = targets.filter(({ followed }) => followed.reading === undefined)
+  const current = targets.filter(({ tailed }) => tailed.reading === undefined)
   if (current.length === targets.length) return rotated(current, turn)
-  const reading = targets.filter(({ followed }) => followed.reading !== undefined).sort(byUrgency)
+  const reading = targets.filter(({ tailed }) => tailed.reading !== undefined).sort(byUrgency)
   // The turns that the first reads take do not count, or some partitions would never be at the front.
   const others = rotated(current, turn - Math.floor(turn / firstReadsEvery))
   return turn % firstReadsEvery === 0 ? [...reading, ...others] : [...others, ...reading]
@@ -27,10 +27,10 @@ function byUrgency(a: FetchTarget, b: FetchTarget): number {
   return rankOf(a) - rankOf(b) || offsetsLeft(a) - offsetsLeft(b)
 }
 
-function rankOf({ followed: { waiters, reader } }: FetchTarget): number {
+function rankOf({ tailed: { waiters, reader } }: FetchTarget): number {
   return waiters.size > 0 ? -1 : (reader.rank?.() ?? 0)
 }
 
-function offsetsLeft({ followed, position }: FetchTarget): number {
-  return Number((followed.reading?.end ?? position) - position)
+function offsetsLeft({ tailed, position }: FetchTarget): number {
+  return Number((tailed.reading?.end ?? position) - position)
 }

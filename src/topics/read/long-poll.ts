@@ -5,10 +5,10 @@ import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { ChannelName } from '../../kafka/requests/connection.js'
 import type { RecordParts } from '../../kafka/requests/record-types.js'
 import { nextFetchBytes } from './fetch-size.js'
-import type { Followed } from './followed.js'
+import type { TailedPartition } from './tailed-partition.js'
 
 export interface FetchTarget {
-  readonly followed: Followed
+  readonly tailed: TailedPartition
   readonly position: bigint
   readonly leaderEpoch: number
 }
@@ -76,11 +76,11 @@ export class LongPoll {
         partitionMaxBytes: askedBytes,
         skipsMarkers: true,
         topic,
-        partitions: targets.map(({ followed, position, leaderEpoch }) => ({
-          partition: followed.partition,
+        partitions: targets.map(({ tailed, position, leaderEpoch }) => ({
+          partition: tailed.partition,
           currentLeaderEpoch: leaderEpoch,
           offset: position,
-          lastFetchedEpoch: followed.lastFetchedEpoch,
+          lastFetchedEpoch: tailed.lastFetchedEpoch,
           ...(needs && { needs }),
         })),
       },

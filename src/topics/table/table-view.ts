@@ -11,9 +11,9 @@ import type { Runtime } from '../../base/runtime.js'
 import { foreignAdvice } from '../../format/bytes.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { EndReached, PartitionReader } from '../read/followed.js'
-import type { Follower } from '../read/follower.js'
 import type { SettledRecord } from '../read/markers.js'
+import type { EndReached, PartitionReader } from '../read/tailed-partition.js'
+import type { Tailer } from '../read/tailer.js'
 import type { TakenRecord } from './rows.js'
 
 /** Defines how a table's records are applied to its view. */
@@ -37,7 +37,7 @@ export interface TableListener<Key> extends Pick<PartitionReader, 'aborted' | 'r
 }
 
 export interface TablePlace {
-  readonly follower: Follower
+  readonly tailer: Tailer
   readonly partition: number
   readonly diagnostics: Diagnostics
   /** The `fleet` field of the diagnostic events that this view emits. */
@@ -62,13 +62,13 @@ export class TableView<View, Key> {
   #ended: CoordinationError | undefined
 
   constructor(place: TablePlace, rules: TableRules<View, Key>) {
-    this.topic = place.follower.topic
+    this.topic = place.tailer.topic
     this.partition = place.partition
     this.#place = place
     this.#rules = rules
     this.#shown = rules.empty()
     this.#growing = this.#shown
-    place.follower.follow(place.partition, {
+    place.tailer.tail(place.partition, {
       started: () => {
         this.#growing = rules.empty()
         place.diagnostics.emit('reread', { ...this.#fields, state: 'started' })
@@ -112,7 +112,7 @@ export class TableView<View, Key> {
 
   /** The records of the partition whose markers were not read yet. */
   *openRows(): Generator<SettledRecord> {
-    for (const batches of this.#place.follower.openTransactions(this.partition).values()) {
+    for (const batches of this.#place.tailer.openTransactions(this.partition).values()) {
       for (const { records } of batches) yield* records
     }
   }
@@ -123,7 +123,7 @@ export class TableView<View, Key> {
    * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `CLOSED`; `TRANSPORT` at the deadline.
    */
   readToEnd(deadline: Deadline): Promise<EndReached> {
-    return this.#place.follower.readToEnd(this.partition, deadline)
+    return this.#place.tailer.readToEnd(this.partition, deadline)
   }
 
   /**
@@ -146,16 +146,16 @@ export class TableView<View, Key> {
 
   /** Resolves when the log has been read up to the caller's own uncommitted row at `offset`. Throws as `readToEnd`. */
   async readTo(offset: bigint, deadline: Deadline): Promise<void> {
-    const { follower } = this.#place
-    await follower.readTo(this.partition, offset, deadline)
+    const { tailer } = this.#place
+    await tailer.readTo(this.partition, offset, deadline)
     // A row that was not read back may lie in a new topic of this name, where this view must not justify a commit.
     const isReadBack = [...this.openRows()].some((row) => row.offset === offset)
-    if (!isReadBack || follower.isTopicInDoubt) await this.confirmTopic(deadline)
+    if (!isReadBack || tailer.isTopicInDoubt) await this.confirmTopic(deadline)
   }
 
   /** Resolves when Kafka has shown that the topic was not deleted before this call. Throws as `readToEnd`. */
   confirmTopic(deadline: Deadline): Promise<void> {
-    return this.#place.follower.confirmTopic(this.partition, deadline)
+    return this.#place.tailer.confirmTopic(this.partition, deadline)
   }
 
   /**
@@ -163,7 +163,7 @@ export class TableView<View, Key> {
    * they were committed, whatever the broker answered. Throws as `readToEnd`.
    */
   readMarker(producerId: bigint, offset: bigint, deadline: Deadline): Promise<void> {
-    return this.#place.follower.readTo(this.partition, offset, deadline, producerId)
+    return this.#place.tailer.readTo(this.partition, offset, deadline, producerId)
   }
 
   listen(listener: TableListener<Key>): () => void {

@@ -84,9 +84,9 @@ test('a loop that an entity blocks without computing is busy', () => {
 test('the bytes of a connection count once, for the entity of its latest request', () => {
   const { member, after } = metered({ maxBytesPerSecond: 1_000 })
   const connection = { bytesRead: 100, bytesWritten: 0, destroyed: false }
-  member.traffic.follow('first', connection)
+  member.traffic.track('first', connection)
   connection.bytesWritten = 200
-  member.traffic.follow('second', connection)
+  member.traffic.track('second', connection)
   connection.bytesWritten = 700
   const measured = after(1_000)
   expect(measured).toMatchObject({ scarcest: 'bytes', axes: { custom: 0.8 } })

@@ -32,7 +32,7 @@ interface PartitionCopy {
 export class LogCopy implements AsyncDisposable {
   readonly #bootstrap: readonly string[]
   readonly #copies: readonly PartitionCopy[]
-  readonly #following: Promise<unknown>
+  readonly #tailing: Promise<unknown>
   #isOver = false
   #failure: Error | undefined
 
@@ -48,7 +48,7 @@ export class LogCopy implements AsyncDisposable {
   private constructor(bootstrap: readonly string[], copies: readonly PartitionCopy[]) {
     this.#bootstrap = bootstrap
     this.#copies = copies
-    this.#following = Promise.all(copies.map((copy) => this.#follow(copy)))
+    this.#tailing = Promise.all(copies.map((copy) => this.#tail(copy)))
   }
 
   /** As `readCommittedLog`, with the records that the cleaner has removed. @throws if the copy lacks one. */
@@ -73,20 +73,20 @@ export class LogCopy implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isOver = true
-    await this.#following
+    await this.#tailing
   }
 
-  async #follow(copy: PartitionCopy): Promise<void> {
+  async #tail(copy: PartitionCopy): Promise<void> {
     // A broker that does not lead the partition refuses the Fetch, so trying each in turn needs no metadata.
     for (let turn = 0; !this.#isOver; turn += 1) {
       const address = this.#bootstrap[turn % this.#bootstrap.length] ?? ''
-      await this.#followAt(address, copy).catch(() => undefined)
+      await this.#tailAt(address, copy).catch(() => undefined)
       await delay(retryMs)
     }
   }
 
   /** Ends when the broker is away or refuses. */
-  async #followAt(address: string, { topic, partition, entries }: PartitionCopy): Promise<void> {
+  async #tailAt(address: string, { topic, partition, entries }: PartitionCopy): Promise<void> {
     const connection = await WireConnection.open(address)
     const silence = setTimeout(() => connection.close(), answerMs)
     try {

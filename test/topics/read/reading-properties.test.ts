@@ -8,9 +8,9 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { ApiRequest, ApiResponse } from '../../../src/kafka/requests/api-table.js'
 import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
-import { Follower } from '../../../src/topics/read/follower.js'
 import type { OpenTransactions } from '../../../src/topics/read/markers.js'
 import { oldestOpenOffset, settleBatch } from '../../../src/topics/read/markers.js'
+import { Tailer } from '../../../src/topics/read/tailer.js'
 import type { World } from '../../kafka/requests/support.js'
 import { world } from '../../kafka/requests/support.js'
 import { rounds, tell } from '../../support/form.js'
@@ -168,7 +168,7 @@ test('the follower delivers the same records as the reference reader, and never 
       const broker = new FickleBroker(cluster, chance)
       const identity = { partitionCount: 4, topicId: undefined }
       const longestSilenceMs = 900_000
-      const follower = new Follower(cluster, { topic, identity, longestSilenceMs })
+      const tailer = new Tailer(cluster, { topic, identity, longestSilenceMs })
       let handed: bigint[] = []
       let handedBefore: readonly bigint[] = []
       let caughtUp = 0
@@ -182,7 +182,7 @@ test('the follower delivers the same records as the reference reader, and never 
       }
       broker.append(batches.slice(0, early))
       const endAtStart = broker.end
-      follower.follow(0, {
+      tailer.tail(0, {
         started: () => {
           handedBefore = handed
           handed = []
@@ -212,7 +212,7 @@ test('the follower delivers the same records as the reference reader, and never 
         const end = broker.end
         const deadline = { expiresAt: runtime.monotonicNow() + 600_000 }
         asked.push(
-          follower.readToEnd(0, deadline).then((reached) => {
+          tailer.readToEnd(0, deadline).then((reached) => {
             expect(reached.end).toBeGreaterThanOrEqual(end)
             // Another reading may have begun between the end and the tick in which its asker hears of it.
             expect(isCaughtUp || wasCaughtUp).toBe(true)
@@ -239,7 +239,7 @@ test('the follower delivers the same records as the reference reader, and never 
       for (const outcome of await settlement) if (outcome.status === 'rejected') throw outcome.reason
       expect(handed).toEqual(settledOffsets(fates, batches.length))
       expect(caughtUp).toBeGreaterThanOrEqual(1)
-      follower.close()
+      tailer.close()
       for (const key of ['errors', 'empty', 'rereads', 'refusedEnds'] as const) sum[key] += broker.counts[key]
     }),
     { numRuns },

@@ -7,9 +7,9 @@ import { isUndelayedKey } from '../../../format/fleet/message.js'
 import type { FleetName } from '../../../format/fleet/names.js'
 import type { Deadline } from '../../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../../kafka/requests/shared-requests.js'
-import type { Follower } from '../../../topics/read/follower.js'
 import { oldestOpenOffset, type SettledRecord } from '../../../topics/read/markers.js'
 import type { FoundRecord } from '../../../topics/read/record-lookup.js'
+import type { Tailer } from '../../../topics/read/tailer.js'
 import { keyText } from '../../../topics/table/judge.js'
 import { Erasures } from './erasures.js'
 import { Inbox, type InboxOptions } from './inbox.js'
@@ -19,7 +19,7 @@ import type { SoleWriter } from './sole-writer.js'
 import type { PartitionValues } from './value-cache.js'
 
 export interface IndexOptions {
-  readonly follower: Follower
+  readonly tailer: Tailer
   readonly fleet: FleetName
   readonly partition: number
   readonly partitionCount: number
@@ -77,11 +77,11 @@ export class StateIndex {
       ...options,
       offsets: () => this.#offsets,
       isReplaced: (key, offset) => this.soleWriter?.hasReplaced(keyText(key), offset) === true,
-      openBatches: () => [...options.follower.openTransactions(options.partition).values()].flat(),
+      openBatches: () => [...options.tailer.openTransactions(options.partition).values()].flat(),
       changed: () => this.soleWriter?.wake(),
       settled: (record) => this.#settled(record),
     })
-    options.follower.follow(options.partition, {
+    options.tailer.tail(options.partition, {
       started: () => {
         this.#isComplete = false
         const seed = Math.floor(options.runtime.random() * 2 ** 31)
@@ -98,7 +98,7 @@ export class StateIndex {
         this.#isComplete = true
         this.inbox.stopCovered()
         // A hole may be all that is left of a receipt.
-        this.inbox.noteDeleted(Number(options.follower.holesEndOf(options.partition)) - 1 - offsetsOfMark)
+        this.inbox.noteDeleted(Number(options.tailer.holesEndOf(options.partition)) - 1 - offsetsOfMark)
         options.completed()
         if (this.erasures.lastAt >= 0) options.erased()
         this.soleWriter?.wake()
@@ -123,8 +123,8 @@ export class StateIndex {
 
   /** No transaction is open below this offset, and a complete index has all committed records below it. */
   get settledBelow(): number {
-    const { follower, partition } = this.#options
-    return Number(oldestOpenOffset(follower.openTransactions(partition)) ?? follower.positionOf(partition) ?? 0)
+    const { tailer, partition } = this.#options
+    return Number(oldestOpenOffset(tailer.openTransactions(partition)) ?? tailer.positionOf(partition) ?? 0)
   }
 
   cached(offset: number, key: Uint8Array): FoundRecord | undefined {
@@ -139,16 +139,16 @@ export class StateIndex {
    * Reads the partition to an end that is asked for after this call, and returns the key's offset there. It waits for
    * the marker of an open transaction only if that has a record of this key.
    *
-   * @throws as `Follower.readToEnd`; `TOPIC` if a batch that cannot be read may hold the key.
+   * @throws as `Tailer.readToEnd`; `TOPIC` if a batch that cannot be read may hold the key.
    */
   async newestOffsetOf(key: Uint8Array, deadline: Deadline): Promise<bigint | undefined> {
-    const { follower, partition } = this.#options
+    const { tailer, partition } = this.#options
     const text = keyText(key)
     await this.#readPast((open) => open.get(text) ?? [], deadline)
     const offset = this.offsetOf(key)
     if (this.#undecodable === undefined || (offset ?? -1n) > this.#undecodable.offset) return offset
-    const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}. An entity is not loaded if that batch may hold its newest state; find out which producer wrote it, and stop it`
-    throw coordinationError('TOPIC', message, { topic: follower.topic })
+    const message = `The batch at offset ${this.#undecodable.offset} of ${tailer.topic}-${partition} cannot be read: ${this.#undecodable.reason}. An entity is not loaded if that batch may hold its newest state; find out which producer wrote it, and stop it`
+    throw coordinationError('TOPIC', message, { topic: tailer.topic })
   }
 
   /** Whether `offsetOf` gives what `newestOffsetOf` would. */
@@ -162,10 +162,10 @@ export class StateIndex {
   }
 
   close(): void {
-    const { follower, partition, values, bodies } = this.#options
+    const { tailer, partition, values, bodies } = this.#options
     this.#isComplete = false
     this.#isClosed = true
-    follower.drop(partition)
+    tailer.drop(partition)
     values?.clear()
     bodies?.clear()
   }
@@ -200,23 +200,23 @@ export class StateIndex {
 
   /** Reads to an end that is asked for after this call, and on to the markers of the chosen open records. */
   async #readPast(choose: (open: OpenRecords) => readonly SettledRecord[], deadline: Deadline): Promise<void> {
-    const { follower, partition } = this.#options
+    const { tailer, partition } = this.#options
     do {
       // A later index may follow the same partition, so the follower would go on answering.
-      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} moved to another member; try again`)
+      if (this.#isClosed) throw retriableError(`${tailer.topic}-${partition} moved to another member; try again`)
       const open = await this.#nextEnd()
       for (const { offset, producerId } of choose(open)) {
-        await follower.readTo(partition, offset, deadline, producerId)
+        await tailer.readTo(partition, offset, deadline, producerId)
       }
     } while (!this.#isComplete)
   }
 
   /** A message whose marker is still to come counts too, or it would wait for a second rest. */
   get #isQuiet(): boolean {
-    const { lastMessage, runtime, follower, partition } = this.#options
+    const { lastMessage, runtime, tailer, partition } = this.#options
     if (lastMessage === undefined) return true
     if (runtime.monotonicNow() - lastMessage.at < quietMs) return false
-    for (const batches of follower.openTransactions(partition).values()) {
+    for (const batches of tailer.openTransactions(partition).values()) {
       if (batches.some(({ records }) => records.some(({ key }) => key !== null && isMail(keyKind(key))))) return false
     }
     return true
@@ -231,11 +231,11 @@ export class StateIndex {
   }
 
   async #readToEnd(): Promise<OpenRecords> {
-    const { follower, partition, deadline } = this.#options
+    const { tailer, partition, deadline } = this.#options
     const endRead = this.soleWriter?.endAsked()
-    await follower.readToEnd(partition, deadline())
+    await tailer.readToEnd(partition, deadline())
     const open = new Map<string, SettledRecord[]>()
-    for (const batches of follower.openTransactions(partition).values()) {
+    for (const batches of tailer.openTransactions(partition).values()) {
       for (const record of batches.flatMap(({ records }) => records)) {
         const text = record.key === null ? '' : keyText(record.key)
         if (record.key !== null && keyKind(record.key) === 'timers') this.mayHaveTimers = true
@@ -247,16 +247,16 @@ export class StateIndex {
   }
 
   async #settled({ offset, producerId }: SettledRecord): Promise<void> {
-    const { follower, partition, deadline, runtime } = this.#options
+    const { tailer, partition, deadline, runtime } = this.#options
     // A wait that fails at once must not be repeated at once.
-    await follower
+    await tailer
       .readTo(partition, offset, deadline(), producerId)
       .catch(() => (this.#isClosed ? undefined : sleep(runtime, 100)))
   }
 
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
-    const { follower, values, layoutChanged, lastMessage } = this.#options
+    const { tailer, values, layoutChanged, lastMessage } = this.#options
     const { marked } = this.inbox
     const erasedAt = this.erasures.lastAt
     for (const record of records) {
@@ -272,7 +272,7 @@ export class StateIndex {
       if (replaced !== undefined) values?.release(replaced)
       if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
       if (isMessageOrDiscard(kind)) this.#takeMessage(key, record, replaced)
-      else if (kind === 'mark') this.inbox.marked = { mark: markIn(record, follower.topicId), offset }
+      else if (kind === 'mark') this.inbox.marked = { mark: markIn(record, tailer.topicId), offset }
       else values?.add(offset, record)
       if (kind === 'attempts') this.inbox.takeAttempts(key, record)
       else if (kind === 'command') this.inbox.takeCommand(key, record)

@@ -24,8 +24,8 @@ import { fleetTopic } from '../../../format/fleet/topic.js'
 import type { Deadline } from '../../../kafka/requests/deadline.js'
 import { retry } from '../../../kafka/requests/retry.js'
 import { unwritablePartitions } from '../../../kafka/requests/topic.js'
-import type { Follower } from '../../../topics/read/follower.js'
 import { type FoundRecord, RecordLookup } from '../../../topics/read/record-lookup.js'
+import type { Tailer } from '../../../topics/read/tailer.js'
 import type { DurableSettings } from '../options.js'
 import type { Erasures } from './erasures.js'
 import { SoleWriter } from './sole-writer.js'
@@ -45,21 +45,21 @@ export async function openStateStore(
 ): Promise<StateStore> {
   const { partitions, isByPartition, cacheBytes } = settings
   const spec = stateTopicSpec(services.settings, fleet, true, partitions, isByPartition)
-  const follower = await services.follow(
+  const tailer = await services.tail(
     spec,
     `state ${fleet}`,
     deadline,
     cacheBytes > 0 ? { header: stateHeader } : { keysAndValuesOf: [markKey, timersKeyPrefix] },
   )
   try {
-    const layout = await ensureLayout(services.cluster, follower, settings, deadline)
-    const store = new StateStore(services, fleet, follower, layout.partitions, settings)
+    const layout = await ensureLayout(services.cluster, tailer, settings, deadline)
+    const store = new StateStore(services, fleet, tailer, layout.partitions, settings)
     // A load has a deadline of its own, but `join` outlasts an outage.
     const watch = (): Promise<void> => withSignal(store.watchLayout(), deadline.signal)
     if (isByPartition) await retry(services.runtime, deadline, { check: throwUnlessOutage }, watch)
     return store
   } catch (error) {
-    follower.close()
+    tailer.close()
     throw error
   }
 }
@@ -84,7 +84,7 @@ export class StateStore {
   readonly #services: Services
   readonly #fleet: FleetName
   readonly #lastMessage: { at: number } | undefined
-  readonly #follower: Follower
+  readonly #tailer: Tailer
   readonly #timeoutMs: number
   readonly #indexes = new Map<number, StateIndex>()
   readonly #closed = new AbortController()
@@ -100,17 +100,17 @@ export class StateStore {
   constructor(
     services: Services,
     fleet: FleetName,
-    follower: Follower,
+    tailer: Tailer,
     partitionCount: number,
     { timeoutMs, cacheBytes, receive }: Pick<DurableSettings, 'timeoutMs' | 'cacheBytes' | 'receive'>,
   ) {
-    this.topic = follower.topic
+    this.topic = tailer.topic
     this.ownTopics = [this.topic, services.settings.topic, fleetTopic(services.settings.topic)]
     this.partitionCount = partitionCount
     this.#services = services
     this.#fleet = fleet
     this.#lastMessage = receive && { at: Number.NEGATIVE_INFINITY }
-    this.#follower = follower
+    this.#tailer = tailer
     this.#timeoutMs = timeoutMs
     this.#budget = new ValueBudget(cacheBytes)
     this.#bodyBudget = new ValueBudget(receive ? Math.min(cacheBytes / 8, maxBodyBytes) : 0)
@@ -124,7 +124,7 @@ export class StateStore {
 
   /** Undefined where the cluster does not say. */
   get topicId(): string | undefined {
-    return this.#follower.topicId
+    return this.#tailer.topicId
   }
 
   get indexedKeys(): number {
@@ -193,7 +193,7 @@ export class StateStore {
 
   /** The partition's index, unless its last Fetch has failed. A write to such a partition would probably wait. */
   reachableIndexOf(partition: number): StateIndex | undefined {
-    const isFailing = (this.#follower.lastErrorAt(partition) ?? -1) > (this.lastAnswerAt(partition) ?? -1)
+    const isFailing = (this.#tailer.lastErrorAt(partition) ?? -1) > (this.lastAnswerAt(partition) ?? -1)
     return this.#isUsable && !isFailing ? this.#indexes.get(partition) : undefined
   }
 
@@ -211,7 +211,7 @@ export class StateStore {
 
   /** When a Fetch of the partition last succeeded, in monotonic ms. */
   lastAnswerAt(partition: number): number | undefined {
-    return this.#follower.lastAnswerAt(partition)
+    return this.#tailer.lastAnswerAt(partition)
   }
 
   /** Begins to index these partitions in their order, and drops all others. */
@@ -300,7 +300,7 @@ export class StateStore {
   close(): void {
     const message = `This process has left the fleet of '${this.topic}'; stop using it`
     this.#closed.abort(coordinationError('CLOSED', message, {}))
-    this.#follower.close()
+    this.#tailer.close()
     for (const index of this.#indexes.values()) index.close()
     this.#indexes.clear()
   }
@@ -333,7 +333,7 @@ export class StateStore {
     const known = this.#indexes.get(partition)
     if (known !== undefined) return known
     const index = new StateIndex({
-      follower: this.#follower,
+      tailer: this.#tailer,
       fleet: this.#fleet,
       partition,
       partitionCount: this.partitionCount,

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { orUndefined } from '../../base/thrown.js'
 import { type Files, systemFiles } from './setting-sources.js'
 
-export interface FollowedFiles {
+export interface TrackedFiles {
   /**
    * Calls `parse` with the files as they are now. A file that is gone, empty or cut has the content that `parse` last
    * accepted, so that it does not hold back the others. Only a content for which `accepts` holds is kept for that.
@@ -14,7 +14,7 @@ export interface FollowedFiles {
   haveChanged(): boolean
 }
 
-export function followFiles(): FollowedFiles {
+export function trackFiles(): TrackedFiles {
   let accepted: ReadonlyMap<string, Uint8Array> | undefined
   const pipes = new Map<string, Uint8Array>()
   const changes: (() => boolean)[] = []

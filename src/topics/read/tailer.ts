@@ -29,21 +29,6 @@ import { ClearedBits } from './cleared-bits.js'
 import { inFetchOrder } from './fetch-order.js'
 import { bytesOf } from './fetch-size.js'
 import type { FirstReads } from './first-reads.js'
-import {
-  type AskedEnd,
-  type EndReached,
-  type EndWaiter,
-  emptyMarkerWarning,
-  type Followed,
-  failWaiters,
-  hasReached,
-  noteHighWatermark,
-  noteTurn,
-  type PartitionReader,
-  type ReadFromEarliest,
-  unmarkedError,
-  unreachedError,
-} from './followed.js'
 import { type FetchTarget, LongPoll, longPollMs, type PollOptions } from './long-poll.js'
 import {
   abortedBy,
@@ -53,9 +38,24 @@ import {
   type SettledRecord,
   settleBatch,
 } from './markers.js'
+import {
+  type AskedEnd,
+  type EndReached,
+  type EndWaiter,
+  emptyMarkerWarning,
+  failWaiters,
+  hasReached,
+  noteHighWatermark,
+  noteTurn,
+  type PartitionReader,
+  type ReadFromEarliest,
+  type TailedPartition,
+  unmarkedError,
+  unreachedError,
+} from './tailed-partition.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
 
-export interface FollowerOptions extends PollOptions, TopicIdentityOptions {
+export interface TailerOptions extends PollOptions, TopicIdentityOptions {
   readonly firstReads?: FirstReads
   readonly warn?: (message: string) => void
   /** For a warning that must be seen even without a logger. */
@@ -65,15 +65,15 @@ export interface FollowerOptions extends PollOptions, TopicIdentityOptions {
 const maxSlowReads = 3
 const noSlowReads = { all: 0, errorFree: 0 }
 
-export class Follower {
+export class Tailer {
   readonly #cluster: Cluster
-  readonly #options: FollowerOptions
+  readonly #options: TailerOptions
   readonly #identity: TopicIdentityCheck
-  readonly #followed = new Map<number, Followed>()
+  readonly #tailed = new Map<number, TailedPartition>()
   readonly #polls = new Map<number, LongPoll>()
   readonly #closed = new AbortController()
 
-  constructor(cluster: Cluster, options: FollowerOptions) {
+  constructor(cluster: Cluster, options: TailerOptions) {
     this.#cluster = cluster
     this.#options = options
     const checked = (found: MetadataTopic): void => this.#noteReplicas(found)
@@ -102,10 +102,10 @@ export class Follower {
   }
 
   /** Follows a partition until `drop` is called or the follower closes. */
-  follow(partition: number, reader: PartitionReader): void {
-    if (this.#followed.has(partition)) throw new Error(`partition ${partition} is followed already`)
+  tail(partition: number, reader: PartitionReader): void {
+    if (this.#tailed.has(partition)) throw new Error(`partition ${partition} is followed already`)
     if (this.isClosed) return
-    const followed: Followed = {
+    const tailed: TailedPartition = {
       partition,
       reader,
       leader: undefined,
@@ -128,46 +128,46 @@ export class Follower {
       attempts: 0,
       assigning: false,
       waiters: new Set(),
-      ends: new SharedRequests(this.#cluster.runtime, (_, deadline) => this.#askEnd(followed, deadline)),
+      ends: new SharedRequests(this.#cluster.runtime, (_, deadline) => this.#askEnd(tailed, deadline)),
     }
-    this.#followed.set(partition, followed)
+    this.#tailed.set(partition, tailed)
     reader.started()
     this.#identity.start()
-    this.#assign(followed)
+    this.#assign(tailed)
   }
 
   /**
    * Stops following a partition. Its reader hears no more, and waits for its end reject with a retriable `TRANSPORT`.
    */
   drop(partition: number): void {
-    const followed = this.#followed.get(partition)
-    if (followed === undefined) return
-    this.#followed.delete(partition)
-    followed.reading?.progress?.end()
-    failWaiters(followed, this.#droppedError(partition))
+    const tailed = this.#tailed.get(partition)
+    if (tailed === undefined) return
+    this.#tailed.delete(partition)
+    tailed.reading?.progress?.end()
+    failWaiters(tailed, this.#droppedError(partition))
   }
 
   /** The next offset to be read, once it is known. */
   positionOf(partition: number): bigint | undefined {
-    return this.#followed.get(partition)?.position
+    return this.#tailed.get(partition)?.position
   }
 
   /** The partition's end when this reader last met a hole that compaction has left. 0 if it has met none. */
   holesEndOf(partition: number): bigint {
-    return this.#followed.get(partition)?.holesEnd ?? 0n
+    return this.#tailed.get(partition)?.holesEnd ?? 0n
   }
 
   /** Monotonic instant of the partition's last error, if it ever gave one. */
   lastErrorAt(partition: number): number | undefined {
-    return this.#followed.get(partition)?.lastErrorAt
+    return this.#tailed.get(partition)?.lastErrorAt
   }
 
   /** Monotonic instant of the partition's last good answer, if it ever gave one. */
   lastAnswerAt(partition: number): number | undefined {
-    const followed = this.#followed.get(partition)
+    const tailed = this.#tailed.get(partition)
     // While the partition is read again, `position` is undefined and `readBefore` shows that there were answers.
-    const hasAnswered = followed !== undefined && (followed.position ?? followed.readBefore) !== undefined
-    return hasAnswered ? followed.lastAnswerAt.monotonic : undefined
+    const hasAnswered = tailed !== undefined && (tailed.position ?? tailed.readBefore) !== undefined
+    return hasAnswered ? tailed.lastAnswerAt.monotonic : undefined
   }
 
   /**
@@ -176,27 +176,27 @@ export class Follower {
    * the deadline: an unreachable end is an error (I12, complete read).
    */
   async readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {
-    const followed = this.#followedAt(partition)
+    const tailed = this.#tailedAt(partition)
     const { runtime } = this.#cluster
     // The initial read will request the end offset itself: wait for that one.
-    if (followed.reading !== undefined && followed.reading.endAskedAt === undefined) {
-      return await this.#reached(followed, { end: undefined, producerId: undefined }, deadline)
+    if (tailed.reading !== undefined && tailed.reading.endAskedAt === undefined) {
+      return await this.#reached(tailed, { end: undefined, producerId: undefined }, deadline)
     }
     for (let attempt = 0; ; attempt++) {
       deadline.signal?.throwIfAborted()
-      this.#followedAt(partition, followed)
-      const { end, askedAt, readBefore } = await followed.ends.ask(deadline).catch((error: unknown) => {
-        throw error instanceof OperatingFailure ? unreachedError(this.topic, followed, undefined) : error
+      this.#tailedAt(partition, tailed)
+      const { end, askedAt, readBefore } = await tailed.ends.ask(deadline).catch((error: unknown) => {
+        throw error instanceof OperatingFailure ? unreachedError(this.topic, tailed, undefined) : error
       })
       // An end below what was read comes from a log that was cut back, or from a broker that no longer leads the
       // partition.
       if (end !== undefined && (readBefore === undefined || end >= readBefore)) {
-        this.#followedAt(partition, followed)
-        return await this.#reached(followed, { end: { end, askedAt }, producerId: undefined }, deadline)
+        this.#tailedAt(partition, tailed)
+        return await this.#reached(tailed, { end: { end, askedAt }, producerId: undefined }, deadline)
       }
-      if (end !== undefined) this.#noteError(followed, `ListOffsets answered ${end}, below what was read`)
+      if (end !== undefined) this.#noteError(tailed, `ListOffsets answered ${end}, below what was read`)
       await pause(runtime, backoffMs(runtime, attempt), deadline)
-      if (isPast(runtime, deadline)) throw unreachedError(this.topic, followed, undefined)
+      if (isPast(runtime, deadline)) throw unreachedError(this.topic, tailed, undefined)
     }
   }
 
@@ -205,9 +205,9 @@ export class Follower {
    * producer id it also waits for the marker that decides what this producer wrote up to there. Rejects as `readToEnd`.
    */
   async readTo(partition: number, offset: bigint, deadline: Deadline, producerId?: bigint): Promise<void> {
-    const followed = this.#followedAt(partition)
+    const tailed = this.#tailedAt(partition)
     const end = { end: offset + 1n, askedAt: this.#cluster.runtime.monotonicNow() }
-    await this.#reached(followed, { end, producerId }, deadline)
+    await this.#reached(tailed, { end, producerId }, deadline)
   }
 
   /**
@@ -220,7 +220,7 @@ export class Follower {
 
   /** The batches of a partition whose markers were not read yet, by producer id. They change with what is read. */
   openTransactions(partition: number): ReadonlyMap<bigint, readonly OpenBatch[]> {
-    return this.#followed.get(partition)?.open ?? new Map()
+    return this.#tailed.get(partition)?.open ?? new Map()
   }
 
   /** Stops following; waits for an end reject with `CLOSED`. */
@@ -231,32 +231,32 @@ export class Follower {
   }
 
   /** @throws if the follower has stopped, or if the partition was dropped since `known` followed it. */
-  #followedAt(partition: number, known?: Followed): Followed {
+  #tailedAt(partition: number, known?: TailedPartition): TailedPartition {
     this.#closed.signal.throwIfAborted()
-    const followed = this.#followed.get(partition)
-    if (followed === undefined || followed !== (known ?? followed)) throw this.#droppedError(partition)
-    return followed
+    const tailed = this.#tailed.get(partition)
+    if (tailed === undefined || tailed !== (known ?? tailed)) throw this.#droppedError(partition)
+    return tailed
   }
 
   /** False once the partition was dropped, or the follower has stopped. */
-  #isFollowed(followed: Followed): boolean {
-    return this.#followed.get(followed.partition) === followed
+  #isTailed(tailed: TailedPartition): boolean {
+    return this.#tailed.get(tailed.partition) === tailed
   }
 
   #droppedError(partition: number): CoordinationError {
     return retriableError(`${this.topic}-${partition} is not followed by this client at the moment; try again`)
   }
 
-  #stop(error: CoordinationError): readonly Followed[] {
+  #stop(error: CoordinationError): readonly TailedPartition[] {
     if (this.#closed.signal.aborted) return []
     this.#closed.abort(error)
     this.#identity.stop()
     for (const poll of this.#polls.values()) poll.endRest()
-    const stopped = [...this.#followed.values()]
-    this.#followed.clear()
-    for (const followed of stopped) {
-      followed.reading?.progress?.end()
-      failWaiters(followed, error)
+    const stopped = [...this.#tailed.values()]
+    this.#tailed.clear()
+    for (const tailed of stopped) {
+      tailed.reading?.progress?.end()
+      failWaiters(tailed, error)
     }
     return stopped
   }
@@ -283,81 +283,80 @@ export class Follower {
     this.#options.checked?.(found)
     for (const one of found.partitions) {
       if (one.leaderId < 0) continue
-      this.#followed.get(one.partition)?.reader.replicasChecked?.(replicasOutOfSync(one).length === 0)
+      this.#tailed.get(one.partition)?.reader.replicasChecked?.(replicasOutOfSync(one).length === 0)
     }
   }
 
   /** Finds the partition's leader and position, then hands it to that broker's poll; goes on until it has. */
-  #assign(followed: Followed): void {
-    followed.leader = undefined
-    if (followed.assigning) return
-    followed.assigning = true
-    void this.#place(followed)
+  #assign(tailed: TailedPartition): void {
+    tailed.leader = undefined
+    if (tailed.assigning) return
+    tailed.assigning = true
+    void this.#place(tailed)
   }
 
-  async #place(followed: Followed): Promise<void> {
+  async #place(tailed: TailedPartition): Promise<void> {
     const { runtime } = this.#cluster
-    while (this.#isFollowed(followed)) {
+    while (this.#isTailed(tailed)) {
       try {
-        if (followed.attempts > 0) await sleep(runtime, backoffMs(runtime, followed.attempts), this.#closed.signal)
-        followed.attempts += 1
-        const placed = await this.#tryToPlace(followed)
+        if (tailed.attempts > 0) await sleep(runtime, backoffMs(runtime, tailed.attempts), this.#closed.signal)
+        tailed.attempts += 1
+        const placed = await this.#tryToPlace(tailed)
         if (placed) return
       } catch (error) {
-        failWaiters(followed, error)
+        failWaiters(tailed, error)
       }
     }
   }
 
-  async #tryToPlace(followed: Followed): Promise<boolean> {
-    const leader = await this.#leaderOf(followed, this.#cluster.deadline(1))
+  async #tryToPlace(tailed: TailedPartition): Promise<boolean> {
+    const leader = await this.#leaderOf(tailed, this.#cluster.deadline(1))
     if (!this.#identity.isSame()) {
-      this.#cluster.metadata.forget(this.#options.topic, followed.partition)
+      this.#cluster.metadata.forget(this.#options.topic, tailed.partition)
       return false
     }
     if (leader === undefined) return false
     // A new topic may be just as long as the old one, and would then send no batch to prompt the check.
-    if (this.topicId === undefined && !(await this.#isSameLog(followed))) return false
-    followed.isAfterBreak = true
-    if (followed.position === undefined) {
+    if (this.topicId === undefined && !(await this.#isSameLog(tailed))) return false
+    tailed.isAfterBreak = true
+    if (tailed.position === undefined) {
       const reading = this.#readFromEarliest()
-      followed.reading = reading
+      tailed.reading = reading
       this.#cluster.connection.dialAhead?.(leader.node, this.#options.channel ?? 'poll', this.#cluster.deadline(1))
       reading.endAskedAt = this.#cluster.runtime.monotonicNow()
-      const [earliest, latest] = await this.#startAndEndOf(followed)
-      if (earliest === undefined || latest === undefined || !this.#isFollowed(followed)) return false
-      if (followed.readBefore !== undefined && latest < followed.readBefore) {
-        this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${followed.readBefore}` })
+      const [earliest, latest] = await this.#startAndEndOf(tailed)
+      if (earliest === undefined || latest === undefined || !this.#isTailed(tailed)) return false
+      if (tailed.readBefore !== undefined && latest < tailed.readBefore) {
+        this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${tailed.readBefore}` })
         return true
       }
       reading.end = latest
       // A read that errors slow down is repeated without limit, so its callers must be able to time out.
-      const moves = followed.slowReads.all < maxSlowReads ? 'all' : 'none'
+      const moves = tailed.slowReads.all < maxSlowReads ? 'all' : 'none'
       reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest, moves)
-      followed.readBefore = undefined
-      followed.position = earliest
-      followed.lastFetchedEpoch = -1
-      followed.open = new Map()
-      followed.clearedBits = new ClearedBits(this.#cluster, { topic: this.topic, partition: followed.partition })
-      followed.holesEnd = 0n
-      this.#noteProgress(followed)
+      tailed.readBefore = undefined
+      tailed.position = earliest
+      tailed.lastFetchedEpoch = -1
+      tailed.open = new Map()
+      tailed.clearedBits = new ClearedBits(this.#cluster, { topic: this.topic, partition: tailed.partition })
+      tailed.holesEnd = 0n
+      this.#noteProgress(tailed)
       // `#noteProgress` starts the read again when it took too long.
-      if (followed.position === undefined) return false
+      if (tailed.position === undefined) return false
     }
-    if (!this.#isFollowed(followed)) return true
-    followed.leader = leader
-    if (followed.source?.broker !== leader.node.id)
-      followed.source = { broker: leader.node.id, from: followed.position }
+    if (!this.#isTailed(tailed)) return true
+    tailed.leader = leader
+    if (tailed.source?.broker !== leader.node.id) tailed.source = { broker: leader.node.id, from: tailed.position }
     // Set before the join: its Fetch may fail in this tick, and `#assign` returns early while `assigning` is true.
-    followed.assigning = false
-    this.#join(leader.node, followed)
+    tailed.assigning = false
+    this.#join(leader.node, tailed)
     return true
   }
 
-  async #startAndEndOf(followed: Followed): Promise<readonly (bigint | undefined)[]> {
-    const ask = (at: 'earliest' | 'latest') => this.#offsetOf(followed, at, this.#cluster.deadline(1))
+  async #startAndEndOf(tailed: TailedPartition): Promise<readonly (bigint | undefined)[]> {
+    const ask = (at: 'earliest' | 'latest') => this.#offsetOf(tailed, at, this.#cluster.deadline(1))
     // One socket carries both, so the broker answers them in this order.
-    if (followed.attempts <= 1) return await Promise.all([ask('earliest'), ask('latest')])
+    if (tailed.attempts <= 1) return await Promise.all([ask('earliest'), ask('latest')])
     // One timeout may have been too short for a dial and both requests.
     const earliest = await ask('earliest')
     return [earliest, earliest === undefined ? undefined : await ask('latest')]
@@ -368,67 +367,67 @@ export class Follower {
     return { startedAt, hasBatches: false, endAskedAt: undefined, end: undefined, progress: undefined }
   }
 
-  async #leaderOf(followed: Followed, deadline: Deadline): Promise<PartitionLeader | undefined> {
+  async #leaderOf(tailed: TailedPartition, deadline: Deadline): Promise<PartitionLeader | undefined> {
     const { metadata } = this.#cluster
     const { topic } = this.#options
     try {
-      const leader = await metadata.leaderOf(topic, followed.partition, { expiresAt: deadline.expiresAt })
-      if (leader === undefined) followed.lastError = 'the partition has no leader'
+      const leader = await metadata.leaderOf(topic, tailed.partition, { expiresAt: deadline.expiresAt })
+      if (leader === undefined) tailed.lastError = 'the partition has no leader'
       return leader
     } catch (error) {
-      this.#noteFailure(followed, error)
+      this.#noteFailure(tailed, error)
       return undefined
     }
   }
 
-  async #askEnd(followed: Followed, deadline: Deadline): Promise<AskedEnd> {
+  async #askEnd(tailed: TailedPartition, deadline: Deadline): Promise<AskedEnd> {
     const askedAt = this.#cluster.runtime.monotonicNow()
-    const readBefore = followed.position
+    const readBefore = tailed.position
     // The records that the log has by now arrive while its end is asked for.
-    this.#endRest(followed)
-    return { end: await this.#offsetOf(followed, 'latest', deadline), askedAt, readBefore }
+    this.#endRest(tailed)
+    return { end: await this.#offsetOf(tailed, 'latest', deadline), askedAt, readBefore }
   }
 
   /** Asks the leader for an offset once. Undefined after a failure; the next call looks the leader up again. */
-  async #offsetOf(followed: Followed, at: 'earliest' | 'latest', deadline: Deadline): Promise<bigint | undefined> {
+  async #offsetOf(tailed: TailedPartition, at: 'earliest' | 'latest', deadline: Deadline): Promise<bigint | undefined> {
     try {
-      return await listOffset(this.#cluster, { topic: this.topic, partition: followed.partition }, at, deadline)
+      return await listOffset(this.#cluster, { topic: this.topic, partition: tailed.partition }, at, deadline)
     } catch (error) {
-      this.#noteFailure(followed, error)
+      this.#noteFailure(tailed, error)
       return undefined
     }
   }
 
   /** @throws a failure that no further attempt can overcome. */
-  #noteFailure(followed: Followed, error: unknown): void {
-    if (error instanceof RequestFailure) this.#cluster.metadata.forget(this.topic, followed.partition)
-    if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#noteError(followed, error.message)
+  #noteFailure(tailed: TailedPartition, error: unknown): void {
+    if (error instanceof RequestFailure) this.#cluster.metadata.forget(this.topic, tailed.partition)
+    if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#noteError(tailed, error.message)
     checkRetriable(error, readingOf(this))
   }
 
-  #noteError(followed: Followed, message: string): void {
-    followed.lastErrorAt = this.#cluster.runtime.monotonicNow()
-    followed.lastError = message
+  #noteError(tailed: TailedPartition, message: string): void {
+    tailed.lastErrorAt = this.#cluster.runtime.monotonicNow()
+    tailed.lastError = message
   }
 
   async #reached(
-    followed: Followed,
+    tailed: TailedPartition,
     { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,
     deadline: Deadline,
   ): Promise<EndReached> {
-    if (end !== undefined && hasReached(followed, end.end, producerId)) return end
+    if (end !== undefined && hasReached(tailed, end.end, producerId)) return end
     const wait = waitWithin<EndReached>(
       this.#cluster.runtime,
       deadline,
-      () => unmarkedError(this.topic, followed, { end, producerId }) ?? unreachedError(this.topic, followed, end),
+      () => unmarkedError(this.topic, tailed, { end, producerId }) ?? unreachedError(this.topic, tailed, end),
     )
     const waiter: EndWaiter = { end, producerId, wait }
-    followed.waiters.add(waiter)
-    this.#endRest(followed)
+    tailed.waiters.add(waiter)
+    this.#endRest(tailed)
     try {
       return await wait.ended
     } finally {
-      followed.waiters.delete(waiter)
+      tailed.waiters.delete(waiter)
     }
   }
 
@@ -436,13 +435,13 @@ export class Follower {
    * Adds the partition to its leader's poll. A long poll in flight without the partition is cut short: its records
    * would wait for the end of that poll.
    */
-  #join(node: Node, followed: Followed): void {
+  #join(node: Node, tailed: TailedPartition): void {
     const poll = this.#polls.get(node.id)
     if (poll === undefined) {
       const started = new LongPoll(this.#cluster, this.#options, node)
       this.#polls.set(node.id, started)
       void this.#run(started)
-    } else if (poll.asked !== undefined && poll.asked.get(followed.partition) !== followed.position) {
+    } else if (poll.asked !== undefined && poll.asked.get(tailed.partition) !== tailed.position) {
       poll.cut()
     } else poll.endRest()
   }
@@ -452,7 +451,7 @@ export class Follower {
       const targets = inFetchOrder(this.#targetsOf(poll.node), turn)
       if (targets.length === 0) break
       const asked = new Map<number, bigint>()
-      for (const { followed, position } of targets) asked.set(followed.partition, position)
+      for (const { tailed, position } of targets) asked.set(tailed.partition, position)
       poll.asked = asked
       try {
         const wasAwaited = await this.#fetchAndTake(poll, targets, asked)
@@ -464,7 +463,7 @@ export class Follower {
         const wasCut =
           error instanceof RequestFailure && error.kind === 'closed' && this.#wasCutToJoin(poll.node, asked)
         if (wasCut) continue
-        for (const { followed } of targets) this.#lose(followed, error)
+        for (const { tailed } of targets) this.#lose(tailed, error)
       }
     }
     this.#polls.delete(poll.node.id)
@@ -478,7 +477,7 @@ export class Follower {
     const response = await poll.fetch(targets)
     poll.asked = undefined
     const doubted = this.#doubtedIn(response)
-    if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
+    if (doubted.length > 0) await Promise.all(doubted.map((tailed) => this.#keepIfSameLog(tailed, asked)))
     for (const { partition, batches } of response.partitions) {
       const checked = this.#checkBits(partition, batches)
       const refusal = checked instanceof Promise ? await checked : checked
@@ -490,36 +489,36 @@ export class Follower {
   }
 
   #checkBits(partition: number, batches: readonly FetchedBatch[]): ReturnType<ClearedBits['check']> {
-    const followed = this.#followed.get(partition)
-    if (followed === undefined) return undefined
-    const { clearedBits, readAsOf, reading } = followed
+    const tailed = this.#tailed.get(partition)
+    if (tailed === undefined) return undefined
+    const { clearedBits, readAsOf, reading } = tailed
     if (reading === undefined && longestSince(this.#cluster.runtime, readAsOf) > 2 * longPollMs)
       clearedBits.forgetProducers()
     return clearedBits.check(batches, this.#cluster.deadline(1))
   }
 
   /** The partitions whose batches in the answer may be of another log. */
-  #doubtedIn({ partitions }: ApiResponse<'Fetch'>): readonly Followed[] {
+  #doubtedIn({ partitions }: ApiResponse<'Fetch'>): readonly TailedPartition[] {
     return partitions.flatMap((answer) => {
-      const followed = this.#followed.get(answer.partition)
-      if (followed === undefined) return []
-      followed.isAfterBreak ||= longestSince(this.#cluster.runtime, followed.lastAnswerAt) > unseenAfterMs
-      if (answer.batches.length === 0 || !followed.isAfterBreak) return []
-      followed.isAfterBreak = false
-      return needsLandmark(this.topicId, followed.lastFetchedEpoch, answer) ? [followed] : []
+      const tailed = this.#tailed.get(answer.partition)
+      if (tailed === undefined) return []
+      tailed.isAfterBreak ||= longestSince(this.#cluster.runtime, tailed.lastAnswerAt) > unseenAfterMs
+      if (answer.batches.length === 0 || !tailed.isAfterBreak) return []
+      tailed.isAfterBreak = false
+      return needsLandmark(this.topicId, tailed.lastFetchedEpoch, answer) ? [tailed] : []
     })
   }
 
   /** Takes the partition out of `asked`, so that its answer is dropped, unless its log is shown to be the same. */
-  async #keepIfSameLog(followed: Followed, asked: Map<number, bigint>): Promise<void> {
-    if (await this.#isSameLog(followed)) return
-    asked.delete(followed.partition)
-    this.#assign(followed)
+  async #keepIfSameLog(tailed: TailedPartition, asked: Map<number, bigint>): Promise<void> {
+    if (await this.#isSameLog(tailed)) return
+    asked.delete(tailed.partition)
+    this.#assign(tailed)
   }
 
   /** False after a failure too. Stops the follower if the log is another one. */
-  async #isSameLog(followed: Followed): Promise<boolean> {
-    const { partition, landmark } = followed
+  async #isSameLog(tailed: TailedPartition): Promise<boolean> {
+    const { partition, landmark } = tailed
     if (landmark === undefined) return true
     try {
       if (!(await isDisplaced(this.#cluster, { topic: this.topic, partition }, landmark, this.#cluster.deadline(1))))
@@ -527,47 +526,47 @@ export class Follower {
       const wanted = `the one that was read at offset ${landmark.lastOffset} of partition ${partition}`
       this.#stopForChange({ setting: 'record batch', found: 'another one', wanted })
     } catch (error) {
-      this.#failIfPermanent(followed, error)
+      this.#failIfPermanent(tailed, error)
     }
     return false
   }
 
   /** Whether somebody waits for the records of a partition that this broker leads. */
   #isAwaited(node: Node): boolean {
-    return [...this.#followed.values()].some(
+    return [...this.#tailed.values()].some(
       ({ leader, reader, reading, waiters }) =>
         leader?.node.id === node.id && (reading !== undefined || waiters.size > 0 || reader.mayLag?.() !== true),
     )
   }
 
-  #endRest({ leader }: Followed): void {
+  #endRest({ leader }: TailedPartition): void {
     if (leader !== undefined) this.#polls.get(leader.node.id)?.endRest()
   }
 
   /** Takes the partition out of its poll and looks up its leader again. */
-  #lose(followed: Followed, error: unknown): void {
-    this.#failIfPermanent(followed, error)
-    this.#assign(followed)
+  #lose(tailed: TailedPartition, error: unknown): void {
+    this.#failIfPermanent(tailed, error)
+    this.#assign(tailed)
   }
 
-  #failIfPermanent(followed: Followed, error: unknown): void {
+  #failIfPermanent(tailed: TailedPartition, error: unknown): void {
     try {
-      this.#noteFailure(followed, error)
+      this.#noteFailure(tailed, error)
     } catch (permanentFailure) {
-      failWaiters(followed, permanentFailure)
+      failWaiters(tailed, permanentFailure)
     }
   }
 
   /** Whether `#join` cut the Fetch, which is no error: it lacked a partition that this broker leads. */
   #wasCutToJoin(node: Node, asked: ReadonlyMap<number, bigint>): boolean {
-    return this.#targetsOf(node).some(({ followed, position }) => asked.get(followed.partition) !== position)
+    return this.#targetsOf(node).some(({ tailed, position }) => asked.get(tailed.partition) !== position)
   }
 
   #targetsOf(node: Node): readonly FetchTarget[] {
-    return [...this.#followed.values()].flatMap((followed) => {
-      const { leader, position } = followed
+    return [...this.#tailed.values()].flatMap((tailed) => {
+      const { leader, position } = tailed
       if (leader?.node.id !== node.id || position === undefined) return []
-      return [{ followed, position, leaderEpoch: leader.leaderEpoch }]
+      return [{ tailed, position, leaderEpoch: leader.leaderEpoch }]
     })
   }
 
@@ -586,98 +585,102 @@ export class Follower {
             batches: [],
           }))
     for (const answer of answers) {
-      const followed = this.#followed.get(answer.partition)
-      if (followed?.position === undefined || followed.position !== asked.get(answer.partition)) continue
+      const tailed = this.#tailed.get(answer.partition)
+      if (tailed?.position === undefined || tailed.position !== asked.get(answer.partition)) continue
       const disposition = dispositionOf('Fetch', answer.errorCode)
       const sharedEnd = 'divergingEpoch' in answer ? answer.divergingEpoch?.endOffset : undefined
       if (sharedEnd !== undefined) {
-        if (sharedEnd < followed.position) {
+        if (sharedEnd < tailed.position) {
           // Only what every in-sync replica had was ever read, so records are lost, even where the log has grown past
           // them again.
-          this.#stopForChange({ setting: 'end', found: String(sharedEnd), wanted: `at least ${followed.position}` })
+          this.#stopForChange({ setting: 'end', found: String(sharedEnd), wanted: `at least ${tailed.position}` })
           return
         }
         // The leader lacks the epoch and no record, as after a copy of a compacted log. Without an epoch the next Fetch
         // goes on.
-        followed.lastFetchedEpoch = -1
+        tailed.lastFetchedEpoch = -1
         continue
       }
       if (disposition === 're-read') {
-        this.#readAgain(followed)
+        this.#readAgain(tailed)
       } else if (disposition !== 'ok') {
-        followed.lastErrorAt = now
+        tailed.lastErrorAt = now
         metadata.forget(topic, answer.partition)
         if (disposition === 'permanent') {
-          failWaiters(followed, refusalError('Fetch', answer.errorCode, readingOf(this)))
+          failWaiters(tailed, refusalError('Fetch', answer.errorCode, readingOf(this)))
         }
-        this.#assign(followed)
-      } else if (longestSince(runtime, followed.readAsOf) > longestSilenceMs && followed.reading === undefined) {
-        this.#readAgain(followed)
+        this.#assign(tailed)
+      } else if (longestSince(runtime, tailed.readAsOf) > longestSilenceMs && tailed.reading === undefined) {
+        this.#readAgain(tailed)
       } else {
-        followed.lastAnswerAt = instantOf(runtime)
-        followed.attempts = 0
-        followed.lastError = undefined
-        noteTurn(followed, answer.batches.length > 0)
-        if (answer.highWatermark > followed.holesEnd && hasHoles(followed.position, answer.batches))
-          followed.holesEnd = answer.highWatermark
-        this.#apply(followed, answer, now)
-        noteHighWatermark(followed, answer.highWatermark)
+        tailed.lastAnswerAt = instantOf(runtime)
+        tailed.attempts = 0
+        tailed.lastError = undefined
+        noteTurn(tailed, answer.batches.length > 0)
+        if (answer.highWatermark > tailed.holesEnd && hasHoles(tailed.position, answer.batches))
+          tailed.holesEnd = answer.highWatermark
+        this.#apply(tailed, answer, now)
+        noteHighWatermark(tailed, answer.highWatermark)
       }
     }
   }
 
-  #apply(followed: Followed, { batches, giveBack }: ApiResponse<'Fetch'>['partitions'][number], now: number): void {
-    if (batches.length === 0 || followed.position === undefined) return
+  #apply(
+    tailed: TailedPartition,
+    { batches, giveBack }: ApiResponse<'Fetch'>['partitions'][number],
+    now: number,
+  ): void {
+    if (batches.length === 0 || tailed.position === undefined) return
     const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec
     if (missingCodec !== undefined) {
       this.#stopWith(codecError(this.topic, missingCodec))
       return
     }
     const settled: SettledRecord[] = []
-    let position = followed.position
+    let position = tailed.position
     for (const batch of batches) {
       if (batch.lastOffset < position) continue
-      if (batch.undecodable !== undefined) followed.reader.undecodable(batch.baseOffset, batch.undecodable)
-      this.#noteAbort(followed, batch)
-      for (const record of settleBatch(followed.open, batch, now)) settled.push(record)
+      if (batch.undecodable !== undefined) tailed.reader.undecodable(batch.baseOffset, batch.undecodable)
+      this.#noteAbort(tailed, batch)
+      for (const record of settleBatch(tailed.open, batch, now)) settled.push(record)
       position = batch.lastOffset + 1n
-      followed.lastFetchedEpoch = batch.partitionLeaderEpoch
+      tailed.lastFetchedEpoch = batch.partitionLeaderEpoch
     }
-    if (giveBack !== undefined) copyOpenBatches(followed.open, batches[0]?.baseOffset ?? 0n)
-    followed.reading?.progress?.advance(position, bytesOf([{ batches }]))
+    if (giveBack !== undefined) copyOpenBatches(tailed.open, batches[0]?.baseOffset ?? 0n)
+    tailed.reading?.progress?.advance(position, bytesOf([{ batches }]))
     const last = batches.at(-1)
-    if (last !== undefined && position > followed.position) followed.landmark = landmarkOf(last)
-    followed.position = position
-    if (settled.length > 0) followed.reader.records(settled, oldestOpenOffset(followed.open) ?? position)
-    this.#noteProgress(followed)
+    if (last !== undefined && position > tailed.position) tailed.landmark = landmarkOf(last)
+    tailed.position = position
+    if (settled.length > 0) tailed.reader.records(settled, oldestOpenOffset(tailed.open) ?? position)
+    this.#noteProgress(tailed)
   }
 
-  #noteAbort(followed: Followed, batch: FetchedBatch): void {
-    const aborted = abortedBy(followed.open, batch)
+  #noteAbort(tailed: TailedPartition, batch: FetchedBatch): void {
+    const aborted = abortedBy(tailed.open, batch)
     if (aborted?.[0] === undefined) return
     if (batch.isEmptyMarker) {
       const { baseOffset } = aborted[0]
       // The replica is stale only if it has both at once. Another one, or this one long ago, may just be less
       // compacted.
-      const isStale = baseOffset >= (followed.source?.from ?? 0n) && !this.#isOverdue(followed)
-      if (isStale) this.#options.alert?.(emptyMarkerWarning(this.topic, followed, baseOffset))
-      followed.reader.missedMarker?.(baseOffset)
+      const isStale = baseOffset >= (tailed.source?.from ?? 0n) && !this.#isOverdue(tailed)
+      if (isStale) this.#options.alert?.(emptyMarkerWarning(this.topic, tailed, baseOffset))
+      tailed.reader.missedMarker?.(baseOffset)
     }
-    for (const { records } of aborted) followed.reader.aborted?.(records)
+    for (const { records } of aborted) tailed.reader.aborted?.(records)
   }
 
   /** During a read from earliest this long, the cleaner may have removed a tombstone that the read had not reached. */
-  #isOverdue({ reading }: Followed): boolean {
+  #isOverdue({ reading }: TailedPartition): boolean {
     if (reading === undefined) return false
     return longestSince(this.#cluster.runtime, reading.startedAt) > this.#options.longestSilenceMs
   }
 
-  #noteProgress(followed: Followed): void {
+  #noteProgress(tailed: TailedPartition): void {
     const { runtime } = this.#cluster
-    const { position, reading } = followed
+    const { position, reading } = tailed
     if (position === undefined) return
-    if (reading !== undefined && this.#isOverdue(followed)) {
-      this.#abandon(followed, reading)
+    if (reading !== undefined && this.#isOverdue(tailed)) {
+      this.#abandon(tailed, reading)
       return
     }
     let caughtUp: EndReached | undefined
@@ -685,32 +688,32 @@ export class Follower {
       reading?.end !== undefined &&
       reading.endAskedAt !== undefined &&
       position >= reading.end &&
-      position >= followed.holesEnd
+      position >= tailed.holesEnd
     ) {
-      followed.lastAnswerAt = instantOf(runtime)
-      followed.readAsOf = followed.lastAnswerAt
-      followed.milestone = undefined
+      tailed.lastAnswerAt = instantOf(runtime)
+      tailed.readAsOf = tailed.lastAnswerAt
+      tailed.milestone = undefined
       reading.progress?.end()
-      followed.reading = undefined
-      followed.slowReads = noSlowReads
+      tailed.reading = undefined
+      tailed.slowReads = noSlowReads
       caughtUp = { end: reading.end, askedAt: reading.endAskedAt }
-      followed.reader.caughtUp()
+      tailed.reader.caughtUp()
     }
-    for (const { end = caughtUp, producerId, wait } of [...followed.waiters]) {
-      if (end !== undefined && hasReached(followed, end.end, producerId)) wait.resolve(end)
+    for (const { end = caughtUp, producerId, wait } of [...tailed.waiters]) {
+      if (end !== undefined && hasReached(tailed, end.end, producerId)) wait.resolve(end)
     }
   }
 
   /** Begins a read anew that has taken too long. Stops if that keeps happening, because then the log is too large. */
-  #abandon(followed: Followed, { startedAt }: ReadFromEarliest): void {
+  #abandon(tailed: TailedPartition, { startedAt }: ReadFromEarliest): void {
     const { topic, longestSilenceMs, warn } = this.#options
-    const hadError = (followed.lastErrorAt ?? Number.NEGATIVE_INFINITY) >= startedAt.monotonic
-    const { all, errorFree } = followed.slowReads
-    followed.slowReads = { all: all + 1, errorFree: errorFree + (hadError ? 0 : 1) }
-    const problem = `Reading ${topic}-${followed.partition} from its start took longer than ${longestSilenceMs} ms, a quarter of the topic's delete.retention.ms, so compaction may have removed tombstones meanwhile`
-    if (followed.slowReads.errorFree < maxSlowReads) {
+    const hadError = (tailed.lastErrorAt ?? Number.NEGATIVE_INFINITY) >= startedAt.monotonic
+    const { all, errorFree } = tailed.slowReads
+    tailed.slowReads = { all: all + 1, errorFree: errorFree + (hadError ? 0 : 1) }
+    const problem = `Reading ${topic}-${tailed.partition} from its start took longer than ${longestSilenceMs} ms, a quarter of the topic's delete.retention.ms, so compaction may have removed tombstones meanwhile`
+    if (tailed.slowReads.errorFree < maxSlowReads) {
       warn?.(`${problem}; reading it again automatically`)
-      this.#readAgain(followed)
+      this.#readAgain(tailed)
       return
     }
     const message = `${problem}. That happened ${maxSlowReads} times in a row. Raise delete.retention.ms (without the DESCRIBE_CONFIGS permission, an hour is assumed), and restart this process; see docs/operations/cluster.md#growth`
@@ -718,14 +721,14 @@ export class Follower {
     this.#stopWith(coordinationError('TOPIC', message, details))
   }
 
-  #readAgain(followed: Followed): void {
-    followed.reading?.progress?.end()
-    this.#cluster.metadata.forget(this.#options.topic, followed.partition)
-    followed.source = undefined
-    followed.readBefore = followed.position
-    followed.position = undefined
-    followed.reading = this.#readFromEarliest()
-    followed.reader.started()
-    this.#assign(followed)
+  #readAgain(tailed: TailedPartition): void {
+    tailed.reading?.progress?.end()
+    this.#cluster.metadata.forget(this.#options.topic, tailed.partition)
+    tailed.source = undefined
+    tailed.readBefore = tailed.position
+    tailed.position = undefined
+    tailed.reading = this.#readFromEarliest()
+    tailed.reader.started()
+    this.#assign(tailed)
   }
 }

@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest'
 import type { ApiRequest, ApiResponse, MetadataTopic, Node } from '../../../src/kafka/requests/api-table.js'
 import type { TopicIdentity } from '../../../src/kafka/requests/metadata.js'
 import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
-import type { PartitionReader } from '../../../src/topics/read/followed.js'
-import { Follower } from '../../../src/topics/read/follower.js'
 import { restMs } from '../../../src/topics/read/long-poll.js'
+import type { PartitionReader } from '../../../src/topics/read/tailed-partition.js'
+import { Tailer } from '../../../src/topics/read/tailer.js'
 import type { World } from '../../kafka/requests/support.js'
 import { metadataOf, node, otherNode, topicOf, watched, world } from '../../kafka/requests/support.js'
 import { LongPolls } from '../../support/long-polls.js'
@@ -123,17 +123,17 @@ class Broker {
 function begin(
   silenceMs = longestSilenceMs,
   identity: Partial<TopicIdentity> = {},
-): World & { follower: Follower; broker: Broker; alerts: readonly string[] } {
+): World & { tailer: Tailer; broker: Broker; alerts: readonly string[] } {
   const cluster = world()
   const alerts: string[] = []
   const broker = new Broker(cluster)
-  const follower = new Follower(cluster, {
+  const tailer = new Tailer(cluster, {
     topic,
     identity: { partitionCount: 4, topicId: undefined, ...identity },
     longestSilenceMs: silenceMs,
     alert: (message) => alerts.push(message),
   })
-  return { ...cluster, broker, follower, alerts }
+  return { ...cluster, broker, tailer, alerts }
 }
 
 const shortly = ({ runtime }: World, ms = 3_000): { expiresAt: number } => ({ expiresAt: runtime.monotonicNow() + ms })
@@ -144,10 +144,10 @@ const polls = ({ connection }: World): readonly SeenRequest<'Fetch'>[] => connec
 describe('reading', () => {
   test('from earliest reports caught up at the end offset from ListOffsets, then delivers new records', async () => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
+    const { broker, tailer, runtime } = cluster
     broker.append(0, batch(0n, 2), batch(2n))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     expect(events).toEqual(['started', 'records 0,1,2', 'caught up'])
     broker.append(0, batch(3n))
@@ -158,30 +158,30 @@ describe('reading', () => {
 
   test('advances by the last offset of each batch, across gaps and batches that compaction emptied', async () => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
+    const { broker, tailer, runtime } = cluster
     broker.append(0, batch(0n), batch(5n, 1, { lastOffset: 9n }), batch(10n, 1, { lastOffset: 12n, records: [] }))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     expect(events).toEqual(['started', 'records 0,5', 'caught up'])
     expect(polledFrom(cluster)).toBe(13n)
   })
 
   test('of an empty log is caught up at once', async () => {
-    const { follower, runtime } = begin()
+    const { tailer, runtime } = begin()
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     expect(events).toEqual(['started', 'caught up'])
   })
 
   test('takes one batch of very many records', async () => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
+    const { broker, tailer, runtime } = cluster
     const count = 200_000
     broker.append(0, batch(0n, count))
     let records = 0
-    follower.follow(0, {
+    tailer.tail(0, {
       ...log().reader,
       records: (settled) => {
         records += settled.length
@@ -193,16 +193,16 @@ describe('reading', () => {
   })
 
   test('reports an undecodable batch and continues after it', async () => {
-    const { broker, follower, runtime } = begin()
+    const { broker, tailer, runtime } = begin()
     broker.append(0, batch(0n), batch(1n, 1, { records: [], undecodable: 'compressed with zstd' }), batch(2n))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     expect(events).toEqual(['started', 'undecodable 1', 'records 0,2', 'caught up'])
   })
 
   test('releases the fetch buffer after delivery, and copies the records of open transactions', async () => {
-    const { broker, connection, follower, runtime } = begin()
+    const { broker, connection, tailer, runtime } = begin()
     const memory = Buffer.from('sKVH')
     const at = (index: number): Buffer => memory.subarray(index, index + 1)
     const plain = batch(0n, 1, { records: [{ offset: 0n, key: at(0), value: at(0), headers: [] }] })
@@ -215,7 +215,7 @@ describe('reading', () => {
       partitions: [{ ...fetched(0, batches), giveBack: () => memory.fill('-') }],
     })
     const seen: string[] = []
-    follower.follow(0, {
+    tailer.tail(0, {
       ...log().reader,
       records: (settled) => seen.push(...settled.map(({ key, value, headers }) => `${key} ${value} ${headers}`)),
     })
@@ -227,7 +227,7 @@ describe('reading', () => {
   })
 
   test('delivers committed records while another transaction is open', async () => {
-    const { broker, follower, runtime } = begin()
+    const { broker, tailer, runtime } = begin()
     const of = (producerId: bigint, values: Partial<FetchedBatch> = {}): Partial<FetchedBatch> => ({
       producerId,
       producerEpoch: 1,
@@ -238,7 +238,7 @@ describe('reading', () => {
     broker.append(0, batch(2n, 1, of(2n, { control: 'commit', records: [] })))
     const { events, reader } = log()
     const settledBelow: bigint[] = []
-    follower.follow(0, {
+    tailer.tail(0, {
       ...reader,
       records: (records, below) => {
         reader.records(records, below)
@@ -255,9 +255,9 @@ describe('reading', () => {
     { reader: 'a reader that must know at once', mayLag: false, fetches: 50 },
   ])('delivers fifty records written over 100 ms to $reader in $fetches Fetches', async ({ mayLag, fetches }) => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
+    const { broker, tailer, runtime } = cluster
     const { events, reader } = log()
-    follower.follow(0, { ...reader, mayLag: () => mayLag })
+    tailer.tail(0, { ...reader, mayLag: () => mayLag })
     await runtime.advance(10)
     const before = polls(cluster).length
     for (let at = 0n; at < 50n; at++) {
@@ -270,20 +270,20 @@ describe('reading', () => {
   })
 
   test('does not pause between Fetches while a caller waits for the end offset', async () => {
-    const { broker, follower, runtime, ...cluster } = begin()
-    follower.follow(0, { ...log().reader, mayLag: () => true })
+    const { broker, tailer, runtime, ...cluster } = begin()
+    tailer.tail(0, { ...log().reader, mayLag: () => true })
     await runtime.advance(10)
     broker.append(0, batch(0n))
     await runtime.advance(1)
     broker.append(0, batch(1n))
-    const reached = follower.readToEnd(0, shortly({ runtime, ...cluster }))
+    const reached = tailer.readToEnd(0, shortly({ runtime, ...cluster }))
     await runtime.advance(1)
     expect(await reached).toMatchObject({ end: 2n })
   })
 
   test('asks for all partitions of a broker in one Fetch, whose order rotates', async () => {
     const cluster = begin()
-    for (const partition of [0, 1, 2]) cluster.follower.follow(partition, log().reader)
+    for (const partition of [0, 1, 2]) cluster.tailer.tail(partition, log().reader)
     await cluster.runtime.advance(3 * longPollMs)
     const orders = polls(cluster)
       .filter(({ request }) => request.partitions.length === 3)
@@ -295,7 +295,7 @@ describe('reading', () => {
   test('sends the last batch’s leader epoch in Fetch, to detect log truncation', async () => {
     const cluster = begin()
     cluster.broker.append(0, batch(0n, 1, { partitionLeaderEpoch: 3 }))
-    cluster.follower.follow(0, log().reader)
+    cluster.tailer.tail(0, log().reader)
     await cluster.runtime.advance(10)
     expect(polls(cluster).map(({ request }) => request.partitions[0]?.lastFetchedEpoch)).toEqual([-1, 3])
     expect(polls(cluster)[0]?.request.partitions[0]?.currentLeaderEpoch).toBe(4)
@@ -305,23 +305,23 @@ describe('reading', () => {
 describe('joining', () => {
   test('interrupts the long poll in flight, so the new partition is read at once', async () => {
     const cluster = begin()
-    const { broker, follower, runtime, connection } = cluster
-    follower.follow(0, log().reader)
+    const { broker, tailer, runtime, connection } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(100)
     broker.append(1, batch(0n))
     const { events, reader } = log()
-    follower.follow(1, reader)
+    tailer.tail(1, reader)
     await runtime.advance(10)
     expect(events).toEqual(['started', 'records 0', 'caught up'])
     expect(connection.resets).toEqual([{ node: node.id, channel: 'poll' }])
-    expect(follower.lastErrorAt(0)).toBeUndefined()
+    expect(tailer.lastErrorAt(0)).toBeUndefined()
     expect(polls(cluster).at(-1)?.request.partitions).toHaveLength(2)
   })
 
   test('the same partition twice throws', () => {
-    const { follower } = begin()
-    follower.follow(0, log().reader)
-    expect(() => follower.follow(0, log().reader)).toThrow('followed already')
+    const { tailer } = begin()
+    tailer.tail(0, log().reader)
+    expect(() => tailer.tail(0, log().reader)).toThrow('followed already')
   })
 })
 
@@ -333,17 +333,17 @@ describe('reading to an offset', () => {
 
   test('counts the records of open transactions as read, and lists those transactions', async () => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { broker, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
-    const read = watched(follower.readTo(0, 1n, shortly(cluster)))
+    const read = watched(tailer.readTo(0, 1n, shortly(cluster)))
     broker.append(0, of(1n, 0n))
     await runtime.advance(10)
     expect(read.now().state).toBe('pending')
     broker.append(0, of(2n, 1n))
     await runtime.advance(10)
     expect(read.now().state).toBe('fulfilled')
-    expect([...follower.openTransactions(0)].map(([id, [first]]) => [id, first?.baseOffset])).toEqual([
+    expect([...tailer.openTransactions(0)].map(([id, [first]]) => [id, first?.baseOffset])).toEqual([
       [1n, 0n],
       [2n, 1n],
     ])
@@ -351,10 +351,10 @@ describe('reading to an offset', () => {
 
   test.each(['commit', 'abort'] as const)('waits for the %s marker of one producer, if asked to', async (control) => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { broker, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     broker.append(0, of(1n, 0n), of(2n, 1n))
-    const read = watched(follower.readTo(0, 1n, shortly(cluster), 2n))
+    const read = watched(tailer.readTo(0, 1n, shortly(cluster), 2n))
     await runtime.advance(10)
     broker.append(0, of(1n, 2n, control))
     await runtime.advance(10)
@@ -362,19 +362,19 @@ describe('reading to an offset', () => {
     broker.append(0, of(2n, 3n, control))
     await runtime.advance(10)
     expect(read.now().state).toBe('fulfilled')
-    await follower.readTo(0, 1n, shortly(cluster), 2n)
-    expect(follower.openTransactions(0).size).toBe(0)
+    await tailer.readTo(0, 1n, shortly(cluster), 2n)
+    expect(tailer.openTransactions(0).size).toBe(0)
   })
 
   test('rejects at the deadline, or when the follower closes', async () => {
     const cluster = begin()
-    const { follower, runtime } = cluster
-    follower.follow(0, log().reader)
-    const late = watched(follower.readTo(0, 7n, shortly(cluster, 500)))
-    const closed = watched(follower.readTo(0, 7n, shortly(cluster)))
+    const { tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
+    const late = watched(tailer.readTo(0, 7n, shortly(cluster, 500)))
+    const closed = watched(tailer.readTo(0, 7n, shortly(cluster)))
     await runtime.advance(600)
     expect(late.now().error).toMatchObject({ code: 'TRANSPORT', message: expect.stringContaining('end offset 8') })
-    follower.close()
+    tailer.close()
     await runtime.advance(0)
     expect(closed.now().error).toMatchObject({ code: 'CLOSED' })
   })
@@ -382,13 +382,13 @@ describe('reading to an offset', () => {
 
 describe('reading to an end', () => {
   test('requests the end offset with the leader epoch, and resolves once it has read that far', async () => {
-    const { broker, connection, follower, runtime } = begin()
+    const { broker, connection, tailer, runtime } = begin()
     broker.append(0, batch(0n))
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(2n))
     const calledAt = runtime.monotonicNow()
-    const read = watched(follower.readToEnd(0, { expiresAt: calledAt + 3_000 }))
+    const read = watched(tailer.readToEnd(0, { expiresAt: calledAt + 3_000 }))
     await runtime.advance(50)
     expect(read.now().state).toBe('pending')
     expect(connection.of('ListOffsets').at(-1)?.request.partitions).toEqual([
@@ -400,13 +400,13 @@ describe('reading to an end', () => {
   })
 
   test('shares the first read’s unsent ListOffsets request, and its retries', async () => {
-    const { broker, connection, follower, runtime } = begin()
+    const { broker, connection, tailer, runtime } = begin()
     broker.append(0, batch(0n))
     connection.next('ListOffsets', offset(0n), unreachable, offset(0n), offset(5n))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     const calledAt = runtime.monotonicNow()
-    const read = watched(follower.readToEnd(0, { expiresAt: calledAt + 3_000 }))
+    const read = watched(tailer.readToEnd(0, { expiresAt: calledAt + 3_000 }))
     await runtime.advance(50)
     expect(read.now().state).toBe('pending')
     expect(connection.of('ListOffsets').map(({ request }) => request.partitions[0]?.at)).toEqual([
@@ -423,7 +423,7 @@ describe('reading to an end', () => {
   })
 
   test('sends its own ListOffsets if the first read has sent one already, and waits for the first read too', async () => {
-    const { broker, connection, follower, runtime } = begin()
+    const { broker, connection, tailer, runtime } = begin()
     broker.append(0, batch(0n))
     let answerFirst: () => void = () => undefined
     const first = new Promise<void>((resolve) => {
@@ -433,10 +433,10 @@ describe('reading to an end', () => {
       await first
       return { partitions: request.partitions.map(({ partition }) => listed(partition, 5n)) }
     })
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(1n))
-    const read = watched(follower.readToEnd(0, { expiresAt: runtime.monotonicNow() + 3_000 }))
+    const read = watched(tailer.readToEnd(0, { expiresAt: runtime.monotonicNow() + 3_000 }))
     answerFirst()
     await runtime.advance(50)
     expect(connection.of('ListOffsets')).toHaveLength(3)
@@ -448,16 +448,16 @@ describe('reading to an end', () => {
 
   test('retries while ListOffsets returns an end below what was read, and fails at the deadline', async () => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
+    const { broker, connection, tailer, runtime } = cluster
     broker.append(0, batch(0n, 4))
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(2n), offset(3n))
-    const read = watched(follower.readToEnd(0, shortly(cluster)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster)))
     await runtime.advance(500)
     expect(read.now().value).toMatchObject({ end: 4n })
     connection.always('ListOffsets', offset(2n))
-    const unread = watched(follower.readToEnd(0, shortly(cluster)))
+    const unread = watched(tailer.readToEnd(0, shortly(cluster)))
     await runtime.advance(3_500)
     expect(unread.now().error).toMatchObject({ code: 'TRANSPORT' })
     expect(String(unread.now().error)).toMatch('ListOffsets answered 2, below what was read')
@@ -465,38 +465,38 @@ describe('reading to an end', () => {
 
   test.each([78, 74, 75, 6, 5])('retries ListOffsets after error code %d', async (errorCode) => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
+    const { broker, connection, tailer, runtime } = cluster
     broker.append(0, batch(0n))
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     const before = connection.of('Metadata').length
     connection.next('ListOffsets', offset(-1n, errorCode), offset(1n))
-    const read = watched(follower.readToEnd(0, shortly(cluster)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster)))
     await runtime.advance(500)
     expect(read.now().value).toMatchObject({ end: 1n })
-    expect(follower.lastErrorAt(0)).toBeDefined()
+    expect(tailer.lastErrorAt(0)).toBeDefined()
     expect(connection.of('Metadata').length - before).toBe(errorCode === 78 ? 0 : 1)
   })
 
   test('fails at the deadline if the broker is unreachable for ListOffsets (I12, complete read)', async () => {
     const cluster = begin()
-    const { connection, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { connection, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.always('ListOffsets', unreachable)
-    const read = watched(follower.readToEnd(0, shortly(cluster)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster)))
     await runtime.advance(3_500)
     expect(read.now().error).toMatchObject({ code: 'TRANSPORT', retriable: true })
-    follower.close()
+    tailer.close()
   })
 
   test('fails with TRANSPORT if the end offset is not reached by the deadline', async () => {
     const cluster = begin()
-    const { connection, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { connection, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(9n))
-    const read = watched(follower.readToEnd(0, shortly(cluster)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster)))
     await runtime.advance(3_500)
     expect(read.now().error).toMatchObject({ code: 'TRANSPORT' })
     expect(String(read.now().error)).toContain('end offset 9')
@@ -504,8 +504,8 @@ describe('reading to an end', () => {
 
   test('rejects when the signal aborts, during ListOffsets or after it', async () => {
     const cluster = begin()
-    const { connection, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { connection, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     const abort = new AbortController()
     const reason = new Error('enough')
@@ -513,9 +513,9 @@ describe('reading to an end', () => {
       await new Promise<void>((resolve) => runtime.setTimer(100, resolve))
       return { partitions: [{ partition: 0, errorCode: 0, offset: 9n, leaderEpoch: 4 }] }
     })
-    const waiting = watched(follower.readToEnd(0, { ...shortly(cluster), signal: abort.signal }))
+    const waiting = watched(tailer.readToEnd(0, { ...shortly(cluster), signal: abort.signal }))
     await runtime.advance(1)
-    const asking = watched(follower.readToEnd(0, { ...shortly(cluster), signal: abort.signal }))
+    const asking = watched(tailer.readToEnd(0, { ...shortly(cluster), signal: abort.signal }))
     await runtime.advance(1)
     abort.abort(reason)
     await runtime.advance(100)
@@ -525,17 +525,17 @@ describe('reading to an end', () => {
 
   test('without the right to read is UNAUTHORIZED, from ListOffsets or from Fetch', async () => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { broker, connection, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(-1n, 29))
-    await expect(follower.readToEnd(0, shortly(cluster))).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+    await expect(tailer.readToEnd(0, shortly(cluster))).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
     broker.errors.set(0, 29)
     connection.next('ListOffsets', offset(5n))
-    const read = watched(follower.readToEnd(0, shortly(cluster, 20_000)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster, 20_000)))
     await runtime.advance(longPollMs + 1_000)
     expect(read.now().error).toMatchObject({ code: 'UNAUTHORIZED', resource: `topic '${topic}'` })
-    follower.close()
+    tailer.close()
   })
 })
 
@@ -544,11 +544,11 @@ describe('a partition in error', () => {
     'looks up its new leader after error %d, and resumes at the same offset',
     async (code) => {
       const cluster = begin()
-      const { broker, connection, follower, runtime } = cluster
+      const { broker, connection, tailer, runtime } = cluster
       broker.append(0, batch(0n))
       const [first, second] = [log(), log()]
-      follower.follow(0, first.reader)
-      follower.follow(1, second.reader)
+      tailer.tail(0, first.reader)
+      tailer.tail(1, second.reader)
       await runtime.advance(10)
       broker.errors.set(0, code)
       connection.always('Metadata', ({ request }) => metadataOf(request.topics, otherNode))
@@ -559,19 +559,19 @@ describe('a partition in error', () => {
       broker.append(0, batch(1n))
       await runtime.advance(10)
       expect(first.events).toEqual(['started', 'records 0', 'caught up', 'records 1'])
-      expect(follower.lastErrorAt(0)).toBeDefined()
-      expect(follower.lastErrorAt(1)).toBeUndefined()
+      expect(tailer.lastErrorAt(0)).toBeDefined()
+      expect(tailer.lastErrorAt(1)).toBeUndefined()
       expect(polls(cluster).at(-1)?.node).toEqual(otherNode)
     },
   )
 
   test('is retried with backoff, and does not disturb the other partitions', async () => {
     const cluster = begin()
-    const { broker, follower, runtime } = cluster
+    const { broker, tailer, runtime } = cluster
     const healthy = log()
     broker.errors.set(0, 6)
-    follower.follow(0, log().reader)
-    follower.follow(1, healthy.reader)
+    tailer.tail(0, log().reader)
+    tailer.tail(1, healthy.reader)
     await runtime.advance(20_000)
     const before = polls(cluster).length
     await runtime.advance(10_000)
@@ -583,12 +583,12 @@ describe('a partition in error', () => {
 
   test('without a leader waits for Metadata to name one', async () => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
+    const { broker, connection, tailer, runtime } = cluster
     const nobody: Node = { id: -1, host: '', port: -1 }
     connection.always('Metadata', ({ request }) => metadataOf(request.topics, nobody))
     broker.append(0, batch(0n))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(5_000)
     expect(events).toEqual(['started'])
     expect(connection.of('Metadata').length).toBeLessThan(20)
@@ -599,27 +599,27 @@ describe('a partition in error', () => {
 
   test('is not retried in a busy loop when the Fetch response has a top-level error', async () => {
     const cluster = begin()
-    const { connection, follower, runtime } = cluster
+    const { connection, tailer, runtime } = cluster
     connection.always('Fetch', { errorCode: -1, partitions: [] })
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(5_000)
     expect(polls(cluster).length).toBeLessThan(30)
-    expect(follower.lastErrorAt(0)).toBeDefined()
-    follower.close()
+    expect(tailer.lastErrorAt(0)).toBeDefined()
+    tailer.close()
   })
 
   test.each([['lost', lost] as const, ['unreachable', unreachable] as const])(
     'records the error and recovers after a failed Fetch (%s)',
     async (_name, failing) => {
       const cluster = begin()
-      const { broker, connection, follower, runtime } = cluster
+      const { broker, connection, tailer, runtime } = cluster
       connection.next('Fetch', failing)
       broker.append(0, batch(0n))
       const { events, reader } = log()
-      follower.follow(0, reader)
+      tailer.tail(0, reader)
       await runtime.advance(2_000)
       expect(events).toEqual(['started', 'records 0', 'caught up'])
-      expect(follower.lastErrorAt(0)).toBeDefined()
+      expect(tailer.lastErrorAt(0)).toBeDefined()
     },
   )
 })
@@ -627,10 +627,10 @@ describe('a partition in error', () => {
 describe('reading again from earliest', () => {
   test('happens after an offset out of range, if the log still has what was read', async () => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
+    const { broker, connection, tailer, runtime } = cluster
     broker.append(0, batch(0n, 5))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     connection.next('Fetch', { errorCode: 0, partitions: [fetched(0, [], 1)] })
     await runtime.advance(longPollMs + 1_000)
@@ -639,29 +639,29 @@ describe('reading again from earliest', () => {
 
   test('keeps the time of the last response, also if that was an error', async () => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
+    const { broker, connection, tailer, runtime } = cluster
     broker.append(0, batch(0n, 5))
-    expect(follower.lastAnswerAt(0)).toBeUndefined()
-    follower.follow(0, log().reader)
-    expect(follower.lastAnswerAt(0)).toBeUndefined()
+    expect(tailer.lastAnswerAt(0)).toBeUndefined()
+    tailer.tail(0, log().reader)
+    expect(tailer.lastAnswerAt(0)).toBeUndefined()
     await runtime.advance(10)
-    const heardAt = follower.lastAnswerAt(0) ?? Number.NaN
+    const heardAt = tailer.lastAnswerAt(0) ?? Number.NaN
     expect(heardAt).toBeLessThanOrEqual(runtime.monotonicNow())
     connection.next('Fetch', { errorCode: 0, partitions: [fetched(0, [], 1)] })
     connection.always('ListOffsets', 'silent')
     await runtime.advance(longPollMs + 500)
     expect(polledFrom(cluster), 'it was asked again').toBe(5n)
-    expect(follower.lastAnswerAt(0)).toBe(heardAt + longPollMs)
+    expect(tailer.lastAnswerAt(0)).toBe(heardAt + longPollMs)
   })
 
   test('keeps `readToEnd` pending until the reader has caught up', async () => {
     const cluster = begin()
-    const { broker, connection, follower, runtime } = cluster
+    const { broker, connection, tailer, runtime } = cluster
     broker.append(0, batch(0n, 5))
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(6n))
-    const read = watched(follower.readToEnd(0, shortly(cluster, 20_000)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster, 20_000)))
     connection.next('Fetch', { errorCode: 0, partitions: [fetched(0, [], 1)] })
     await runtime.advance(longPollMs + 100)
     expect(read.now().state).toBe('pending')
@@ -674,10 +674,10 @@ describe('reading again from earliest', () => {
     ['of a stopped process', 'leap'],
     ['of a suspended machine, in which only the wall clock goes on', 'stepWall'],
   ] as const)('happens after a pause in which compaction may have removed tombstones: %s', async (_, passes) => {
-    const { broker, follower, runtime } = begin()
+    const { broker, tailer, runtime } = begin()
     broker.append(0, batch(0n))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     runtime[passes](longestSilenceMs + 1)
     broker.append(0, batch(1n))
@@ -699,17 +699,17 @@ describe('reading again from earliest', () => {
         const highWatermark = offset + BigInt(lagMs / 100)
         return { errorCode: 0, partitions: [{ ...fetched(0, [batch(offset)]), highWatermark }] }
       })
-      cluster.follower.follow(0, reader)
+      cluster.tailer.tail(0, reader)
       await cluster.runtime.advance(10_000)
       expect(events.filter((event) => event === 'started')).toHaveLength(1 + rereads)
     },
   )
 
   test('does not happen on an idle log, even with a short silence limit', async () => {
-    const { broker, follower, runtime } = begin(1_000)
+    const { broker, tailer, runtime } = begin(1_000)
     broker.append(0, batch(0n))
     const { events, reader } = log()
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(60_000)
     expect(events).toEqual(['started', 'records 0', 'caught up'])
   })
@@ -732,38 +732,38 @@ describe('first reads', () => {
       return { errorCode: 0, partitions }
     })
     const logs = sizes.map(log)
-    const follow = (partition: number, rank = 0): void => {
+    const tail = (partition: number, rank = 0): void => {
       const { reader } = logs[partition] as Log
-      cluster.follower.follow(partition, { ...reader, caughtUp: () => completed.push(partition), rank: () => rank })
+      cluster.tailer.tail(partition, { ...reader, caughtUp: () => completed.push(partition), rank: () => rank })
     }
-    return { ...cluster, completed, follow, logs }
+    return { ...cluster, completed, tail, logs }
   }
 
   test('finish in order: the partition that a caller awaits, then by rank, then shortest first', async () => {
     const cluster = narrow(longestSilenceMs, [10, 12, 8, 20])
-    for (const [partition, rank] of [1, 0, 1, 2].entries()) cluster.follow(partition, rank)
-    const read = watched(cluster.follower.readToEnd(3, shortly(cluster, 2_500)))
+    for (const [partition, rank] of [1, 0, 1, 2].entries()) cluster.tail(partition, rank)
+    const read = watched(cluster.tailer.readToEnd(3, shortly(cluster, 2_500)))
     await cluster.runtime.advance(6_000)
     expect([read.now().error, cluster.completed]).toEqual([undefined, [3, 1, 2, 0]])
   })
 
   test('do not restart because of the time that they wait for their turn', async () => {
-    const { follow, runtime, completed, logs } = narrow(1_500, [10, 10, 10, 10])
-    for (const partition of [0, 1, 2, 3]) follow(partition, partition)
+    const { tail, runtime, completed, logs } = narrow(1_500, [10, 10, 10, 10])
+    for (const partition of [0, 1, 2, 3]) tail(partition, partition)
     await runtime.advance(4_500)
     expect(completed).toEqual([0, 1, 2, 3])
     expect(logs[3]?.events.filter((event) => event === 'started')).toHaveLength(1)
   })
 
   test('neither starve a busy partition, nor are starved by it', async () => {
-    const { broker, follower, follow, runtime } = narrow(longestSilenceMs, [0, 100])
-    follow(0)
+    const { broker, tailer, tail, runtime } = narrow(longestSilenceMs, [0, 100])
+    tail(0)
     await runtime.advance(200)
-    follow(1)
+    tail(1)
     broker.append(0, batch(0n, 1_000))
     await runtime.advance(4_000)
-    expect(follower.positionOf(0)).toBeGreaterThan(25n)
-    expect(follower.positionOf(1)).toBeGreaterThan(7n)
+    expect(tailer.positionOf(0)).toBeGreaterThan(25n)
+    expect(tailer.positionOf(1)).toBeGreaterThan(7n)
   })
 })
 
@@ -776,12 +776,12 @@ describe('an empty marker behind open records', () => {
     { what: 'blames no replica after a later pause', end: 1n, pauseMs: hourMs, leader: node, alarms: 0 },
     { what: 'blames no replica for the records of another', end: 2n, pauseMs: 0, leader: otherNode, alarms: 0 },
   ])('$what', async ({ end, pauseMs, leader, alarms }) => {
-    const { alerts, broker, connection, follower, runtime } = begin()
+    const { alerts, broker, connection, tailer, runtime } = begin()
     const producer = { transactional: true, producerId: 7n }
     const { events, reader } = log()
     broker.append(0, batch(0n, 1, producer))
     connection.next('ListOffsets', offset(0n), offset(end))
-    follower.follow(0, reader)
+    tailer.tail(0, reader)
     await runtime.advance(10)
     connection.always('Metadata', () => metadataOf([topic], leader))
     connection.next('Fetch', () => ({ errorCode: 0, partitions: [fetched(0, [], 6)] }))
@@ -798,13 +798,13 @@ describe('an empty marker behind open records', () => {
 describe('closing', () => {
   test('rejects a pending `readToEnd`, and stops sending requests', async () => {
     const cluster = begin()
-    const { connection, follower, runtime } = cluster
-    follower.follow(0, log().reader)
+    const { connection, tailer, runtime } = cluster
+    tailer.tail(0, log().reader)
     await runtime.advance(10)
     connection.next('ListOffsets', offset(9n))
-    const read = watched(follower.readToEnd(0, shortly(cluster)))
+    const read = watched(tailer.readToEnd(0, shortly(cluster)))
     await runtime.advance(1)
-    follower.close()
+    tailer.close()
     connection.close()
     await runtime.advance(60_000)
     expect(read.now().error).toMatchObject({ code: 'CLOSED' })
@@ -814,11 +814,11 @@ describe('closing', () => {
 
   test('stops a leader lookup that is being retried', async () => {
     const cluster = begin()
-    const { connection, follower, runtime } = cluster
+    const { connection, tailer, runtime } = cluster
     connection.always('Metadata', unreachable)
-    follower.follow(0, log().reader)
+    tailer.tail(0, log().reader)
     await runtime.advance(500)
-    follower.close()
+    tailer.close()
     const before = connection.of('Metadata').length
     await runtime.advance(10_000)
     expect(connection.of('Metadata').length - before).toBeLessThanOrEqual(1)
@@ -835,13 +835,13 @@ describe('a change to the topic being read', () => {
   }
   const first = { topicId: 'first' }
 
-  async function following(partitions = [0, 1]): Promise<World & { broker: Broker; follower: Follower; logs: Log[] }> {
+  async function tailing(partitions = [0, 1]): Promise<World & { broker: Broker; tailer: Tailer; logs: Log[] }> {
     const cluster = begin(longestSilenceMs, first)
     cluster.connection.always('Metadata', shownAs(first))
     for (const partition of partitions) cluster.broker.append(partition, batch(0n, 5))
     const logs = partitions.map((partition) => {
       const made = log()
-      cluster.follower.follow(partition, made.reader)
+      cluster.tailer.tail(partition, made.reader)
       return made
     })
     await cluster.runtime.advance(10)
@@ -864,15 +864,15 @@ describe('a change to the topic being read', () => {
   ])(
     '$what is reported to every reader and pending read within 13 s, without any partition error',
     async ({ now, told }) => {
-      const cluster = await following()
-      const { connection, follower, runtime, logs } = cluster
+      const cluster = await tailing()
+      const { connection, tailer, runtime, logs } = cluster
       connection.next('ListOffsets', offset(6n))
-      const unfinished = watched(follower.readToEnd(0, shortly(cluster, 60_000)))
+      const unfinished = watched(tailer.readToEnd(0, shortly(cluster, 60_000)))
       connection.always('Metadata', shownAs(now))
       await runtime.advance(13_000)
       for (const { events } of logs) expect(events).toEqual([`changed: ${told}`])
       expect(unfinished.now()).toMatchObject({ state: 'rejected', error: { code: 'TOPIC', topic } })
-      await expect(follower.readToEnd(1, shortly(cluster))).rejects.toMatchObject({ code: 'TOPIC' })
+      await expect(tailer.readToEnd(1, shortly(cluster))).rejects.toMatchObject({ code: 'TOPIC' })
       const requests = connection.seen.length
       await runtime.advance(30_000)
       expect(connection.seen.length, 'nothing is asked any more').toBe(requests)
@@ -883,7 +883,7 @@ describe('a change to the topic being read', () => {
     { what: 'an earlier topic id', now: { topicId: 'zeroth' } },
     { what: 'no topic', now: topicOf(topic, 1, 3) },
   ])('is not inferred from a single response showing $what', async ({ now }) => {
-    const { connection, runtime, logs } = await following()
+    const { connection, runtime, logs } = await tailing()
     connection.next('Metadata', shownAs(now))
     await runtime.advance(60_000)
     for (const { events } of logs) expect(events).toEqual([])
@@ -894,14 +894,14 @@ describe('a change to the topic being read', () => {
     { what: 'no topic id', now: topicOf(topic) },
     { what: 'a refusal', now: topicOf(topic, 1, 29) },
   ])('is not inferred from $what', async ({ now }) => {
-    const { connection, runtime, logs } = await following()
+    const { connection, runtime, logs } = await tailing()
     connection.always('Metadata', shownAs(now))
     await runtime.advance(60_000)
     for (const { events } of logs) expect(events).toEqual([])
   })
 
   test('is detected when the leader of a partition is looked up again, before any new record is read', async () => {
-    const { connection, broker, runtime, logs } = await following([0])
+    const { connection, broker, runtime, logs } = await tailing([0])
     connection.always('Metadata', shownAs({ topicId: 'second' }))
     broker.errors.set(0, 3)
     connection.next('Fetch', { errorCode: 0, partitions: [fetched(0, [], 3)] })
@@ -913,7 +913,7 @@ describe('a change to the topic being read', () => {
   })
 
   test('is not inferred from a diverging epoch if no record already read was truncated', async () => {
-    const { connection, broker, runtime, logs } = await following([0])
+    const { connection, broker, runtime, logs } = await tailing([0])
     connection.next('Fetch', {
       errorCode: 0,
       partitions: [{ ...fetched(0, []), divergingEpoch: { epoch: 0, endOffset: 5n } }],
@@ -935,8 +935,8 @@ describe('a change to the topic being read', () => {
       end: 1,
     },
   ])('is detected by $what', async ({ answer, log: shorter, end }) => {
-    const cluster = await following()
-    const { broker, connection, follower, runtime, logs } = cluster
+    const cluster = await tailing()
+    const { broker, connection, tailer, runtime, logs } = cluster
     connection.next('Fetch', () => {
       broker.logs.set(0, shorter)
       return { errorCode: 0, partitions: [answer] }
@@ -945,6 +945,6 @@ describe('a change to the topic being read', () => {
     const [own, other] = logs
     expect(own?.events.filter((event) => event !== 'started')).toEqual([`changed: its end is ${end}, was at least 5`])
     expect(other?.events, 'the other partitions end too').toEqual([`changed: its end is ${end}, was at least 5`])
-    await expect(follower.readToEnd(0, shortly(cluster))).rejects.toMatchObject({ code: 'TOPIC', setting: 'end' })
+    await expect(tailer.readToEnd(0, shortly(cluster))).rejects.toMatchObject({ code: 'TOPIC', setting: 'end' })
   })
 })

@@ -65,7 +65,7 @@ export interface ReadFromEarliest {
   progress: FirstRead | undefined
 }
 
-export interface Followed {
+export interface TailedPartition {
   readonly partition: number
   readonly reader: PartitionReader
   /** The broker whose poll the partition is in; undefined while it is looked up. */
@@ -110,16 +110,16 @@ export interface AskedEnd {
 }
 
 /** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
-export function noteHighWatermark(followed: Followed, end: bigint): void {
-  const { position, milestone, lastAnswerAt } = followed
+export function noteHighWatermark(tailed: TailedPartition, end: bigint): void {
+  const { position, milestone, lastAnswerAt } = tailed
   if (position === undefined) return
   if (position >= end) {
-    followed.readAsOf = lastAnswerAt
-    followed.milestone = undefined
-    followed.clearedBits.forgetSuspects()
+    tailed.readAsOf = lastAnswerAt
+    tailed.milestone = undefined
+    tailed.clearedBits.forgetSuspects()
   } else if (milestone === undefined || position >= milestone.end) {
-    followed.readAsOf = milestone?.at ?? followed.readAsOf
-    followed.milestone = { end, at: lastAnswerAt }
+    tailed.readAsOf = milestone?.at ?? tailed.readAsOf
+    tailed.milestone = { end, at: lastAnswerAt }
   }
 }
 
@@ -127,14 +127,14 @@ export function noteHighWatermark(followed: Followed, end: bigint): void {
  * A read that waits for its turn holds no record whose tombstone it could miss, so that wait does not count as its
  * time.
  */
-export function noteTurn({ reading, lastAnswerAt }: Followed, hasBatches: boolean): void {
+export function noteTurn({ reading, lastAnswerAt }: TailedPartition, hasBatches: boolean): void {
   if (reading === undefined) return
   reading.hasBatches ||= hasBatches
   if (!reading.hasBatches) reading.startedAt = lastAnswerAt
 }
 
 export function hasReached(
-  { position, reading, open, holesEnd }: Followed,
+  { position, reading, open, holesEnd }: TailedPartition,
   end: bigint,
   producerId: bigint | undefined,
 ): boolean {
@@ -143,31 +143,31 @@ export function hasReached(
   return batches === undefined || batches.every(({ baseOffset }) => baseOffset >= end)
 }
 
-export function failWaiters({ waiters }: Followed, error: unknown): void {
+export function failWaiters({ waiters }: TailedPartition, error: unknown): void {
   for (const { wait } of waiters) wait.reject(error)
 }
 
 /** The error of a wait that has read far enough, and lacks only the producer's marker. Undefined for any other wait. */
 export function unmarkedError(
   topic: string,
-  followed: Followed,
+  tailed: TailedPartition,
   { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,
 ): CoordinationError | undefined {
-  const first = producerId === undefined ? undefined : followed.open.get(producerId)?.[0]
-  if (first === undefined || end === undefined || followed.lastError !== undefined) return undefined
-  if (!hasReached(followed, end.end, undefined)) return undefined
+  const first = producerId === undefined ? undefined : tailed.open.get(producerId)?.[0]
+  if (first === undefined || end === undefined || tailed.lastError !== undefined) return undefined
+  if (!hasReached(tailed, end.end, undefined)) return undefined
   return retriableError(
-    `Timed out waiting for the commit or abort marker of the transaction at offset ${first.baseOffset} of ${topic}-${followed.partition}. Try again; if it persists, see docs/operations/runbooks.md#hanging-transactions`,
+    `Timed out waiting for the commit or abort marker of the transaction at offset ${first.baseOffset} of ${topic}-${tailed.partition}. Try again; if it persists, see docs/operations/runbooks.md#hanging-transactions`,
   )
 }
 
-export function emptyMarkerWarning(topic: string, { partition, leader }: Followed, offset: bigint): string {
+export function emptyMarkerWarning(topic: string, { partition, leader }: TailedPartition, offset: bigint): string {
   return `The replica of ${topic}-${partition} on broker ${leader?.node.id ?? 'unknown'} is stale: it has missed the marker of the transaction at offset ${offset}. This process treats that transaction as aborted, but other aborted or deleted records may be back; see ${staleReplicaRunbook}`
 }
 
 export function unreachedError(
   topic: string,
-  { partition, position, lastError }: Followed,
+  { partition, position, lastError }: TailedPartition,
   end: EndReached | undefined,
 ): CoordinationError {
   const name = `${topic}-${partition}`
